@@ -37,12 +37,12 @@ export const benchAlertAcks: BenchModule = async () => {
       // The acknowledged alerts are processed first, so that the next round starts with an empty inbox.
       while ((await daemon.get<{ inbox: number }>('/api/v1/alerting')).inbox > 0)
         await new Promise((resolve) => setTimeout(resolve, 50))
-      return { ours: daemonStats, peer: await postAll(peer, alertmanagerPayload, POSTS_PER_ROUND, CLIENTS) }
+      return { watchdog: daemonStats, baseline: await postAll(peer, alertmanagerPayload, POSTS_PER_ROUND, CLIENTS) }
     }
     await runRound()
-    const rounds: { ours: AckStats; peer: AckStats }[] = []
+    const rounds: { watchdog: AckStats; baseline: AckStats }[] = []
     for (let index = 0; index < ROUNDS; index += 1) rounds.push(await runRound())
-    const refusedCount = rounds.reduce((sum, round) => sum + round.ours.refused, 0)
+    const refusedCount = rounds.reduce((sum, round) => sum + round.watchdog.rejectedCount, 0)
     if (refusedCount > 0) throw new Error(`${refusedCount} posts were not acknowledged`)
     return buildResultRows(rounds)
   } finally {
@@ -52,10 +52,10 @@ export const benchAlertAcks: BenchModule = async () => {
   }
 }
 
-function buildResultRows(rounds: readonly { readonly ours: AckStats; readonly peer: AckStats }[]) {
+function buildResultRows(rounds: readonly { readonly watchdog: AckStats; readonly baseline: AckStats }[]) {
   const medians = (statistic: keyof AckStats) => ({
-    ours: median(rounds.map(({ ours }) => ours[statistic])),
-    peer: median(rounds.map(({ peer }) => peer[statistic])),
+    measured: median(rounds.map(({ watchdog }) => watchdog[statistic])),
+    baseline: median(rounds.map(({ baseline }) => baseline[statistic])),
   })
   const name = `durable acks over HTTP, ${CLIENTS} clients (peer: the same without a write)`
   return [

@@ -70,7 +70,7 @@ async function measureSequentialLatency(receiver: AlertReceiver, sink: Sink): Pr
     const id = `${receiver.name}-alone-${index}`
     const startMs = performance.now()
     await receiver.post([makeAlert(id, id)])
-    await sink.has(id)
+    await sink.waitFor(id)
     latencies.push(sink.arrivedAt(id) - startMs)
   }
   return latencies.sort((a, b) => a - b)
@@ -82,7 +82,7 @@ async function measureBurstMs(receiver: AlertReceiver, sink: Sink): Promise<numb
   for (let index = 0; index < ids.length; index += 10) {
     await receiver.post(ids.slice(index, index + 10).map((id) => makeAlert(id, `${receiver.name}-group-${index}`)))
   }
-  for (const id of ids) await sink.has(id)
+  for (const id of ids) await sink.waitFor(id)
   return Math.max(...ids.map((id) => sink.arrivedAt(id))) - startMs
 }
 
@@ -115,8 +115,8 @@ function alertmanagerConfig(sinkUrl: string): string {
 
 const percentile = (sorted: readonly number[], quantile: number) => sorted[Math.floor(sorted.length * quantile)] ?? 0
 
-function latencyRow(name: string, ours: number, peer: number) {
-  return rowWithoutLimit({ name, ours, peer, unit: 'ms' })
+function latencyRow(name: string, measured: number, baseline: number) {
+  return rowWithoutLimit({ name, measured, baseline, unit: 'ms' })
 }
 
 /** An HTTP server that accepts any POST and records when each alert first arrived. */
@@ -151,7 +151,7 @@ class Sink {
     return this.#arrivalTimes.get(id) as number
   }
 
-  async has(id: string): Promise<void> {
+  async waitFor(id: string): Promise<void> {
     for (const startMs = performance.now(); !this.#arrivalTimes.has(id); ) {
       if (performance.now() - startMs > ARRIVAL_TIMEOUT_MS) throw new Error(`${id} did not arrive`)
       await sleep(1)

@@ -39,8 +39,8 @@ export const benchAlertOutbox: BenchModule = async () => {
     const name = `memory with ${ALERT_COUNT.toLocaleString('en')} alerts behind a dead channel, and while it drains`
     const drainRowName = 'draining them (peer: what the rate limit lets through)'
     return [
-      rowWithAbsoluteLimit(MAX_MEMORY_MB, { name, ours: peakMb, unit: 'MB' }),
-      rowWithoutLimit({ name: drainRowName, ours: drainMs, peer: MIN_DRAIN_MS, unit: 'ms' }),
+      rowWithAbsoluteLimit(MAX_MEMORY_MB, { name, measured: peakMb, unit: 'MB' }),
+      rowWithoutLimit({ name: drainRowName, measured: drainMs, baseline: MIN_DRAIN_MS, unit: 'ms' }),
     ]
   } finally {
     await daemon.stop()

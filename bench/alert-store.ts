@@ -91,9 +91,9 @@ function medianDispatchMs(directory: string): number {
 }
 
 function compareDispatchTimes(smallStoreDir: string, largeStoreDir: string): BenchRow {
-  const [ours, peer] = [medianDispatchMs(largeStoreDir), medianDispatchMs(smallStoreDir)]
+  const [measured, baseline] = [medianDispatchMs(largeStoreDir), medianDispatchMs(smallStoreDir)]
   const name = 'one turn of a worker with 100,000 queued (peer: with 2,000)'
-  return rowWithMaxRatio(MAX_DISPATCH_SLOWDOWN, { name, ours, peer, unit: 'ms' })
+  return rowWithMaxRatio(MAX_DISPATCH_SLOWDOWN, { name, measured, baseline, unit: 'ms' })
 }
 
 export const benchAlertStore: BenchModule = async () => {

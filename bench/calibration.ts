@@ -15,8 +15,13 @@ const RUNS = 10
  * because some timings include fixed waits.
  */
 export function calibratedRow(name: string, ms: number, referenceLimitMs: number, unit = 'ms'): BenchRow {
-  const peer = Math.max(REFERENCE_MS, measureWorkloadMs())
-  return rowWithMaxRatio(referenceLimitMs / REFERENCE_MS, { name: `${name} (peer: calibration)`, ours: ms, peer, unit })
+  const baseline = Math.max(REFERENCE_MS, measureWorkloadMs())
+  return rowWithMaxRatio(referenceLimitMs / REFERENCE_MS, {
+    name: `${name} (peer: calibration)`,
+    measured: ms,
+    baseline,
+    unit,
+  })
 }
 
 function measureWorkloadMs(): number {

@@ -72,13 +72,13 @@ async function compareWithBaseline(size: ClusterSize, baseline: string, director
         { name, skipped: `this machine was too slow, and polled each node ${polls.join(' and ')} times a minute` },
       ]
     }
-    const calls = { ours: ours.calls / size.nodes, peer: peer.calls / size.nodes }
+    const calls = { measured: ours.calls / size.nodes, baseline: peer.calls / size.nodes }
     return [
       rowWithMaxRatio(MAX_RATIO, { name: `${name}: calls per node and minute`, ...calls, unit: 'calls' }),
       rowWithMaxRatio(MAX_RATIO, {
         name: `${name}: CPU per minute`,
-        ours: ours.cpuMs,
-        peer: peer.cpuMs,
+        measured: ours.cpuMs,
+        baseline: peer.cpuMs,
         unit: 'CPU ms',
       }),
     ]

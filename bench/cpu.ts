@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 
-export type CpuSeconds = { readonly own: number; readonly children: number }
+export type CpuSeconds = { readonly self: number; readonly children: number }
 
 /** /proc reports CPU time in hundredths of a second (USER_HZ), regardless of the kernel's tick rate. */
 const TICKS_PER_SECOND = 100
@@ -13,7 +13,7 @@ export function readCpuSeconds(pid = process.pid): CpuSeconds {
     .split(' ')
     .map(Number)
   const [user = 0, system = 0, childUser = 0, childSystem = 0] = fields.slice(11, 15)
-  return { own: (user + system) / TICKS_PER_SECOND, children: (childUser + childSystem) / TICKS_PER_SECOND }
+  return { self: (user + system) / TICKS_PER_SECOND, children: (childUser + childSystem) / TICKS_PER_SECOND }
 }
 
 /** Returns the CPU seconds that this process and its children spent on `act`. */
@@ -21,7 +21,7 @@ export async function measureCpuSeconds(task: () => Promise<unknown>): Promise<C
   const before = readCpuSeconds()
   await task()
   const after = readCpuSeconds()
-  return { own: after.own - before.own, children: after.children - before.children }
+  return { self: after.self - before.self, children: after.children - before.children }
 }
 
 /**

@@ -34,8 +34,8 @@ export const benchDaemonMemory: BenchModule = async () => {
     await measureMemory(runCommand, directory, path, 4_000)
     const { peakMb: baselineMb } = await measureMemory([getBuiltProgramPath(), 'health'], directory, path, 0)
     const { peakMb, residentMb } = await measureMemory(runCommand, directory, path, (ROUNDS + 0.5) * INTERVAL_S * 1000)
-    const toMeasurement = (label: string, ours: number) => {
-      return { name: `${name}, ${label} (peer: one short command)`, ours, peer: baselineMb, unit: 'MB' }
+    const toMeasurement = (label: string, measured: number) => {
+      return { name: `${name}, ${label} (peer: one short command)`, measured, baseline: baselineMb, unit: 'MB' }
     }
     return [
       rowWithAbsoluteLimit(LIMIT_MB, toMeasurement('in operation', residentMb)),

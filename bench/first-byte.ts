@@ -42,7 +42,7 @@ async function measureOnce(): Promise<number> {
       const evidence = Object.values(daemon.state().hostsNow[HUNG_HOST]?.latest ?? {})
       decidedMs = Math.max(...evidence.map(({ receivedAt }) => receivedAt.monoMs))
     })
-    await site.lab.act({ kind: 'hang', host: HUNG_HOST })
+    await site.lab.applyAction({ kind: 'hang', host: HUNG_HOST })
     const strip = site.lab.strip('strip')
     const findFirstByteMs = () =>
       decidedMs === 0 ? undefined : strip.getRequestStartTimes().find((atMs) => atMs >= decidedMs)

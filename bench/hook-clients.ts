@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { collectGarbage } from './gc.ts'
 
-export type AckStats = { readonly perSecond: number; readonly p99Ms: number; readonly refused: number }
+export type AckStats = { readonly perSecond: number; readonly p99Ms: number; readonly rejectedCount: number }
 
 const STATUS_CODE_OFFSET = 'HTTP/1.1 '.length
 
@@ -71,7 +71,7 @@ export async function postAll(
   )
   const latencies = new Float64Array(count)
   let next = 0
-  let refused = 0
+  let rejectedCount = 0
   collectGarbage()
   const startMs = performance.now()
   const runClient = async (client: RawHttpClient) => {
@@ -79,13 +79,13 @@ export async function postAll(
       const sentAtMs = performance.now()
       const status = await client.send(requests[index] as Buffer)
       latencies[index] = performance.now() - sentAtMs
-      if (status !== 200) refused += 1
+      if (status !== 200) rejectedCount += 1
     }
   }
   await Promise.all(connections.map(runClient))
   const perSecond = (count * 1_000) / (performance.now() - startMs)
   for (const client of connections) client.close()
-  return { perSecond, p99Ms: latencies.sort()[Math.floor(count * 0.99)] ?? 0, refused }
+  return { perSecond, p99Ms: latencies.sort()[Math.floor(count * 0.99)] ?? 0, rejectedCount }
 }
 
 /** Returns an Alertmanager webhook payload with one alert, about 1.5 kB in size. */

@@ -12,7 +12,7 @@ const alerting = {
   countWebhookResult: () => {},
 } as unknown as Alerting
 const hookAuth = { maxBodyBytes: 4 * 1024 * 1024, check: () => true }
-const handleHook = serveHooks({ daemon: { alerting } as unknown as Daemon, gate: () => hookAuth })
+const handleHook = serveHooks({ daemon: { alerting } as unknown as Daemon, getAuth: () => hookAuth })
 
 const server = createServer((request, response) => {
   if (!handleHook(request, response)) response.writeHead(404).end()

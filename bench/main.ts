@@ -97,7 +97,15 @@ function recordFailure(name: string, error: unknown): readonly (BenchRow | Bench
 
 function toTableCells(row: BenchRow): string[] {
   const verdict = row.limit === 'none' ? '' : row.ok ? 'met' : 'MISSED'
-  return [formatNumber(row.ours), formatNumber(row.peer), row.ratio.toFixed(2), row.unit, row.limit, verdict, row.name]
+  return [
+    formatNumber(row.measured),
+    formatNumber(row.baseline),
+    row.ratio.toFixed(2),
+    row.unit,
+    row.limit,
+    verdict,
+    row.name,
+  ]
 }
 
 /** Formats a table row. Numbers are right-aligned, and the name comes last because it may be long. */

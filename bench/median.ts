@@ -6,12 +6,14 @@ export function median(values: readonly number[]): number {
 }
 
 /** Two measurements that were taken one right after the other. */
-export type MeasurementPair = { readonly ours: number; readonly peer: number }
+export type MeasurementPair = { readonly measured: number; readonly baseline: number }
 
 /**
  * Returns the pair with the median ratio. The speed of a shared machine drifts, so only consecutive measurements are
  * comparable.
  */
 export function medianPair(pairs: readonly MeasurementPair[]): MeasurementPair {
-  return pairs.toSorted((a, b) => a.ours / a.peer - b.ours / b.peer)[Math.floor(pairs.length / 2)] as MeasurementPair
+  return pairs.toSorted((a, b) => a.measured / a.baseline - b.measured / b.baseline)[
+    Math.floor(pairs.length / 2)
+  ] as MeasurementPair
 }

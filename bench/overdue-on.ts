@@ -39,19 +39,21 @@ export async function benchOverduePowerOn(): Promise<readonly BenchRow[]> {
     await site.close()
   }
   const name = `overdue ON after the process starts, median of ${RUNS} (peer: the start of a bare Node)`
-  return [rowWithMaxRatio(MAX_RATIO, { name, ours: median(durations), peer: median(baselineDurations), unit: 'ms' })]
+  return [
+    rowWithMaxRatio(MAX_RATIO, { name, measured: median(durations), baseline: median(baselineDurations), unit: 'ms' }),
+  ]
 }
 
 async function measureOverduePowerOn(site: LabSite, program: string): Promise<number> {
   const { lab } = site
   const firstDaemon = await site.startWatching({ program })
-  await lab.act({ kind: 'hang', host: 'pve2' })
+  await lab.applyAction({ kind: 'hang', host: 'pve2' })
   await firstDaemon.sees(({ operations }) => operations[0]?.barrier === 'holding', 'the hold')
   await firstDaemon.kill()
   await setTimeout(OFF_HOLD_MS)
   const startMs = performance.now()
   const restartedDaemon = site.start({ program })
-  const isOn = await lab.until(({ strips }) => strips[0]?.outlets[1]?.on === true, 30_000)
+  const isOn = await lab.waitUntil(({ strips }) => strips[0]?.outlets[1]?.on === true, 30_000)
   const tookMs = isOn ? performance.now() - startMs : Number.POSITIVE_INFINITY
   await restartedDaemon.sees(({ operations, hosts }) => operations.length === 0 && hosts[1]?.verdict === 'up', 'rest')
   await restartedDaemon.stop()

@@ -64,17 +64,17 @@ export const benchOpenPages: BenchModule = async () => {
 async function measureOpenPageCpu(pid: number | undefined): Promise<BenchRow> {
   const baselinePercent = await measureCpuPercent(pid)
   const pages = await Promise.all(Array.from({ length: OPEN_PAGES }, openPage))
-  const ours = await measureCpuPercent(pid)
+  const measured = await measureCpuPercent(pid)
   if (pages.some(({ statusCode, destroyed }) => statusCode !== 200 || destroyed))
     throw new Error('a stream was refused or cut')
-  const row = rowWithMaxRatio(MAX_RATIO, { name: BENCHMARK_NAME, ours, peer: baselinePercent, unit: '% core' })
+  const row = rowWithMaxRatio(MAX_RATIO, { name: BENCHMARK_NAME, measured, baseline: baselinePercent, unit: '% core' })
   return { ...row, ok: row.ok && (await fetchHealth()).lateRounds === 0 }
 }
 
 async function measureCpuPercent(pid: number | undefined): Promise<number> {
-  const before = readCpuSeconds(pid).own
+  const before = readCpuSeconds(pid).self
   await sleep(MEASUREMENT_SECONDS * 1000)
-  return (100 * (readCpuSeconds(pid).own - before)) / MEASUREMENT_SECONDS
+  return (100 * (readCpuSeconds(pid).self - before)) / MEASUREMENT_SECONDS
 }
 
 function openPage(): Promise<IncomingMessage> {

@@ -49,8 +49,8 @@ export const benchPage: BenchModule = async () => {
   ]
 }
 
-function limitRow(name: string, ours: number, peer: number, unit: string, max: number): BenchRow {
-  return rowWithAbsoluteLimit(max, { name, ours, peer, unit })
+function limitRow(name: string, measured: number, baseline: number, unit: string, max: number): BenchRow {
+  return rowWithAbsoluteLimit(max, { name, measured, baseline, unit })
 }
 
 async function measureBundleSizes(): Promise<BenchRow[]> {
@@ -119,11 +119,11 @@ async function measureRenderTime(
   const hosts = site.configuration.hosts.length.toLocaleString('en')
   const name = `cold to the ${part} on a slow phone, ${hosts} hosts`
   if (maxMs !== undefined) return calibratedRow(name, median(times), maxMs)
-  const peer = (UPTIME_KUMA_KB * 1e6) / SLOW_4G_NETWORK.downloadThroughput
+  const baseline = (UPTIME_KUMA_KB * 1e6) / SLOW_4G_NETWORK.downloadThroughput
   return rowWithoutLimit({
     name: `${name} (peer: downloading ${UPTIME_KUMA_KB} kB)`,
-    ours: median(times),
-    peer,
+    measured: median(times),
+    baseline,
     unit: 'ms',
   })
 }

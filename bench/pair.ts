@@ -59,8 +59,8 @@ export const benchFailoverPair: BenchModule = async () => {
     return [
       rowWithMaxRatio(MAX_FAILOVER_LEASE_PERIODS, {
         name: 'from kill -9 of the leader to the next one’s first decision (peer: the lease)',
-        ours: failoverMs,
-        peer: LEASE_MS,
+        measured: failoverMs,
+        baseline: LEASE_MS,
         unit: 'ms',
       }),
       comparisonRow(
@@ -83,18 +83,18 @@ export const benchFailoverPair: BenchModule = async () => {
   }
 }
 
-function comparisonRow(name: string, ours: number, peer: number, unit: string): BenchRow {
-  return rowWithoutLimit({ name, ours, peer, unit })
+function comparisonRow(name: string, measured: number, baseline: number, unit: string): BenchRow {
+  return rowWithoutLimit({ name, measured, baseline, unit })
 }
 
 /** Returns the memory of a daemon that has finished starting, and its CPU time per minute. */
 async function measureIdleUsage({ pid }: DaemonProcess) {
   await setTimeout(WARM_UP_MS)
-  const before = readCpuSeconds(pid).own
+  const before = readCpuSeconds(pid).self
   await setTimeout(IDLE_MEASUREMENT_MS)
   const kilobytes = Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1])
   return {
-    cpuMs: (readCpuSeconds(pid).own - before) * 1000 * (60_000 / IDLE_MEASUREMENT_MS),
+    cpuMs: (readCpuSeconds(pid).self - before) * 1000 * (60_000 / IDLE_MEASUREMENT_MS),
     megabytes: kilobytes / 1024,
   }
 }
@@ -103,7 +103,7 @@ async function measurePowerOffLatency(site: LabSite, daemon: DaemonProcess): Pro
   const latencies: number[] = []
   for (const outlet of OUTLETS) {
     const offTimestamp = site.lab
-      .until(({ strips }) => strips[0]?.outlets[outlet]?.on === false, 30_000)
+      .waitUntil(({ strips }) => strips[0]?.outlets[outlet]?.on === false, 30_000)
       .then((isOff) => (isOff ? Date.now() : Number.NaN))
     await daemon.order({
       order: 'switch',

@@ -14,8 +14,8 @@ if (count > 0) {
       icmpProbe.round(icmpTargets(count), 30_000, signal),
       httpsProbe.round(httpsTargets(count, port), 30_000, signal),
     ])
-    const failure = results.flat().find(({ says }) => says !== 'life')
-    if (failure) throw new Error(`${failure.id}: ${failure.says}: ${failure.detail}`)
+    const failure = results.flat().find(({ outcome }) => outcome !== 'life')
+    if (failure) throw new Error(`${failure.id}: ${failure.outcome}: ${failure.detail}`)
   }
   await Promise.all([icmpProbe.close(), httpsProbe.close()])
 }

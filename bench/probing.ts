@@ -46,10 +46,10 @@ async function measureIcmpCpu(): Promise<BenchRow> {
   const probe = await icmp.create()
   const targets = icmpTargets(ICMP_TARGETS)
   await expectAllAlive(probe, targets.slice(0, 100))
-  const { own, children } = await measureCpuSeconds(() => expectAllAlive(probe, targets))
-  const peer = (await measureCpuSeconds(runPlainFping)).children
+  const { self, children } = await measureCpuSeconds(() => expectAllAlive(probe, targets))
+  const baseline = (await measureCpuSeconds(runPlainFping)).children
   const name = `${ICMP_TARGETS.toLocaleString('en')} ICMP targets, one round (peer: fping alone)`
-  return rowWithMaxRatio(MAX_ICMP_RATIO, { name, ours: own + children, peer, unit: 'CPU s' })
+  return rowWithMaxRatio(MAX_ICMP_RATIO, { name, measured: self + children, baseline, unit: 'CPU s' })
 }
 
 /** Runs fping by itself with the same arguments as the ICMP probe, and discards its output. */
@@ -57,16 +57,17 @@ async function runPlainFping(): Promise<void> {
   const stdin = `127.0.0.1\n${loopbackAddresses(ICMP_TARGETS).join('\n')}\n`
   const args = ['-q', '-C', '1', '-p', '1500', '-t', '1500', '-i', '1']
   const command = ['-c', 'exec fping "$@" 2> /dev/null', 'sh', ...args]
-  const { end } = await runChild({ command: '/bin/sh', args: command, stdin, timeoutMs: 60_000 })
-  if (end.kind !== 'exited' || end.exitCode !== 0) throw new Error(`fping alone: ${JSON.stringify(end)}`)
+  const { termination } = await runChild({ command: '/bin/sh', args: command, stdin, timeoutMs: 60_000 })
+  if (termination.kind !== 'exited' || termination.exitCode !== 0)
+    throw new Error(`fping alone: ${JSON.stringify(termination)}`)
 }
 
 async function measureHttpsCpu(port: number): Promise<BenchRow> {
   const probe = await https.create()
   const targets = httpsTargets(HTTPS_BATCH, port)
   const measurePair = async () => ({
-    ours: (await measureCpuMs(() => expectAllAlive(probe, targets))) / HTTPS_BATCH,
-    peer: (await measureCpuMs(() => runPlainTlsRequests(port, HTTPS_BATCH))) / HTTPS_BATCH,
+    measured: (await measureCpuMs(() => expectAllAlive(probe, targets))) / HTTPS_BATCH,
+    baseline: (await measureCpuMs(() => runPlainTlsRequests(port, HTTPS_BATCH))) / HTTPS_BATCH,
   })
   // The first measurement is a warm-up, so that JIT compilation is not measured.
   await measurePair()
@@ -112,10 +113,10 @@ function measureProbeMemory(port: number): BenchRow {
   }
   try {
     run('0')
-    const peer = run('0')
-    const ours = run(`${HTTPS_TARGETS}`, `${port}`)
+    const baseline = run('0')
+    const measured = run(`${HTTPS_TARGETS}`, `${port}`)
     const name = 'most memory, 1,000 targets on ICMP and HTTPS, probes only (peer: the same program, idle)'
-    return rowWithAbsoluteLimit(MAX_MEMORY_MB, { name, ours, peer, unit: 'MB' })
+    return rowWithAbsoluteLimit(MAX_MEMORY_MB, { name, measured, baseline, unit: 'MB' })
   } finally {
     rmSync(cache, { recursive: true, force: true })
   }
@@ -126,7 +127,7 @@ async function expectAllAlive<Settings>(
   targets: readonly ProbeTarget<Settings>[],
 ): Promise<void> {
   const results = await probe.round(targets, ROUND_MS, new AbortController().signal)
-  const failures = results.filter(({ says }) => says !== 'life')
+  const failures = results.filter(({ outcome }) => outcome !== 'life')
   const [first] = failures
   if (first) throw new Error(`${failures.length} of ${targets.length} did not answer; ${first.id}: ${first.detail}`)
 }

@@ -14,7 +14,7 @@ const [idleMs = 5_000] = process.argv.slice(2).map(Number)
 
 const tlsCredentials = selfSigned('bench', '127.0.0.1', 'rsa')
 const deadNodes = new Set<number>()
-const cachedBodies = new Map<string, { readonly plain: Buffer; readonly compressed: Buffer }>()
+const cachedBodies = new Map<string, { readonly uncompressed: Buffer; readonly compressed: Buffer }>()
 const nodes = Array.from({ length: NODES }, (_, i) => `pve${i + 1}`)
 
 function apiResponseData(node: string, path: string): unknown {
@@ -75,12 +75,12 @@ function handleRequest(index: number, request: IncomingMessage, response: Server
   const id = `${node} ${path}`
   let body = cachedBodies.get(id)
   if (body === undefined) {
-    const plain = Buffer.from(JSON.stringify({ data: apiResponseData(node, path) }))
-    body = { plain, compressed: gzipSync(plain) }
+    const uncompressed = Buffer.from(JSON.stringify({ data: apiResponseData(node, path) }))
+    body = { uncompressed, compressed: gzipSync(uncompressed) }
     if (!path.endsWith('/status')) cachedBodies.set(id, body)
   }
-  const useGzip = body.plain.length > 1024
-  const bytes = useGzip ? body.compressed : body.plain
+  const useGzip = body.uncompressed.length > 1024
+  const bytes = useGzip ? body.compressed : body.uncompressed
   response.writeHead(200, {
     'content-type': 'application/json;charset=UTF-8',
     'content-length': bytes.length,

@@ -110,10 +110,10 @@ async function measureSteadyState(watch: ClusterWatch, clock: PacedClock): Promi
   await clock.sleep(WARM_UP_POLLS * POLL_MS)
   const heapBefore = measureHeapMb()
   const before = requestTotals(watch)
-  const cpuBefore = readCpuSeconds().own
+  const cpuBefore = readCpuSeconds().self
   const startedAt = clock.now()
   await clock.sleep(POLLS * POLL_MS)
-  const cpuUsedSeconds = readCpuSeconds().own - cpuBefore
+  const cpuUsedSeconds = readCpuSeconds().self - cpuBefore
   const polls = elapsedMs(startedAt, clock.now()) / POLL_MS
   const after = requestTotals(watch)
   const views = Object.values(watch.views().views)
@@ -173,8 +173,8 @@ function measureHeapMb(): number {
   return process.memoryUsage().heapUsed / 1024 / 1024
 }
 
-function limitRow(name: string, ours: number, limit: number, unit: string): BenchRow {
-  return rowWithAbsoluteLimit(limit, { name, ours, unit })
+function limitRow(name: string, measured: number, limit: number, unit: string): BenchRow {
+  return rowWithAbsoluteLimit(limit, { name, measured, unit })
 }
 
 async function startServer(): Promise<Server> {

@@ -1,8 +1,8 @@
 /** One row of the results table, which compares a measurement with a baseline from the same run or with a limit. */
 export type BenchRow = {
   readonly name: string
-  readonly ours: number
-  readonly peer: number
+  readonly measured: number
+  readonly baseline: number
   /** The measurement divided by the baseline. */
   readonly ratio: number
   /** The limit as text, such as `<= 1.5 x` or `110 MB`. */
@@ -16,11 +16,11 @@ export type BenchSkip = { readonly name: string; readonly skipped: string }
 
 export type BenchModule = () => Promise<readonly (BenchRow | BenchSkip)[]>
 
-type Measurement = Pick<BenchRow, 'name' | 'ours' | 'peer' | 'unit'>
+type Measurement = Pick<BenchRow, 'name' | 'measured' | 'baseline' | 'unit'>
 
 /** Returns a row that has no limit. */
 export function rowWithoutLimit(measurement: Measurement): BenchRow {
-  return { ...measurement, ratio: measurement.ours / measurement.peer, limit: 'none', ok: true }
+  return { ...measurement, ratio: measurement.measured / measurement.baseline, limit: 'none', ok: true }
 }
 
 /** Returns a result row that passes if the measurement is at most `times` the baseline. */
@@ -28,7 +28,7 @@ export function rowWithMaxRatio(maxRatio: number, measurement: Measurement): Ben
   return {
     ...rowWithoutLimit(measurement),
     limit: `<= ${maxRatio} x`,
-    ok: measurement.ours <= maxRatio * measurement.peer,
+    ok: measurement.measured <= maxRatio * measurement.baseline,
   }
 }
 
@@ -36,7 +36,7 @@ export function rowWithMinRatio(minRatio: number, measurement: Measurement): Ben
   return {
     ...rowWithoutLimit(measurement),
     limit: `>= ${minRatio} x`,
-    ok: measurement.ours >= minRatio * measurement.peer,
+    ok: measurement.measured >= minRatio * measurement.baseline,
   }
 }
 
@@ -46,11 +46,11 @@ export function rowWithMinRatio(minRatio: number, measurement: Measurement): Ben
  */
 export function rowWithAbsoluteLimit(
   max: number,
-  { peer = max, ...measurement }: Omit<Measurement, 'peer'> & { peer?: number },
+  { baseline = max, ...measurement }: Omit<Measurement, 'baseline'> & { baseline?: number },
 ): BenchRow {
   return {
-    ...rowWithoutLimit({ ...measurement, peer }),
+    ...rowWithoutLimit({ ...measurement, baseline }),
     limit: `${max} ${measurement.unit}`,
-    ok: measurement.ours <= max,
+    ok: measurement.measured <= max,
   }
 }

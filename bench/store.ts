@@ -77,17 +77,17 @@ export function benchStore(): BenchRow[] {
     const insertRow = createPlainInserter(directory)
     const committer = createStoreCommitter(join(directory, 'state'))
     const rounds = Array.from({ length: ROUNDS }, () => ({
-      ours: measureCallsPerSecond(committer.commit),
-      peer: measureCallsPerSecond(insertRow),
+      measured: measureCallsPerSecond(committer.commit),
+      baseline: measureCallsPerSecond(insertRow),
     }))
-    const { ours, peer } = medianPair(rounds)
+    const { measured, baseline } = medianPair(rounds)
     committer.fill()
     committer.close()
     return [
       rowWithMinRatio(MIN_RATE_RATIO, {
         name: 'engine commits, on disk (peer: one bare SQLite row)',
-        ours,
-        peer,
+        measured,
+        baseline,
         unit: 'commits/s',
       }),
       measureStoreOpen(join(directory, 'state')),

@@ -59,21 +59,21 @@ async function timePowerFailures(site: LabSite, instance: InProcess, notify: () 
     await sleep((run * POLL_MS) / RUNS)
     instance.reported.length = 0
     const startMs = performance.now()
-    await site.lab.act({ kind: 'mains-off' })
+    await site.lab.applyAction({ kind: 'mains-off' })
     notify()
     await instance.reports('ups-on-battery')
     latencies.push(performance.now() - startMs)
-    await site.lab.act({ kind: 'mains-on' })
+    await site.lab.applyAction({ kind: 'mains-on' })
     await instance.reports('ups-on-mains')
   }
   return latencies
 }
 
-function latencyRow(name: string, ours: number): BenchRow {
+function latencyRow(name: string, measured: number): BenchRow {
   return rowWithMaxRatio(MAX_LATENCY_IN_POLLS, {
     name: `${name} of ${RUNS} (peer: the poll interval)`,
-    ours,
-    peer: POLL_MS,
+    measured,
+    baseline: POLL_MS,
     unit: 'ms',
   })
 }
@@ -120,9 +120,9 @@ async function measureDaemonCpu(port: number | undefined): Promise<number> {
   try {
     await instance.seesAllUp()
     await sleep(3_000)
-    const before = readCpuSeconds().own
+    const before = readCpuSeconds().self
     await sleep(MEASUREMENT_MS)
-    return readCpuSeconds().own - before
+    return readCpuSeconds().self - before
   } finally {
     await instance.stop()
     await site.close()

@@ -8,7 +8,7 @@ const world = createWorld({ hosts: [], strips: [], upses })
 const server = await UpsdServer.open('127.0.0.1', 0, {
   world,
   catchUp: () => advanceTo(world, performance.now()),
-  changed: () => {},
+  onChange: () => {},
 })
 console.log(server.port)
 process.stdin.resume()

@@ -18,11 +18,11 @@ const FILE_HEADER = `# Generated from src/core/checks/ by \`npm run generate\`; 
 `
 
 /** Returns the labels that name the subject of an alert, in the order in which they are shown. */
-function getSubjectLabels({ about }: DeclaredAlert): readonly string[] {
-  if (typeof about !== 'string') return about
-  if (about === 'guest-or-node') return ['node', 'guest']
-  if (about === 'storage') return ['node', 'storage']
-  return about === 'cluster' ? [] : [about]
+function getSubjectLabels({ subjectKind }: DeclaredAlert): readonly string[] {
+  if (typeof subjectKind !== 'string') return subjectKind
+  if (subjectKind === 'guest-or-node') return ['node', 'guest']
+  if (subjectKind === 'storage') return ['node', 'storage']
+  return subjectKind === 'cluster' ? [] : [subjectKind]
 }
 
 /** Prometheus renames our `job` label to `exported_job`, because it sets a `job` label itself. */
@@ -46,7 +46,7 @@ function buildSummaryTemplate(alert: DeclaredAlert): string {
 }
 
 function buildAlertRule([name, alert]: readonly [string, DeclaredAlert]) {
-  const { severity, means, firstStep, exporterRule } = alert
+  const { severity, description, firstStep, exporterRule } = alert
   const forMs = exporterRule?.forMs ?? alert.forMs
   return {
     alert: name,
@@ -55,7 +55,7 @@ function buildAlertRule([name, alert]: readonly [string, DeclaredAlert]) {
     labels: { severity },
     annotations: {
       summary: exporterRule?.summary ?? buildSummaryTemplate(alert),
-      description: exporterRule?.description ?? `${means} ${firstStep}`,
+      description: exporterRule?.description ?? `${description} ${firstStep}`,
       runbook_url: buildRunbookLink(name),
     },
   }

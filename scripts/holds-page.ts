@@ -5,12 +5,12 @@ import { HOLD_REASONS, HOLD_RULES_BY_PURPOSE } from '../src/core/actions/holds.t
 export function generateHoldsDoc(): Readonly<Record<string, string>> {
   const notes: string[] = []
   const formatRules = (rules: readonly HoldRule[]) =>
-    rules.map(({ code, when }) => {
-      if (!notes.includes(when)) notes.push(when)
-      return `\`${code}\` (${notes.indexOf(when) + 1})`
+    rules.map(({ code, conditionText }) => {
+      if (!notes.includes(conditionText)) notes.push(conditionText)
+      return `\`${code}\` (${notes.indexOf(conditionText) + 1})`
     })
   const rows = Object.values(HOLD_RULES_BY_PURPOSE).map((row) => [
-    row.what,
+    row.description,
     ...HOLD_REASONS.map((reason) => formatRules(row[reason]).join(', ') || '-'),
   ])
   const header = ['action', ...HOLD_REASONS.map((reason) => (reason === 'work' ? 'other work' : reason))]

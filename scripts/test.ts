@@ -28,11 +28,11 @@ const STATIC_CHECKS: Readonly<Record<string, readonly [string, ...string[]]>> = 
   lint: ['biome', 'check', '.'],
 }
 
-type ToolResult = { readonly exitCode: number; readonly why: string }
+type ToolResult = { readonly exitCode: number; readonly reason: string }
 
 /** Runs a development tool on this Node version, forwards signals to it, and waits until it exits. */
 function runTool(name: string, args: readonly string[], env: Record<string, string> = {}): Promise<ToolResult> {
-  if (receivedSignal) return Promise.resolve({ exitCode: 1, why: receivedSignal })
+  if (receivedSignal) return Promise.resolve({ exitCode: 1, reason: receivedSignal })
   const path = `${dirname(process.execPath)}${delimiter}${process.env.PATH ?? ''}`
   const child = spawn(join(root, 'node_modules/.bin', name), args, {
     cwd: root,
@@ -49,8 +49,8 @@ function runTool(name: string, args: readonly string[], env: Record<string, stri
       for (const signal of forwardedSignals) process.off(signal, forward)
       resolve(result)
     }
-    child.once('error', (error) => done({ exitCode: 1, why: error.message }))
-    child.once('close', (code, signal) => done({ exitCode: code ?? 1, why: signal ?? `exit code ${code}` }))
+    child.once('error', (error) => done({ exitCode: 1, reason: error.message }))
+    child.once('close', (code, signal) => done({ exitCode: code ?? 1, reason: signal ?? `exit code ${code}` }))
   })
 }
 
@@ -62,7 +62,7 @@ async function runVitest(args: readonly string[], env: Record<string, string>): 
     const result = await runTool('vitest', ['run', ...reporters, ...args], { ...env, [SUMMARY_FILE_VARIABLE]: file })
     const summary = readSummary(file) ?? { passed: 0, failed: [], skipped: [] }
     if (result.exitCode === 0 || summary.failed.length > 0) return summary
-    return { ...summary, failed: [{ name: 'vitest', why: `ended with ${result.why}` }] }
+    return { ...summary, failed: [{ name: 'vitest', reason: `ended with ${result.reason}` }] }
   } finally {
     rmSync(dir, { recursive: true, force: true })
   }

@@ -13,7 +13,7 @@ import { alertUpdate } from '../../src/store/alerts/samples.ts'
 import type { BenchModule } from '../row.ts'
 import { measureGrowth } from './measure.ts'
 
-const ALERT_SCALE = { of: 'alerts', typicalCount: 500 }
+const ALERT_SCALE = { itemName: 'alerts', typicalCount: 500 }
 const ALERTS_PER_POST = 10
 const FIRST_PORT = 18_800
 

@@ -34,7 +34,7 @@ function createFakeDaemon(guests: number): FakeDaemon {
   return daemon
 }
 
-const GUEST_SCALE = { of: 'guests', typicalCount: 500 }
+const GUEST_SCALE = { itemName: 'guests', typicalCount: 500 }
 const BENCHMARKS: readonly ScalingBenchmark[] = [
   {
     ...GUEST_SCALE,
@@ -92,7 +92,7 @@ const BENCHMARKS: readonly ScalingBenchmark[] = [
   },
   UPDATE_PLAN_BENCHMARK,
   {
-    of: 'hosts, ten guests each',
+    itemName: 'hosts, ten guests each',
     typicalCount: 4,
     name: 'four minutes on battery, with a plan for them',
     prepare: (count, index) => {

@@ -16,11 +16,16 @@ import { measureGrowth, type PreparedRun } from './measure.ts'
 export const benchFileScaling: BenchModule = async () => [
   await measureGrowth({
     name: 'start, until the first ON is under way',
-    of: 'breadcrumbs',
+    itemName: 'breadcrumbs',
     typicalCount: 1_000,
     prepare: prepareStartup,
   }),
-  await measureGrowth({ name: 'why --journal', of: 'lines', typicalCount: 20_000, prepare: prepareJournalAnalysis }),
+  await measureGrowth({
+    name: 'why --journal',
+    itemName: 'lines',
+    typicalCount: 20_000,
+    prepare: prepareJournalAnalysis,
+  }),
 ]
 
 /**

@@ -15,7 +15,7 @@ import type { BenchModule, BenchRow } from '../row.ts'
 import { measureGrowth, memoizeBySize, type ScalingBenchmark } from './measure.ts'
 import { LargeSite, LargeSiteDaemon, largeSiteYaml, parseConfigOrThrow } from './site.ts'
 
-const HOST_SCALE = { of: 'hosts', typicalCount: 500 }
+const HOST_SCALE = { itemName: 'hosts', typicalCount: 500 }
 /** This many failed probe rounds are enough to mark each host as down and to run its safety checks a few times. */
 const FAILED_ROUNDS = 5
 const RENDER_OPTIONS = { paint: createPainter(false), columns: 100 }
@@ -23,7 +23,7 @@ const RENDER_OPTIONS = { paint: createPainter(false), columns: 100 }
 const cachedConfigYaml = memoizeBySize(largeSiteYaml)
 const cachedConfiguration = memoizeBySize((size, index) => parseConfigOrThrow(cachedConfigYaml(size, index)))
 const siteWithAllHostsUp = memoizeBySize(async (size, index) => {
-  const site = LargeSite.of(cachedConfiguration(size, index))
+  const site = LargeSite.fromConfiguration(cachedConfiguration(size, index))
   site.start()
   site.pollDevices()
   for (let round = 0; round < 5; round += 1) await site.round('life')
@@ -36,13 +36,13 @@ const siteWithAllHostsDown = memoizeBySize(async (size, index) => {
 })
 
 /** The benchmarks whose cost grows with the number of hosts. */
-const BENCHMARKS: readonly (Omit<ScalingBenchmark, 'of' | 'typicalCount'> & { readonly limitMs?: number })[] = [
+const BENCHMARKS: readonly (Omit<ScalingBenchmark, 'itemName' | 'typicalCount'> & { readonly limitMs?: number })[] = [
   { name: 'reading the configuration', prepare: (size) => ({ run: () => parseConfigOrThrow(cachedConfigYaml(size)) }) },
   {
     name: 'start',
     prepare: (size, index) =>
       withStore(() => {
-        const site = LargeSite.of(cachedConfiguration(size, index))
+        const site = LargeSite.fromConfiguration(cachedConfiguration(size, index))
         return [site, () => site.start()]
       }),
   },
@@ -50,7 +50,7 @@ const BENCHMARKS: readonly (Omit<ScalingBenchmark, 'of' | 'typicalCount'> & { re
     name: 'a check of each power device',
     prepare: (size, index) =>
       withStore(() => {
-        const site = LargeSite.of(cachedConfiguration(size, index))
+        const site = LargeSite.fromConfiguration(cachedConfiguration(size, index))
         site.start()
         return [site, () => site.pollDevices()]
       }),
@@ -112,7 +112,7 @@ const BENCHMARKS: readonly (Omit<ScalingBenchmark, 'of' | 'typicalCount'> & { re
 
 function renderPlanFromJson(text: string): string {
   const parsed = parseStateSnapshot(JSON.parse(text))
-  if (!parsed.ok) throw new Error(parsed.sentences.join('; '))
+  if (!parsed.ok) throw new Error(parsed.messages.join('; '))
   return renderPlan(previewNextDecision(parsed.snapshot), RENDER_OPTIONS)
 }
 
@@ -139,7 +139,8 @@ export const benchHostScaling: BenchModule = async () => {
   for (const { limitMs, ...benchmark } of BENCHMARKS) {
     const row = await measureGrowth({ ...HOST_SCALE, ...benchmark })
     rows.push(row)
-    if (limitMs !== undefined) rows.push(calibratedRow(`${benchmark.name}, 5,000 hosts`, row.ours, limitMs, row.unit))
+    if (limitMs !== undefined)
+      rows.push(calibratedRow(`${benchmark.name}, 5,000 hosts`, row.measured, limitMs, row.unit))
   }
   return rows
 }

@@ -23,7 +23,7 @@ const REPEATS = 4
 export type ScalingBenchmark = {
   readonly name: string
   /** The name of what is counted, such as `hosts`. `typicalCount` is the typical count. */
-  readonly of: string
+  readonly itemName: string
   readonly typicalCount: number
   /** `index` distinguishes the runs that are prepared together. */
   readonly prepare: (size: number, index: number) => PreparedRun | Promise<PreparedRun>
@@ -37,17 +37,17 @@ export type PreparedRun = { readonly run: () => unknown; readonly close?: () => 
  * memory. The pair with the median ratio is reported, because the speed of a shared machine varies by a third within
  * seconds and only consecutive runs are comparable.
  */
-export async function measureGrowth({ name, of, typicalCount, prepare }: ScalingBenchmark): Promise<BenchRow> {
+export async function measureGrowth({ name, itemName, typicalCount, prepare }: ScalingBenchmark): Promise<BenchRow> {
   // The first run is a warm-up, so that JIT compilation is not measured.
   await measureBatch(prepare, typicalCount, 1)
   const count = (await measureBatch(prepare, typicalCount, 1)) * SCALE_FACTOR < MIN_MEASUREMENT_MS ? REPEATS : 1
-  const title = `${name}, ${(typicalCount * SCALE_FACTOR).toLocaleString('en')} ${of} (peer: ${typicalCount.toLocaleString('en')})`
+  const title = `${name}, ${(typicalCount * SCALE_FACTOR).toLocaleString('en')} ${itemName} (peer: ${typicalCount.toLocaleString('en')})`
   const endMs = performance.now() + BUDGET_MS
   const pairs: MeasurementPair[] = []
   for (;;) {
-    const ours = (await measureBatch(prepare, typicalCount * SCALE_FACTOR, count)) / count
-    const peer = (await measureBatch(prepare, typicalCount, count * SCALE_FACTOR)) / (count * SCALE_FACTOR)
-    pairs.push({ ours, peer })
+    const measured = (await measureBatch(prepare, typicalCount * SCALE_FACTOR, count)) / count
+    const baseline = (await measureBatch(prepare, typicalCount, count * SCALE_FACTOR)) / (count * SCALE_FACTOR)
+    pairs.push({ measured, baseline })
     const row = rowWithMaxRatio(MAX_GROWTH, { name: title, ...medianPair(pairs), unit: 'CPU ms' })
     if (performance.now() >= endMs && (row.ok || pairs.length >= PAIRS_BEFORE_FAILURE)) return row
   }

@@ -77,15 +77,17 @@ class InstantProber {
 
   constructor(configuration: Configuration) {
     const targets = listProbeTargets(configuration)
-    const probes = Object.fromEntries(targets.map(({ kind, proves }) => [kind, this.#createFakeProbe(kind, proves)]))
+    const probes = Object.fromEntries(
+      targets.map(({ kind, livenessLevel }) => [kind, this.#createFakeProbe(kind, livenessLevel)]),
+    )
     const clock = { now: () => this.#now, pace: 1, sleep: async () => {} }
-    this.#rounds = new RoundProber({ targets, probes, clock, vantage: 'here' })
+    this.#rounds = new RoundProber({ targets, probes, clock, instanceName: 'here' })
   }
 
-  ask(round: number, says: 'life' | 'silence', now: Instant): Promise<readonly Evidence[]> {
+  runRound(round: number, says: 'life' | 'silence', now: Instant): Promise<readonly Evidence[]> {
     this.#probeResult = says
     this.#now = now
-    return this.#rounds.ask(round, INTERVAL_MS, new AbortController().signal)
+    return this.#rounds.runRound(round, INTERVAL_MS, new AbortController().signal)
   }
 
   #createFakeProbe(kind: string, proves: Evidence['proves']): Probe {
@@ -93,8 +95,8 @@ class InstantProber {
       kind,
       round: async (targets) =>
         targets.map(({ id }) => {
-          const says = id.startsWith(REFERENCE_PREFIX) ? 'life' : this.#probeResult
-          return { id, says, proves: says === 'life' ? proves : 'none', durationMs: 1, detail: says }
+          const outcome = id.startsWith(REFERENCE_PREFIX) ? 'life' : this.#probeResult
+          return { id, outcome, proves: outcome === 'life' ? proves : 'none', durationMs: 1, detail: outcome }
         }),
       close: async () => {},
     }
@@ -118,7 +120,7 @@ export class LargeSite {
     this.#round = round
   }
 
-  static of(configuration: Configuration): LargeSite {
+  static fromConfiguration(configuration: Configuration): LargeSite {
     return new LargeSite(
       new InstantProber(configuration),
       initialState(EMPTY_SNAPSHOT, toPolicy(configuration), timestampAt(0)),
@@ -149,12 +151,12 @@ export class LargeSite {
     this.#stateKeeper = new BufferedStateStore(journal, this.state)
   }
 
-  take(input: Input): void {
-    this.#stateKeeper.take(decide(this.state, input, this.now()))
+  applyInput(input: Input): void {
+    this.#stateKeeper.applyDecision(decide(this.state, input, this.now()))
   }
 
   start(): void {
-    this.take({ kind: 'started', breadcrumbs: [] })
+    this.applyInput({ kind: 'started', breadcrumbs: [] })
   }
 
   /**
@@ -174,14 +176,14 @@ export class LargeSite {
         coversAllOutlets: true,
       }
     })
-    this.take({ kind: 'devices-looked-at', devicePolls: polls })
+    this.applyInput({ kind: 'devices-looked-at', devicePolls: polls })
   }
 
   async round(probeResult: 'life' | 'silence'): Promise<void> {
     this.#nowMs += INTERVAL_MS
     this.#round += 1
-    const evidence = await this.#prober.ask(this.#round, probeResult, this.now())
-    this.take({ kind: 'round', round: this.#round, evidence })
+    const evidence = await this.#prober.runRound(this.#round, probeResult, this.now())
+    this.applyInput({ kind: 'round', round: this.#round, evidence })
   }
 }
 

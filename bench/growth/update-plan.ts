@@ -29,7 +29,7 @@ const forecastInputForGuestCount = memoizeBySize((count): UpdateForecastInput =>
 
 export const UPDATE_PLAN_BENCHMARK: ScalingBenchmark = {
   name: 'the plan of a rolling update',
-  of: 'guests',
+  itemName: 'guests',
   typicalCount: 200,
   prepare: (guests) => {
     const input = structuredClone(forecastInputForGuestCount(guests))

@@ -26,7 +26,7 @@ const deliveriesQuery = (resultMatcher: string, legend: string) => ({
 })
 
 const heartbeatState = enumStateQuery<IncomingHeartbeatStatus['state']>(
-  { name: 'proxmox_watchdog_heartbeat_in_state', label: 'state', by: 'heartbeat' },
+  { name: 'proxmox_watchdog_heartbeat_in_state', label: 'state', groupBy: 'heartbeat' },
   {
     waiting: ['not received yet', 'text'],
     well: ['ok', 'green'],
@@ -52,57 +52,58 @@ const SUBJECT_LABELS = [
 export const alertsDashboard = buildDashboard({
   uid: 'proxmox-watchdog-alerts',
   title: 'Proxmox alerts and channels',
-  about: 'Firing alerts, notification delivery and watchdog health.',
+  description: 'Firing alerts, notification delivery and watchdog health.',
   variables: [],
   sections: [
     {
       panels: [
         statPanel('Critical', STAT_SIZE, {
-          about: 'The number of watchdog alerts of this severity that are firing.',
+          description: 'The number of watchdog alerts of this severity that are firing.',
           queries: [{ expr: firingAlertsExpr('critical|emergency') }],
-          steps: ['green', [1, 'red']],
+          thresholds: ['green', [1, 'red']],
         }),
         statPanel('Warnings', STAT_SIZE, {
-          about: 'The number of watchdog alerts of this severity that are firing.',
+          description: 'The number of watchdog alerts of this severity that are firing.',
           queries: [{ expr: firingAlertsExpr('warning') }],
-          steps: ['green', [1, 'orange']],
+          thresholds: ['green', [1, 'orange']],
         }),
         statPanel('Watchdog', STAT_SIZE, {
-          about: 'Whether Prometheus can scrape every configured watchdog.',
+          description: 'Whether Prometheus can scrape every configured watchdog.',
           queries: [{ expr: `min(up${WATCHDOG_JOB_SELECTOR})` }],
           states: { 1: ['up', 'green'], 0: ['not responding', 'red'] },
-          nothing: 'not scraped',
+          noDataText: 'not scraped',
           runbook: ['ProxmoxWatchdogDown'],
         }),
         statPanel('Last successful drill', STAT_SIZE, {
-          about: 'The time since a test alert was last delivered through every channel.',
+          description: 'The time since a test alert was last delivered through every channel.',
           queries: [{ expr: 'max(proxmox_watchdog_drill_last_success_age_seconds) or vector(-1)' }],
           unit: 's',
           decimals: 0,
           states: { [-1]: ['never', 'orange'] },
-          steps: ['green', [8 * 86_400, 'orange'], [32 * 86_400, 'red']],
+          thresholds: ['green', [8 * 86_400, 'orange'], [32 * 86_400, 'red']],
           runbook: ['WatchdogDrillStale', 'WatchdogDrillFailed'],
         }),
         statPanel('Queued messages', STAT_SIZE, {
-          about: 'Messages that are waiting for a channel to accept them.',
+          description: 'Messages that are waiting for a channel to accept them.',
           queries: [{ expr: 'sum(proxmox_watchdog_channel_queue_length) or vector(0)' }],
-          steps: ['green', [1, 'orange']],
+          thresholds: ['green', [1, 'orange']],
           runbook: ['WatchdogChannelFailing'],
         }),
         statPanel('Undelivered messages', STAT_SIZE, {
-          about: 'Messages that expired or were rejected permanently. Run `proxmox-watchdog alerts dead` to list them.',
+          description:
+            'Messages that expired or were rejected permanently. Run `proxmox-watchdog alerts dead` to list them.',
           queries: [{ expr: 'sum(proxmox_watchdog_channel_dead_letters) or vector(0)' }],
-          steps: ['green', [1, 'red']],
+          thresholds: ['green', [1, 'red']],
           runbook: ['WatchdogDeadLetters'],
         }),
         statPanel('Missing heartbeats', STAT_SIZE, {
-          about: 'Incoming heartbeats that are overdue or report a problem.',
+          description: 'Incoming heartbeats that are overdue or report a problem.',
           queries: [{ expr: countOrZero('proxmox_watchdog_heartbeat_in_state{state=~"missing|ill"} == 1') }],
-          steps: ['green', [1, 'red']],
+          thresholds: ['green', [1, 'red']],
           runbook: ['WatchdogHeartbeatMissing'],
         }),
         statPanel('State store', STAT_SIZE, {
-          about: 'Whether the watchdog can save its state, which it must do before it switches power.',
+          description: 'Whether the watchdog can save its state, which it must do before it switches power.',
           queries: [{ expr: 'min(proxmox_watchdog_store_writable)' }],
           states: { 1: ['writable', 'green'], 0: ['not writable', 'red'] },
           runbook: ['WatchdogStateStore'],
@@ -117,13 +118,13 @@ export const alertsDashboard = buildDashboard({
           'Watchdog alerts',
           HALF_WIDTH,
           {
-            about: 'The number of firing alerts, by severity.',
+            description: 'The number of firing alerts, by severity.',
             queries: [{ expr: 'max by (severity) (proxmox_watchdog_alerts_firing)', legend: '{{severity}}' }],
             decimals: 0,
             min: 0,
             colours: { emergency: 'dark-red', critical: 'red', warning: 'orange', info: 'blue' },
           },
-          { stacked: true, steps: true },
+          { stacked: true, stepped: true },
         ),
       ],
     },
@@ -131,39 +132,39 @@ export const alertsDashboard = buildDashboard({
       title: 'Channels and heartbeats',
       panels: [
         timelinePanel('Channels', HALF_WIDTH, {
-          about: 'Whether each channel accepted its last message.',
+          description: 'Whether each channel accepted its last message.',
           queries: [queryByChannel('proxmox_watchdog_channel_up')],
           states: { 1: ['ok', 'green'], 0: ['failing', 'red'] },
-          nothing: 'No channels configured',
+          noDataText: 'No channels configured',
           runbook: ['WatchdogChannelFailing'],
         }),
         timeSeriesPanel(
           'Deliveries',
           HALF_WIDTH,
           {
-            about: 'Successful and failed delivery attempts per channel.',
+            description: 'Successful and failed delivery attempts per channel.',
             queries: [
               deliveriesQuery('result="delivered"', 'delivered'),
               deliveriesQuery('result!="delivered"', 'failed'),
             ],
             decimals: 0,
             min: 0,
-            nothing: 'No channels configured',
+            noDataText: 'No channels configured',
           },
           { bars: true },
         ),
         timeSeriesPanel('Oldest queued message', HALF_WIDTH, {
-          about: 'The age of the oldest message in each channel’s queue.',
+          description: 'The age of the oldest message in each channel’s queue.',
           queries: [queryByChannel('proxmox_watchdog_channel_oldest_queued_age_seconds')],
           unit: 's',
           min: 0,
-          nothing: 'No channels configured',
+          noDataText: 'No channels configured',
         }),
         timelinePanel('Incoming heartbeats', HALF_WIDTH, {
-          about: 'The state of each incoming heartbeat.',
+          description: 'The state of each incoming heartbeat.',
           queries: [{ expr: heartbeatState.expr, legend: '{{heartbeat}}' }],
           states: heartbeatState.states,
-          nothing: 'No heartbeats configured',
+          noDataText: 'No heartbeats configured',
           runbook: ['WatchdogHeartbeatMissing'],
         }),
       ],
@@ -172,20 +173,20 @@ export const alertsDashboard = buildDashboard({
       title: 'Watchdog process',
       panels: [
         timeSeriesPanel('Probe loop lag', THIRD_WIDTH, {
-          about: 'The delay between the scheduled and actual start of the latest probes.',
+          description: 'The delay between the scheduled and actual start of the latest probes.',
           queries: [{ expr: 'max by (instance) (proxmox_watchdog_loop_lag_seconds)', legend: '{{instance}}' }],
           unit: 's',
           min: 0,
           runbook: ['WatchdogLate'],
         }),
         timeSeriesPanel('Memory', THIRD_WIDTH, {
-          about: 'Resident memory of the process.',
+          description: 'Resident memory of the process.',
           queries: [{ expr: `process_resident_memory_bytes${WATCHDOG_JOB_SELECTOR}`, legend: '{{instance}}' }],
           unit: 'bytes',
           min: 0,
         }),
         timeSeriesPanel('CPU', THIRD_WIDTH, {
-          about: 'CPU usage of the process, relative to one core.',
+          description: 'CPU usage of the process, relative to one core.',
           queries: [
             {
               expr: `rate(process_cpu_seconds_total${WATCHDOG_JOB_SELECTOR}[$__rate_interval])`,
@@ -211,13 +212,13 @@ function firingAlertsTable(size: PanelSize) {
     ALERT_NAMES.map((name) => [name, [name.toLowerCase(), 'blue']]),
   )
   return tablePanel('Prometheus alerts', size, {
-    about: 'Alerts from the bundled rules that were firing at the end of the time range.',
+    description: 'Alerts from the bundled rules that were firing at the end of the time range.',
     queries: [
       {
         expr: `max by (alertname, severity, cluster, about, runbook) (label_replace(${subjectExpr}, "runbook", "$1", "alertname", "(.+)"))`,
       },
     ],
-    nothing: 'None firing',
+    noDataText: 'None firing',
     columns: {
       alertname: { name: 'Alert' },
       severity: {

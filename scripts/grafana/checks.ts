@@ -56,7 +56,7 @@ function buildMetricExpression(metric: string, selector: string): string {
 }
 
 const findingsPanel = timelinePanel('Findings', FULL_WIDTH, {
-  about: 'Problems found by the health checks, including those that cleared before an alert fired.',
+  description: 'Problems found by the health checks, including those that cleared before an alert fired.',
   queries: [
     {
       expr: `max without (instance, job) (${CHECK_FAILING_METRIC}{cluster=~"$cluster|"})`,
@@ -64,7 +64,7 @@ const findingsPanel = timelinePanel('Findings', FULL_WIDTH, {
     },
   ],
   states: { 1: ['failing', 'red'] },
-  nothing: NO_DATA_TEXT,
+  noDataText: NO_DATA_TEXT,
 })
 
 /**
@@ -87,7 +87,7 @@ export function buildCheckSections(
         direction === undefined ? formatMetricTitle(name) : `${formatMetricTitle(name)} (time ${direction})`,
         isAloneInRow ? FULL_WIDTH : HALF_WIDTH,
         {
-          about: help,
+          description: help,
           queries: [
             {
               expr: `max by (${groupLabels.join(', ')}) (${value})`,
@@ -98,7 +98,7 @@ export function buildCheckSections(
             },
           ],
           unit: getMetricUnit(name),
-          nothing: NO_DATA_TEXT,
+          noDataText: NO_DATA_TEXT,
           runbook: Object.keys(alerts),
         },
       )

@@ -35,61 +35,61 @@ const SECTIONS = [
   {
     panels: [
       statPanel('Tolerated node failures', STAT_SIZE, {
-        about: 'How many more nodes can fail in the worst case without the cluster losing quorum.',
+        description: 'How many more nodes can fail in the worst case without the cluster losing quorum.',
         queries: [{ expr: `min(proxmox_watchdog_cluster_quorum_margin${CLUSTER_SELECTOR})` }],
-        steps: ['red', [1, 'green']],
+        thresholds: ['red', [1, 'green']],
         runbook: ['PveMarginZero'],
       }),
       statPanel('Quorum', STAT_SIZE, {
-        about:
+        description:
           'Whether the cluster has quorum. Without quorum, guests cannot be started or changed, and HA will reset the nodes.',
         queries: [{ expr: `max(proxmox_watchdog_cluster_quorate${CLUSTER_SELECTOR})` }],
         states: { 1: ['Yes', 'green'], 0: ['Lost', 'red'] },
         runbook: ['PveQuorumLost'],
       }),
       statPanel('Nodes offline', STAT_SIZE, {
-        about: 'The number of cluster nodes that are currently offline.',
+        description: 'The number of cluster nodes that are currently offline.',
         queries: [
           { expr: `count(max by (node) (proxmox_watchdog_cluster_node_online${NODE_SELECTOR}) == 0) or vector(0)` },
         ],
-        steps: ['green', [1, 'red']],
+        thresholds: ['green', [1, 'red']],
         runbook: ['PveNodeOffline'],
       }),
       statPanel('Running guests', STAT_SIZE, {
-        about: 'The number of running VMs and containers.',
+        description: 'The number of running VMs and containers.',
         queries: [{ expr: `sum(max by (guest) (proxmox_watchdog_cluster_guest_running${NODE_SELECTOR}))` }],
         runbook: ['PveGuestDown'],
       }),
       statPanel('CPU', STAT_SIZE, {
-        about: 'CPU usage across all cores of the selected nodes.',
+        description: 'CPU usage across all cores of the selected nodes.',
         queries: [{ expr: `sum(${NODE_CPU_USAGE} * ${NODE_CORES}) / sum(${NODE_CORES})` }],
         unit: 'percentunit',
         decimals: 0,
-        steps: LOAD_THRESHOLDS,
+        thresholds: LOAD_THRESHOLDS,
       }),
       statPanel('Memory', STAT_SIZE, {
-        about: 'Memory usage across the selected nodes.',
+        description: 'Memory usage across the selected nodes.',
         queries: [{ expr: `sum(${MEMORY_USED}) / sum(${MEMORY_TOTAL})` }],
         unit: 'percentunit',
         decimals: 0,
-        steps: LOAD_THRESHOLDS,
+        thresholds: LOAD_THRESHOLDS,
       }),
       statPanel('Fullest storage', STAT_SIZE, {
-        about: 'The percentage of space used on the fullest storage.',
+        description: 'The percentage of space used on the fullest storage.',
         queries: [{ expr: `max(proxmox_watchdog_cluster_storage_used_ratio${NODE_SELECTOR})` }],
         unit: 'percentunit',
         decimals: 0,
-        steps: ['green', [0.8, 'orange'], [0.9, 'red']],
+        thresholds: ['green', [0.8, 'orange'], [0.9, 'red']],
         runbook: ['PveStorageFull'],
       }),
       statPanel('Guests without backup', STAT_SIZE, {
-        about: 'Guests that are not included in any enabled backup job.',
+        description: 'Guests that are not included in any enabled backup job.',
         queries: [
           {
             expr: `count(max by (guest) (proxmox_watchdog_cluster_guest_backed_up${CLUSTER_SELECTOR}) == 0) or vector(0)`,
           },
         ],
-        steps: ['green', [1, 'orange']],
+        thresholds: ['green', [1, 'orange']],
         runbook: ['PveGuestNotBackedUp', 'PveBackupFailed'],
       }),
     ],
@@ -101,7 +101,7 @@ const SECTIONS = [
         'CPU',
         { width: 24, height: 10 },
         {
-          about: 'CPU usage of each node, and of the whole cluster weighted by cores.',
+          description: 'CPU usage of each node, and of the whole cluster weighted by cores.',
           queries: [
             { expr: `sum(${NODE_CPU_USAGE} * ${NODE_CORES}) / sum(${NODE_CORES})`, legend: 'cluster' },
             { expr: NODE_CPU_USAGE, legend: '{{node}}' },
@@ -112,24 +112,24 @@ const SECTIONS = [
         },
       ),
       timeSeriesPanel('Memory', HALF_WIDTH, {
-        about: 'Memory usage of each node.',
+        description: 'Memory usage of each node.',
         queries: [{ expr: `${MEMORY_USED} / ${MEMORY_TOTAL}`, legend: '{{node}}' }],
         unit: 'percentunit',
         min: 0,
         max: 1,
       }),
       barGaugePanel('Busiest guests', HALF_WIDTH, {
-        about:
+        description:
           'The ten guests with the highest CPU usage at the end of the time range, as a percentage of their assigned cores.',
         queries: [{ expr: `topk(10, ${guestMetric('pve_cpu_usage_ratio')})`, legend: '{{name}}' }],
         unit: 'percentunit',
         decimals: 0,
         min: 0,
         max: 1,
-        steps: LOAD_THRESHOLDS,
+        thresholds: LOAD_THRESHOLDS,
       }),
       timeSeriesPanel('Guest network traffic', HALF_WIDTH, {
-        about: 'The total network traffic of all guests.',
+        description: 'The total network traffic of all guests.',
         queries: [
           { expr: guestThroughput('network_receive_bytes'), legend: 'received' },
           { expr: guestThroughput('network_transmit_bytes'), legend: 'sent' },
@@ -138,7 +138,7 @@ const SECTIONS = [
         min: 0,
       }),
       timeSeriesPanel('Guest disk I/O', HALF_WIDTH, {
-        about: 'The total disk throughput of all guests.',
+        description: 'The total disk throughput of all guests.',
         queries: [
           { expr: guestThroughput('disk_read_bytes'), legend: 'read' },
           { expr: guestThroughput('disk_written_bytes'), legend: 'written' },
@@ -155,7 +155,7 @@ const SECTIONS = [
         'Votes',
         HALF_WIDTH,
         {
-          about: 'Votes present and votes needed for quorum. The cluster loses quorum if too few are present.',
+          description: 'Votes present and votes needed for quorum. The cluster loses quorum if too few are present.',
           queries: [
             { expr: `max(proxmox_watchdog_cluster_votes_present${CLUSTER_SELECTOR})`, legend: 'present' },
             { expr: `max(proxmox_watchdog_cluster_votes_needed${CLUSTER_SELECTOR})`, legend: 'needed' },
@@ -165,16 +165,16 @@ const SECTIONS = [
           colours: { present: 'green', needed: 'red' },
           runbook: ['PveVotesMissing', 'PveQDeviceDown'],
         },
-        { steps: true },
+        { stepped: true },
       ),
       timelinePanel('Members', HALF_WIDTH, {
-        about: 'Cluster membership over time.',
+        description: 'Cluster membership over time.',
         queries: [{ expr: `max by (node) (proxmox_watchdog_cluster_node_online${NODE_SELECTOR})`, legend: '{{node}}' }],
         states: { 1: ['online', 'green'], 0: ['offline', 'red'] },
         runbook: ['PveNodeOffline'],
       }),
       timeSeriesPanel('Storage', HALF_WIDTH, {
-        about: 'Usage of each storage. For local storage, the fullest node is shown.',
+        description: 'Usage of each storage. For local storage, the fullest node is shown.',
         queries: [
           {
             expr: `max by (storage) (proxmox_watchdog_cluster_storage_used_ratio${NODE_SELECTOR})`,
@@ -184,7 +184,7 @@ const SECTIONS = [
         unit: 'percentunit',
         min: 0,
         max: 1,
-        steps: ['transparent', [0.9, 'red']],
+        thresholds: ['transparent', [0.9, 'red']],
         runbook: ['PveStorageFull'],
       }),
       nodesTable(HALF_WIDTH),
@@ -195,14 +195,18 @@ const SECTIONS = [
 export const clusterDashboard = buildDashboard({
   uid: 'proxmox-watchdog-cluster',
   title: 'Proxmox cluster',
-  about: 'Quorum, health check results, and the state and load of nodes, guests and storage.',
+  description: 'Quorum, health check results, and the state and load of nodes, guests and storage.',
   variables: [
-    labelVariable({ name: 'cluster', label: 'Cluster', values: 'proxmox_watchdog_cluster_quorum_margin, cluster' }),
+    labelVariable({
+      name: 'cluster',
+      label: 'Cluster',
+      labelValuesQuery: 'proxmox_watchdog_cluster_quorum_margin, cluster',
+    }),
     labelVariable({
       name: 'node',
       label: 'Node',
-      values: 'proxmox_watchdog_cluster_node_online{cluster="$cluster"}, node',
-      many: 'each',
+      labelValuesQuery: 'proxmox_watchdog_cluster_node_online{cluster="$cluster"}, node',
+      multiSelect: 'each',
     }),
   ],
   sections: [...SECTIONS, ...buildCheckSections(JSON.stringify(SECTIONS))],
@@ -212,7 +216,7 @@ function nodesTable(size: PanelSize) {
   const yesNoStates = { 1: ['yes', 'orange'], 0: ['no', 'text'] } as const
   const queryByNode = (metric: string) => ({ expr: `max by (node) (${metric}${NODE_SELECTOR})` })
   return tablePanel('Nodes', size, {
-    about: 'The state of each node at the end of the time range.',
+    description: 'The state of each node at the end of the time range.',
     queries: [
       queryByNode('proxmox_watchdog_cluster_node_online'),
       queryByNode('proxmox_watchdog_cluster_losing_costs_quorum'),

@@ -11,7 +11,7 @@ export type DashboardSection = { readonly title?: string; readonly panels: reado
 export type DashboardSpec = {
   readonly uid: string
   readonly title: string
-  readonly about: string
+  readonly description: string
   readonly variables: readonly Variable[]
   readonly sections: readonly DashboardSection[]
 }
@@ -20,11 +20,11 @@ export type DashboardSpec = {
  * Builds an importable dashboard. It lays out the panels and adds the links, annotations and variables that all
  * dashboards share.
  */
-export function buildDashboard({ uid, title, about, variables, sections }: DashboardSpec): Dashboard {
+export function buildDashboard({ uid, title, description, variables, sections }: DashboardSpec): Dashboard {
   return {
     uid,
     title,
-    description: about,
+    description,
     tags: [DASHBOARD_TAG],
     schemaVersion: SCHEMA_VERSION,
     editable: true,
@@ -103,17 +103,17 @@ type LabelVariableSpec = {
   readonly name: string
   readonly label: string
   /** The argument of `label_values`, in the form `metric{...}, label`. */
-  readonly values: string
+  readonly labelValuesQuery: string
   /**
    * Allows multiple selection. "All" either expands to each value, or matches everything, including series without the
    * label.
    */
-  readonly many?: 'each' | 'matches all'
+  readonly multiSelect?: 'each' | 'matches all'
 }
 
 /** Builds a dashboard variable that filters the panels. */
-export function labelVariable({ name, label, values, many }: LabelVariableSpec): Variable {
-  const query = `label_values(${values})`
+export function labelVariable({ name, label, labelValuesQuery, multiSelect }: LabelVariableSpec): Variable {
+  const query = `label_values(${labelValuesQuery})`
   return {
     name,
     label,
@@ -123,10 +123,10 @@ export function labelVariable({ name, label, values, many }: LabelVariableSpec):
     // Refresh when the time range changes, so that values from the past are offered too.
     refresh: 2,
     sort: 7,
-    multi: many !== undefined,
-    includeAll: many !== undefined,
-    ...(many === undefined ? {} : { current: { text: ['All'], value: ['$__all'] } }),
-    ...(many === 'matches all' ? { allValue: '.*' } : {}),
+    multi: multiSelect !== undefined,
+    includeAll: multiSelect !== undefined,
+    ...(multiSelect === undefined ? {} : { current: { text: ['All'], value: ['$__all'] } }),
+    ...(multiSelect === 'matches all' ? { allValue: '.*' } : {}),
   }
 }
 

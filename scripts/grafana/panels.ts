@@ -17,8 +17,8 @@ export type FieldOptions = {
   readonly min?: number
   readonly max?: number
   /** The text to show instead of "No data". */
-  readonly nothing?: string
-  readonly steps?: Thresholds
+  readonly noDataText?: string
+  readonly thresholds?: Thresholds
   readonly states?: StateMappings
   /** Fixed colours for individual series, keyed by legend. */
   readonly colours?: Readonly<Record<string, string>>
@@ -26,7 +26,7 @@ export type FieldOptions = {
 
 export type PanelSpec = FieldOptions & {
   /** The description shown in the tooltip of the panel's info icon. */
-  readonly about: string
+  readonly description: string
   readonly queries: readonly Query[]
   /** Related alerts. The panel links to their sections in the runbook. */
   readonly runbook?: readonly string[]
@@ -54,14 +54,14 @@ export function statPanel(title: string, size: PanelSize, spec: PanelSpec): Size
   return buildPanel('stat', title, size, spec, options, {}, 'instant')
 }
 
-type TimeSeriesDrawOptions = { readonly stacked?: boolean; readonly bars?: boolean; readonly steps?: boolean }
+type TimeSeriesDrawOptions = { readonly stacked?: boolean; readonly bars?: boolean; readonly stepped?: boolean }
 
 /** Builds a time series panel whose legend shows the mean, maximum and last value. */
 export function timeSeriesPanel(
   title: string,
   size: PanelSize,
   spec: PanelSpec,
-  { stacked, bars, steps }: TimeSeriesDrawOptions = {},
+  { stacked, bars, stepped }: TimeSeriesDrawOptions = {},
 ): SizedPanel {
   const options: PanelTypes['timeseries']['options'] = {
     legend: { calcs: ['mean', 'max', 'lastNotNull'], displayMode: 'table', placement: 'bottom', showLegend: true },
@@ -69,13 +69,13 @@ export function timeSeriesPanel(
   }
   const style: PanelTypes['timeseries']['style'] = {
     drawStyle: bars ? 'bars' : 'line',
-    lineInterpolation: steps ? 'stepAfter' : 'linear',
+    lineInterpolation: stepped ? 'stepAfter' : 'linear',
     lineWidth: bars ? 0 : 2,
     fillOpacity: bars ? 80 : stacked ? 30 : 8,
     showPoints: 'never',
     spanNulls: false,
     stacking: { mode: stacked || bars ? 'normal' : 'none', group: 'A' },
-    thresholdsStyle: { mode: spec.steps === undefined ? 'off' : 'dashed' },
+    thresholdsStyle: { mode: spec.thresholds === undefined ? 'off' : 'dashed' },
   }
   return buildPanel('timeseries', title, size, spec, options, style, 'range')
 }
@@ -146,7 +146,7 @@ export function tablePanel(
   ]
   const { panel } = buildPanel('table', title, size, spec, options, style, 'table')
   const overrides = Object.values(spec.columns).map(({ name, link, ...fieldOptions }) => {
-    const isColoured = fieldOptions.steps !== undefined || fieldOptions.states !== undefined
+    const isColoured = fieldOptions.thresholds !== undefined || fieldOptions.states !== undefined
     const properties = [
       ...Object.entries(buildFieldConfig(fieldOptions)).map(([id, value]) => ({ id, value })),
       ...(isColoured ? [{ id: 'custom.cellOptions', value: { type: 'color-text' } }] : []),
@@ -181,7 +181,7 @@ function buildPanel<Name extends keyof PanelTypes>(
   const panel: Panel = {
     type,
     title,
-    description: spec.about,
+    description: spec.description,
     datasource: DATA_SOURCE,
     targets: spec.queries.map((query, index) => queryTarget(query, index, mode)),
     options: { ...options },
@@ -215,8 +215,8 @@ function buildFieldConfig({
   decimals,
   min,
   max,
-  nothing,
-  steps,
+  noDataText,
+  thresholds: steps,
   states,
 }: FieldOptions): Omit<FieldConfig, 'custom'> {
   const [base, ...thresholds] = steps ?? [NEUTRAL_COLOUR]
@@ -225,7 +225,7 @@ function buildFieldConfig({
     ...(decimals === undefined ? {} : { decimals }),
     ...(min === undefined ? {} : { min }),
     ...(max === undefined ? {} : { max }),
-    ...(nothing === undefined ? {} : { noValue: nothing }),
+    ...(noDataText === undefined ? {} : { noValue: noDataText }),
     ...(states === undefined ? {} : { mappings: [{ type: 'value', options: valueMappings(states) }] }),
     thresholds: {
       mode: 'absolute',

@@ -15,33 +15,33 @@ const STAT_SIZE: PanelSize = { width: 6, height: 4 }
 const HALF_WIDTH: PanelSize = { width: 12, height: 8 }
 
 const hostVerdictState = enumStateQuery<Verdict>(
-  { name: 'proxmox_watchdog_host_verdict', label: 'verdict', where: HOST_MATCHERS, by: 'host' },
+  { name: 'proxmox_watchdog_host_verdict', label: 'verdict', where: HOST_MATCHERS, groupBy: 'host' },
   { up: ['up', 'green'], wedged: ['wedged', 'orange'], down: ['down', 'red'], unknown: ['unknown', 'text'] },
 )
 
 export const powerDashboard = buildDashboard({
   uid: 'proxmox-watchdog-power',
   title: 'Proxmox hosts and power',
-  about: 'Host state, power draw, power cycles, and the safety guards that blocked power cycles.',
+  description: 'Host state, power draw, power cycles, and the safety guards that blocked power cycles.',
   variables: [
     labelVariable({
       name: 'cluster',
       label: 'Cluster',
-      values: 'proxmox_watchdog_host_up, cluster',
-      many: 'matches all',
+      labelValuesQuery: 'proxmox_watchdog_host_up, cluster',
+      multiSelect: 'matches all',
     }),
     labelVariable({
       name: 'host',
       label: 'Host',
-      values: 'proxmox_watchdog_host_up{cluster=~"$cluster"}, host',
-      many: 'matches all',
+      labelValuesQuery: 'proxmox_watchdog_host_up{cluster=~"$cluster"}, host',
+      multiSelect: 'matches all',
     }),
   ],
   sections: [
     {
       panels: [
         statPanel('Unhealthy hosts', STAT_SIZE, {
-          about: 'Hosts that are failing their probes, excluding those in maintenance or turned off on purpose.',
+          description: 'Hosts that are failing their probes, excluding those in maintenance or turned off on purpose.',
           queries: [
             {
               expr: countOrZero(
@@ -49,18 +49,18 @@ export const powerDashboard = buildDashboard({
               ),
             },
           ],
-          steps: ['green', [1, 'red']],
+          thresholds: ['green', [1, 'red']],
           runbook: ['ProxmoxHostDown', 'ProxmoxHostWedged'],
         }),
         statPanel('Power cycles', STAT_SIZE, {
-          about: 'The number of power cycles in the time range.',
+          description: 'The number of power cycles in the time range.',
           queries: [{ expr: `sum(${POWER_CYCLES_EXPR})` }],
           decimals: 0,
-          steps: ['green', [1, 'orange']],
+          thresholds: ['green', [1, 'orange']],
           runbook: ['ProxmoxPowerCycle'],
         }),
         statPanel('Hosts that need attention', STAT_SIZE, {
-          about: 'Hosts that have reached their power cycle limit or appear to be mapped to the wrong outlet.',
+          description: 'Hosts that have reached their power cycle limit or appear to be mapped to the wrong outlet.',
           queries: [
             {
               expr: countOrZero(
@@ -68,41 +68,41 @@ export const powerDashboard = buildDashboard({
               ),
             },
           ],
-          steps: ['green', [1, 'red']],
+          thresholds: ['green', [1, 'red']],
           runbook: ['ProxmoxMaxPowerCycles', 'OutletMappingSuspect'],
         }),
         statPanel('Power draw', STAT_SIZE, {
-          about: 'The total power draw of all metered outlets.',
+          description: 'The total power draw of all metered outlets.',
           queries: [{ expr: `sum(max by (${OUTLET_LABELS}) (proxmox_watchdog_outlet_power_watts{${HOST_MATCHERS}}))` }],
           unit: 'watt',
           decimals: 0,
-          nothing: 'not measured',
+          noDataText: 'not measured',
         }),
         statPanel('Mode', STAT_SIZE, {
-          about: 'In dry-run mode, the watchdog only reports what it would do.',
+          description: 'In dry-run mode, the watchdog only reports what it would do.',
           queries: [{ expr: 'max(proxmox_watchdog_mode_info{mode="act"})' }],
           states: { 1: ['act', 'green'], 0: ['dry-run', 'orange'] },
           runbook: ['WatchdogDryRunForced'],
         }),
         statPanel('Blocked power cycles', STAT_SIZE, {
-          about: 'How often a safety guard blocked a power cycle in the time range.',
+          description: 'How often a safety guard blocked a power cycle in the time range.',
           queries: [{ expr: `sum(${GUARD_REFUSALS_EXPR}) or vector(0)` }],
           decimals: 0,
           runbook: ['ProxmoxRecoveryHeld'],
         }),
         statPanel('Power-on overdue', STAT_SIZE, {
-          about:
+          description:
             'How long an outlet has stayed off after it should have been turned back on. Any value above 0 needs attention.',
           queries: [{ expr: 'max(proxmox_watchdog_power_operation_on_overdue_seconds)' }],
           unit: 's',
           decimals: 0,
-          steps: ['green', [1, 'red']],
+          thresholds: ['green', [1, 'red']],
           runbook: ['ProxmoxOutletNotOn'],
         }),
         statPanel('Power devices not responding', STAT_SIZE, {
-          about: 'A host cannot be power-cycled while its power device is not responding.',
+          description: 'A host cannot be power-cycled while its power device is not responding.',
           queries: [{ expr: countOrZero('max by (device) (proxmox_watchdog_power_device_up) == 0') }],
-          steps: ['green', [1, 'red']],
+          thresholds: ['green', [1, 'red']],
           runbook: ['PowerDeviceUnreachable'],
         }),
       ],
@@ -111,25 +111,25 @@ export const powerDashboard = buildDashboard({
       title: 'Over time',
       panels: [
         timelinePanel('Hosts', HALF_WIDTH, {
-          about: 'The state of each host. "Wedged" means that its kernel responds but its services do not.',
+          description: 'The state of each host. "Wedged" means that its kernel responds but its services do not.',
           queries: [{ expr: hostVerdictState.expr, legend: '{{host}}' }],
           states: hostVerdictState.states,
           runbook: ['ProxmoxHostDown'],
         }),
         timelinePanel('Outlets', HALF_WIDTH, {
-          about: 'The on/off state of each outlet over time.',
+          description: 'The on/off state of each outlet over time.',
           queries: [
             { expr: `max by (${OUTLET_LABELS}) (proxmox_watchdog_outlet_on{${HOST_MATCHERS}})`, legend: OUTLET_LEGEND },
           ],
           states: { 1: ['on', 'green'], 0: ['off', 'red'] },
-          nothing: 'No outlet data',
+          noDataText: 'No outlet data',
           runbook: ['OutletSwitchedByPerson'],
         }),
         timeSeriesPanel(
           'Power',
           { width: 24, height: 9 },
           {
-            about: 'The power draw of each outlet, stacked so that the top line is the total.',
+            description: 'The power draw of each outlet, stacked so that the top line is the total.',
             queries: [
               {
                 expr: `max by (${OUTLET_LABELS}) (proxmox_watchdog_outlet_power_watts{${HOST_MATCHERS}})`,
@@ -138,7 +138,7 @@ export const powerDashboard = buildDashboard({
             ],
             unit: 'watt',
             min: 0,
-            nothing: 'No metered outlets',
+            noDataText: 'No metered outlets',
             runbook: ['KasaOutletHighPower'],
           },
           { stacked: true },
@@ -149,26 +149,26 @@ export const powerDashboard = buildDashboard({
       title: 'Power cycles and guards',
       panels: [
         barGaugePanel('Power cycles by host', HALF_WIDTH, {
-          about: 'The number of power cycles in the time range.',
+          description: 'The number of power cycles in the time range.',
           queries: [{ expr: `sum by (host) (${POWER_CYCLES_EXPR})`, legend: '{{host}}' }],
           decimals: 0,
           min: 0,
-          steps: ['green', [1, 'orange'], [5, 'red']],
+          thresholds: ['green', [1, 'orange'], [5, 'red']],
           runbook: ['ProxmoxMaxPowerCycles'],
         }),
         barGaugePanel('Blocked power cycles by guard', HALF_WIDTH, {
-          about:
+          description:
             'The number of power cycles that each safety guard blocked in the time range. Run `proxmox-watchdog explain HOST` for details.',
           queries: [
             { expr: orPlaceholderSeries(`sum by (guard) (${GUARD_REFUSALS_EXPR})`, 'guard'), legend: '{{guard}}' },
           ],
           decimals: 0,
           min: 0,
-          steps: ['text', [1, 'blue']],
+          thresholds: ['text', [1, 'blue']],
           runbook: ['ProxmoxRecoveryHeld'],
         }),
         timelinePanel('Blocking guards', HALF_WIDTH, {
-          about: 'Periods during which a safety guard blocked a power cycle, by host.',
+          description: 'Periods during which a safety guard blocked a power cycle, by host.',
           queries: [
             {
               expr: orPlaceholderSeries(
@@ -182,7 +182,8 @@ export const powerDashboard = buildDashboard({
           runbook: ['ProxmoxRecoveryHeld'],
         }),
         timeSeriesPanel('Probe duration', HALF_WIDTH, {
-          about: 'The duration of each host’s slowest probe. A probe that gets no response runs until it times out.',
+          description:
+            'The duration of each host’s slowest probe. A probe that gets no response runs until it times out.',
           queries: [
             { expr: `max by (host) (proxmox_watchdog_probe_duration_seconds{${HOST_MATCHERS}})`, legend: '{{host}}' },
           ],

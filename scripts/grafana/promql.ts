@@ -1,11 +1,11 @@
 import type { StateMappings } from './panels.ts'
 
 /**
- * Converts a metric that is 1 for the current state and 0 for all others into one number per `by` label. Returns the
+ * Converts a metric that is 1 for the current state and 0 for all others into one number per `groupBy` label. Returns the
  * expression and the mapping from numbers to states.
  */
 export function enumStateQuery<Name extends string>(
-  metric: { readonly name: string; readonly label: string; readonly where?: string; readonly by: string },
+  metric: { readonly name: string; readonly label: string; readonly where?: string; readonly groupBy: string },
   states: Readonly<Record<Name, readonly [text: string, colour: string]>>,
 ): { readonly expr: string; readonly states: StateMappings } {
   const stateEntries = Object.entries<readonly [string, string]>(states)
@@ -14,7 +14,7 @@ export function enumStateQuery<Name extends string>(
     ([state], index) => `${metric.name}{${metric.label}="${state}"${where}} * ${index}`,
   )
   return {
-    expr: `max by (${metric.by}) (${stateExprs.join(' or ')})`,
+    expr: `max by (${metric.groupBy}) (${stateExprs.join(' or ')})`,
     states: Object.fromEntries(stateEntries.map(([, mapping], index) => [index, mapping])),
   }
 }

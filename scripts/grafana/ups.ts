@@ -14,7 +14,7 @@ const STAT_SIZE: PanelSize = { width: 6, height: 4 }
 const HALF_WIDTH: PanelSize = { width: 12, height: 8 }
 
 const hostStepQuery = enumStateQuery<OutageHostStep>(
-  { name: 'proxmox_watchdog_power_failure_host_step', label: 'step', by: 'host' },
+  { name: 'proxmox_watchdog_power_failure_host_step', label: 'step', groupBy: 'host' },
   {
     running: ['running', 'green'],
     preparing: ['preparing', 'yellow'],
@@ -30,41 +30,48 @@ const hostStepQuery = enumStateQuery<OutageHostStep>(
 export const upsDashboard = buildDashboard({
   uid: 'proxmox-watchdog-ups',
   title: 'Proxmox UPS',
-  about: 'Battery runtime, the time needed for a full shutdown, and power failure history.',
-  variables: [labelVariable({ name: 'ups', label: 'UPS', values: 'proxmox_watchdog_ups_heard, ups', many: 'each' })],
+  description: 'Battery runtime, the time needed for a full shutdown, and power failure history.',
+  variables: [
+    labelVariable({
+      name: 'ups',
+      label: 'UPS',
+      labelValuesQuery: 'proxmox_watchdog_ups_heard, ups',
+      multiSelect: 'each',
+    }),
+  ],
   sections: [
     {
       panels: [
         statPanel('Power source', STAT_SIZE, {
-          about:
+          description:
             'Whether the UPS is on mains or battery. If it stops responding while on battery, it is assumed to still be on battery.',
           queries: [queryByUps('proxmox_watchdog_ups_on_battery')],
           states: { 0: ['mains', 'green'], 1: ['battery', 'red'] },
-          nothing: 'unknown',
+          noDataText: 'unknown',
           runbook: ['UpsOnBattery', 'UpsNotHeard'],
         }),
         statPanel('Charge', STAT_SIZE, {
-          about: 'The battery charge level.',
+          description: 'The battery charge level.',
           queries: [queryByUps('network_ups_tools_battery_charge')],
           unit: 'percent',
           decimals: 0,
-          steps: ['red', [30, 'orange'], [70, 'green']],
+          thresholds: ['red', [30, 'orange'], [70, 'green']],
           runbook: ['UpsLowBattery'],
         }),
         statPanel('Battery runtime', STAT_SIZE, {
-          about: 'The remaining runtime at the current load, as estimated by the UPS.',
+          description: 'The remaining runtime at the current load, as estimated by the UPS.',
           queries: [queryByUps('network_ups_tools_battery_runtime')],
           unit: 's',
           decimals: 0,
-          steps: ['red', [300, 'orange'], [600, 'green']],
+          thresholds: ['red', [300, 'orange'], [600, 'green']],
         }),
         statPanel('Runtime margin', STAT_SIZE, {
-          about: 'The runtime left after a full shutdown. A negative value means that the battery is too small.',
+          description: 'The runtime left after a full shutdown. A negative value means that the battery is too small.',
           queries: [queryByUps('proxmox_watchdog_ups_budget_margin_seconds')],
           unit: 's',
           decimals: 0,
-          nothing: 'no power failure planned',
-          steps: ['red', [0, 'green']],
+          noDataText: 'no power failure planned',
+          thresholds: ['red', [0, 'green']],
           runbook: ['UpsBudgetTooSmall'],
         }),
       ],
@@ -73,14 +80,14 @@ export const upsDashboard = buildDashboard({
       title: 'Battery and load',
       panels: [
         timeSeriesPanel('Charge', HALF_WIDTH, {
-          about: 'The battery charge level.',
+          description: 'The battery charge level.',
           queries: [queryByUps('network_ups_tools_battery_charge')],
           unit: 'percent',
           min: 0,
           max: 100,
         }),
         timeSeriesPanel('Runtime and shutdown time', HALF_WIDTH, {
-          about: 'Battery runtime compared with the time needed to shut down everything that the UPS powers.',
+          description: 'Battery runtime compared with the time needed to shut down everything that the UPS powers.',
           queries: [
             labelledUpsQuery('network_ups_tools_battery_runtime', 'runtime'),
             labelledUpsQuery('proxmox_watchdog_ups_budget_need_seconds', 'needed'),
@@ -90,18 +97,18 @@ export const upsDashboard = buildDashboard({
           runbook: ['UpsBudgetTooSmall'],
         }),
         timeSeriesPanel('Load', HALF_WIDTH, {
-          about: 'The load as a percentage of the UPS capacity.',
+          description: 'The load as a percentage of the UPS capacity.',
           queries: [queryByUps('network_ups_tools_ups_load')],
           unit: 'percent',
           min: 0,
-          steps: ['transparent', [90, 'red']],
+          thresholds: ['transparent', [90, 'red']],
           runbook: ['UpsOverload'],
         }),
         timeSeriesPanel('Voltage', HALF_WIDTH, {
-          about: 'Mains voltage, if the UPS reports it.',
+          description: 'Mains voltage, if the UPS reports it.',
           queries: [queryByUps('network_ups_tools_input_voltage')],
           unit: 'volt',
-          nothing: 'Not reported by the UPS',
+          noDataText: 'Not reported by the UPS',
         }),
       ],
     },
@@ -109,13 +116,13 @@ export const upsDashboard = buildDashboard({
       title: 'Power failures',
       panels: [
         timelinePanel('Power', HALF_WIDTH, {
-          about: 'Periods during which each UPS was on battery.',
+          description: 'Periods during which each UPS was on battery.',
           queries: [queryByUps('proxmox_watchdog_ups_on_battery')],
           states: { 0: ['mains', 'green'], 1: ['battery', 'red'] },
           runbook: ['PowerFailure'],
         }),
         timelinePanel('Hosts', HALF_WIDTH, {
-          about: 'Each host’s progress through the power failure plan.',
+          description: 'Each host’s progress through the power failure plan.',
           queries: [{ expr: hostStepQuery.expr, legend: '{{host}}' }],
           states: hostStepQuery.states,
           runbook: ['PowerFailureHost', 'PowerHostNotBack'],

@@ -18,18 +18,18 @@ async function takeScreenshot(page: Page, name: string): Promise<void> {
 /** Adds a month of history for the simulated hosts, with one short outage and one night of updates. */
 async function addHistory(site: PageSite): Promise<void> {
   const DAY_MS = 86_400_000
-  const { about } = site.daemon
+  const { info } = site.daemon
   const today = Math.floor(site.daemon.now().wallMs / DAY_MS)
   const days = site.daemon.state().policy.hosts.flatMap(({ name: host }) =>
     Array.from({ length: 29 }, (_, index) => {
       const downMs = host === 'pve3' && index === 17 ? 780_000 : 0
       const plannedMs = host !== 'nas' && index === 8 ? 300_000 : 0
       const upMs = DAY_MS - downMs - plannedMs
-      return { host, day: today - 29 + index, upMs, downMs, plannedMs, seenMs: 0, samples: new Float32Array() }
+      return { host, day: today - 29 + index, upMs, downMs, plannedMs, lastSeenMs: 0, samples: new Float32Array() }
     }),
   )
   await site.stop()
-  const file = join(about.stateDirectory, 'state.sqlite')
+  const file = join(info.stateDirectory, 'state.sqlite')
   const writer = new Writer(new DatabaseSync(file), file)
   new SqliteHostDays(writer).save(days, 0)
   writer.close()
@@ -54,13 +54,13 @@ await phone.getByText('Warnings').waitFor()
 await takeScreenshot(phone, 'action')
 await phone.getByRole('button', { name: 'Cancel' }).click()
 
-await site.lab.act({ kind: 'hang', host: 'pve2' })
+await site.lab.applyAction({ kind: 'hang', host: 'pve2' })
 await desktop.getByText('Power-cycling it').waitFor()
 await desktop.getByText('HA moved').waitFor()
 await takeScreenshot(desktop, 'overview')
 
 await desktop.getByRole('heading', { name: 'All 5 hosts are up.' }).waitFor()
-await site.lab.act({ kind: 'mains-off' })
+await site.lab.applyAction({ kind: 'mains-off' })
 await phone
   .getByRole('timer')
   .filter({ hasText: /^[1-3]:/ })

@@ -53,7 +53,7 @@ export class Apt {
    * Returns the packages and dependencies that are not installed yet, according to the system or the given dpkg
    * `status` file.
    */
-  async missing(
+  async listMissingPackages(
     lists: 'system' | 'own',
     packages: readonly string[],
     status?: string,

@@ -10,14 +10,14 @@ export type Recipe = {
    */
   readonly packages: readonly (readonly string[])[]
   /** The packages to unpack without their dependencies, most of which the program does not need. */
-  readonly bare?: readonly string[]
+  readonly packagesWithoutDeps?: readonly string[]
   /**
    * Only packages and dependencies whose names start with this prefix are used. It is a prefix because the full name of
    * a kernel package changes with each update.
    */
   readonly only?: string
   /** Glob patterns of large files that no test needs. They are deleted after unpacking. */
-  readonly without?: readonly string[]
+  readonly excludedGlobs?: readonly string[]
   /** Installs a complete root file system with debootstrap into `.cache/peers/NAME/root`, in which tests can run. */
   readonly needsRootFilesystem?: true
   /** The name of an earlier recipe whose root is copied as a base, which is much faster than a second debootstrap. */
@@ -32,9 +32,9 @@ export type Recipe = {
   readonly usesBundledFonts?: true
   /**
    * A command that is run once after unpacking, to check that the program works. The program is treated as missing
-   * unless the output matches `says`.
+   * unless the output matches `expectedOutput`.
    */
-  readonly check: { readonly args: readonly string[]; readonly says: RegExp }
+  readonly check: { readonly args: readonly string[]; readonly expectedOutput: RegExp }
 }
 
 const BASE_DEBIAN_PACKAGES = [
@@ -52,11 +52,11 @@ const BASE_DEBIAN_PACKAGES = [
 export const RECIPES: readonly Recipe[] = [
   // These checks send a real ping to loopback, because an unpacked program lacks the capability that lets ordinary
   // users open a raw socket.
-  { name: 'fping', packages: [['fping']], check: { args: ['-c1', '127.0.0.1'], says: /1\/1\/0%/ } },
-  { name: 'ping', packages: [['iputils-ping']], check: { args: ['-c1', '127.0.0.1'], says: /1 received/ } },
-  { name: 'ip', packages: [['iproute2']], check: { args: ['-V'], says: /iproute2/ } },
-  { name: 'ipmitool', packages: [['ipmitool']], check: { args: ['-V'], says: /ipmitool version/ } },
-  { name: 'ipmi_sim', packages: [['openipmi']], check: { args: ['--help'], says: /config-file|IPMI/i } },
+  { name: 'fping', packages: [['fping']], check: { args: ['-c1', '127.0.0.1'], expectedOutput: /1\/1\/0%/ } },
+  { name: 'ping', packages: [['iputils-ping']], check: { args: ['-c1', '127.0.0.1'], expectedOutput: /1 received/ } },
+  { name: 'ip', packages: [['iproute2']], check: { args: ['-V'], expectedOutput: /iproute2/ } },
+  { name: 'ipmitool', packages: [['ipmitool']], check: { args: ['-V'], expectedOutput: /ipmitool version/ } },
+  { name: 'ipmi_sim', packages: [['openipmi']], check: { args: ['--help'], expectedOutput: /config-file|IPMI/i } },
   {
     name: 'fence_ipmilan',
     packages: [
@@ -64,9 +64,9 @@ export const RECIPES: readonly Recipe[] = [
       ['python3-pexpect', 'python3-pycurl'],
     ],
     // In Debian 12, one package contains all agents and depends on the client libraries of every cloud.
-    bare: ['fence-agents'],
+    packagesWithoutDeps: ['fence-agents'],
     usesSystemPython: true,
-    check: { args: ['-o', 'metadata'], says: /<resource-agent name="fence_ipmilan"/ },
+    check: { args: ['-o', 'metadata'], expectedOutput: /<resource-agent name="fence_ipmilan"/ },
   },
   // These are the fence agents for rack PDUs, the Net-SNMP programs that they run, and an snmpd that acts as the PDU.
   {
@@ -76,17 +76,17 @@ export const RECIPES: readonly Recipe[] = [
       ['fence-agents-apc-snmp', 'fence-agents-eaton-snmp', 'python3-pexpect', 'python3-pycurl'],
       ['python3-pexpect', 'python3-pycurl'],
     ],
-    bare: ['fence-agents'],
+    packagesWithoutDeps: ['fence-agents'],
     alwaysUnpacked: true,
     usesSystemPython: true,
-    check: { args: ['-o', 'metadata'], says: /<resource-agent name="fence_apc_snmp"/ },
+    check: { args: ['-o', 'metadata'], expectedOutput: /<resource-agent name="fence_apc_snmp"/ },
   },
   {
     name: 'snmpd',
     also: ['snmpget', 'snmpset', 'snmpwalk'],
     packages: [['snmpd', 'snmp']],
     alwaysUnpacked: true,
-    check: { args: ['--version'], says: /NET-SNMP version/ },
+    check: { args: ['--version'], expectedOutput: /NET-SNMP version/ },
   },
   // These packages are unpacked without their dependencies, which are needed only for web interfaces that the tests do
   // not use.
@@ -94,23 +94,23 @@ export const RECIPES: readonly Recipe[] = [
     name: 'prometheus',
     also: ['promtool'],
     packages: [],
-    bare: ['prometheus'],
-    check: { args: ['--version'], says: /prometheus, version/ },
+    packagesWithoutDeps: ['prometheus'],
+    check: { args: ['--version'], expectedOutput: /prometheus, version/ },
   },
   {
     name: 'prometheus-alertmanager',
     also: ['amtool'],
     packages: [],
-    bare: ['prometheus-alertmanager'],
-    check: { args: ['--version'], says: /alertmanager, version/ },
+    packagesWithoutDeps: ['prometheus-alertmanager'],
+    check: { args: ['--version'], expectedOutput: /alertmanager, version/ },
   },
   {
     name: 'etcd',
     also: ['etcdctl'],
     packages: [],
-    bare: ['etcd-server', 'etcd-client'],
+    packagesWithoutDeps: ['etcd-server', 'etcd-client'],
     alwaysUnpacked: true,
-    check: { args: ['--version'], says: /^etcd Version: 3/ },
+    check: { args: ['--version'], expectedOutput: /^etcd Version: 3/ },
   },
   // Tests install the watchdog in this Debian root file system, which runs systemd, just as a user would.
   {
@@ -120,9 +120,9 @@ export const RECIPES: readonly Recipe[] = [
       [...BASE_DEBIAN_PACKAGES, 'usr-is-merged'],
       BASE_DEBIAN_PACKAGES,
     ],
-    bare: ['debootstrap'],
+    packagesWithoutDeps: ['debootstrap'],
     needsRootFilesystem: true,
-    check: { args: ['--version'], says: /^systemd \d/ },
+    check: { args: ['--version'], expectedOutput: /^systemd \d/ },
   },
   // This root file system adds the software of a Proxmox host or guest. Tests log in to it, update it and reboot it.
   {
@@ -130,13 +130,13 @@ export const RECIPES: readonly Recipe[] = [
     packages: [['openssh-server', 'dbus', 'python3', 'python3-apt', 'curl', 'iproute2', 'ifupdown2']],
     needsRootFilesystem: true,
     basedOn: 'systemctl',
-    check: { args: ['--version'], says: /^apt \d/ },
+    check: { args: ['--version'], expectedOutput: /^apt \d/ },
   },
   {
     name: 'kubectl',
     packages: [['kubernetes-client']],
     alwaysUnpacked: true,
-    check: { args: ['version', '--client'], says: /Client Version/ },
+    check: { args: ['version', '--client'], expectedOutput: /Client Version/ },
   },
   {
     name: 'ansible-playbook',
@@ -144,41 +144,41 @@ export const RECIPES: readonly Recipe[] = [
     packages: [['ansible-core', 'ansible-lint']],
     alwaysUnpacked: true,
     usesSystemPython: true,
-    check: { args: ['--version'], says: /ansible-playbook \[core/ },
+    check: { args: ['--version'], expectedOutput: /ansible-playbook \[core/ },
   },
-  { name: 'shellcheck', packages: [['shellcheck']], check: { args: ['--version'], says: /ShellCheck/ } },
+  { name: 'shellcheck', packages: [['shellcheck']], check: { args: ['--version'], expectedOutput: /ShellCheck/ } },
   // These tools build, store and run container images.
   {
     name: 'podman',
     also: ['buildah', 'skopeo', 'docker-registry', 'conmon', 'runc'],
     packages: [['podman', 'buildah', 'skopeo', 'docker-registry', 'conmon', 'runc']],
     alwaysUnpacked: true,
-    check: { args: ['--version'], says: /podman version/ },
+    check: { args: ['--version'], expectedOutput: /podman version/ },
   },
   {
     name: 'qemu-system-x86_64',
     also: ['qemu-ga'],
     packages: [['qemu-system-x86', 'qemu-guest-agent']],
-    bare: ['qemu-guest-agent', 'qemu-system-common', 'qemu-system-data', 'seabios'],
+    packagesWithoutDeps: ['qemu-guest-agent', 'qemu-system-common', 'qemu-system-data', 'seabios'],
     alwaysUnpacked: true,
-    check: { args: ['--version'], says: /QEMU emulator version/ },
+    check: { args: ['--version'], expectedOutput: /QEMU emulator version/ },
   },
   // QEMU boots Debian's kernel and modules, with a static busybox as the whole userland.
   {
     name: 'busybox',
     packages: [['linux-image-amd64']],
     only: 'linux-image-',
-    bare: ['busybox-static'],
-    without: ['{usr/,}lib/modules/*/kernel/{sound,drivers/{gpu,media,iio,infiniband,staging,net/wireless}}'],
+    packagesWithoutDeps: ['busybox-static'],
+    excludedGlobs: ['{usr/,}lib/modules/*/kernel/{sound,drivers/{gpu,media,iio,infiniband,staging,net/wireless}}'],
     alwaysUnpacked: true,
-    check: { args: ['--help'], says: /BusyBox v/ },
+    check: { args: ['--help'], expectedOutput: /BusyBox v/ },
   },
   // These are the packages involved in booting a host. Tests overlay them on the root file system of the `apt-get`
   // recipe, which provides their other libraries.
   {
     name: 'grub-editenv',
     packages: [['libdevmapper1.02.1']],
-    bare: [
+    packagesWithoutDeps: [
       ...[
         'grub-common',
         'grub2-common',
@@ -191,27 +191,27 @@ export const RECIPES: readonly Recipe[] = [
       ...['ovmf', 'dosfstools', 'lvm2', 'libaio1', 'libdevmapper-event1.02.1', 'dkms'],
     ],
     alwaysUnpacked: true,
-    check: { args: ['--version'], says: /\(GRUB\)/ },
+    check: { args: ['--version'], expectedOutput: /\(GRUB\)/ },
   },
-  { name: 'sshd', packages: [['openssh-server']], check: { args: ['-?'], says: /OpenSSH_/ } },
+  { name: 'sshd', packages: [['openssh-server']], check: { args: ['-?'], expectedOutput: /OpenSSH_/ } },
   // Debian's upsd keeps its certificate in an NSS database.
-  { name: 'certutil', packages: [['libnss3-tools']], check: { args: ['-H'], says: /certutil/ } },
+  { name: 'certutil', packages: [['libnss3-tools']], check: { args: ['-H'], expectedOutput: /certutil/ } },
   // These packages are unpacked rather than installed, because their install scripts would start services. The programs
   // need only their libraries.
   {
     name: 'upsd',
     also: ['dummy-ups', 'upsmon', 'upsc', 'upsrw', 'upscmd'],
     packages: [['libnss3', 'libwrap0', 'libltdl7']],
-    bare: ['nut-server', 'nut-client', 'libupsclient6'],
-    check: { args: ['-V'], says: /Network UPS Tools upsd/ },
+    packagesWithoutDeps: ['nut-server', 'nut-client', 'libupsclient6'],
+    check: { args: ['-V'], expectedOutput: /Network UPS Tools upsd/ },
   },
   {
     name: 'chromium',
     // Chromium reads files of chromium-common from its own directory, so that package is unpacked even if the system
     // has it.
     packages: [['chromium']],
-    bare: ['chromium-common', 'fonts-roboto-unhinted', 'fonts-dejavu-core'],
+    packagesWithoutDeps: ['chromium-common', 'fonts-roboto-unhinted', 'fonts-dejavu-core'],
     usesBundledFonts: true,
-    check: { args: ['--version'], says: /^Chromium \d/ },
+    check: { args: ['--version'], expectedOutput: /^Chromium \d/ },
   },
 ]

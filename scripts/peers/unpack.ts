@@ -85,7 +85,7 @@ async function fetchDebs(recipe: Recipe, apt: Apt, targetDir: string): Promise<{
     if (lists === 'system' && !Apt.systemHasPackageLists()) continue
     if (lists === 'own' && !(await apt.updatePrivateLists())) return { reason: 'apt could not fetch its package lists' }
     for (const group of recipe.packages.length > 0 ? recipe.packages : [[]]) {
-      const missingPackages = group.length > 0 ? await apt.missing(lists, group, status) : []
+      const missingPackages = group.length > 0 ? await apt.listMissingPackages(lists, group, status) : []
       if ('reason' in missingPackages) {
         reason = missingPackages.reason
         continue
@@ -94,7 +94,11 @@ async function fetchDebs(recipe: Recipe, apt: Apt, targetDir: string): Promise<{
       const mainPackage = group
         .slice(0, 1)
         .filter((name) => !missingPackages.some((packageSpec) => packageSpec.startsWith(`${name}=`)))
-      const failure = await apt.download(lists, [...mainPackage, ...missingPackages, ...(recipe.bare ?? [])], targetDir)
+      const failure = await apt.download(
+        lists,
+        [...mainPackage, ...missingPackages, ...(recipe.packagesWithoutDeps ?? [])],
+        targetDir,
+      )
       if (!failure) return null
       reason = failure.reason
     }
@@ -119,7 +123,8 @@ async function installAndVerify(
   if (failure) return failure
   rmSync(join(root, 'usr/share/doc'), { recursive: true, force: true })
   rmSync(join(root, 'usr/share/man'), { recursive: true, force: true })
-  for (const path of globSync([...(recipe.without ?? [])], { cwd: root })) rmSync(join(root, path), { recursive: true })
+  for (const path of globSync([...(recipe.excludedGlobs ?? [])], { cwd: root }))
+    rmSync(join(root, path), { recursive: true })
   if (recipe.usesBundledFonts) writeFileSync(join(root, 'fonts.conf'), FONTS_CONF)
   mkdirSync(join(workDir, 'run'))
   for (const name of [recipe.name, ...(recipe.also ?? [])]) {
@@ -129,7 +134,7 @@ async function installAndVerify(
   }
   const wrapper = join(workDir, 'run', recipe.name)
   const result = await runCommand(wrapper, recipe.check.args, { signal })
-  if (recipe.check.says.test(result.stdout + result.stderr)) return null
+  if (recipe.check.expectedOutput.test(result.stdout + result.stderr)) return null
   const lines = (result.stderr || result.stdout).trim().split('\n')
   return { reason: `${recipe.name} was unpacked but does not run here: ${lines.at(-1)}` }
 }
@@ -181,7 +186,7 @@ function recipeFingerprint(recipe: Recipe): string {
   const user = process.getuid?.() === 0 ? 'root' : 'user'
   const inputs = [
     JSON.stringify(recipe),
-    recipe.check.says.source,
+    recipe.check.expectedOutput.source,
     process.arch,
     readFileIfExists('/etc/os-release'),
     user,

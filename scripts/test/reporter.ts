@@ -43,7 +43,7 @@ export default class SummaryReporter implements Reporter {
     if (file === undefined) return
     const failed: TestWithReason[] = unhandledErrors.map((error) => ({
       name: 'an error outside of any test',
-      why: firstLine(error),
+      reason: firstLine(error),
     }))
     const skipped: TestWithReason[] = []
     let passed = 0
@@ -52,18 +52,18 @@ export default class SummaryReporter implements Reporter {
       const hookFailures = [...module.children.allSuites()].flatMap((suite) => {
         return suite
           .errors()
-          .map((error) => ({ name: `${module.relativeModuleId} > ${suite.fullName}`, why: firstLine(error) }))
+          .map((error) => ({ name: `${module.relativeModuleId} > ${suite.fullName}`, reason: firstLine(error) }))
       })
       failed.push(
-        ...module.errors().map((error) => ({ name: module.relativeModuleId, why: firstLine(error) })),
+        ...module.errors().map((error) => ({ name: module.relativeModuleId, reason: firstLine(error) })),
         ...hookFailures,
       )
       for (const test of module.children.allTests()) {
         const result = test.result()
         const name = `${module.relativeModuleId} > ${test.fullName}`
         if (result.state === 'passed') passed += 1
-        else if (result.state === 'failed') failed.push({ name, why: firstLine(result.errors[0]) })
-        else skipped.push({ name, why: this.#skipReason(module, test) })
+        else if (result.state === 'failed') failed.push({ name, reason: firstLine(result.errors[0]) })
+        else skipped.push({ name, reason: this.#skipReason(module, test) })
       }
     }
     writeFileSync(file, JSON.stringify({ passed, failed, skipped } satisfies TestRunSummary))

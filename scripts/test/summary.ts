@@ -1,4 +1,4 @@
-export type TestWithReason = { readonly name: string; readonly why: string }
+export type TestWithReason = { readonly name: string; readonly reason: string }
 
 /** The results of a test run, including the names and reasons of failed and skipped tests. */
 export type TestRunSummary = {
@@ -13,10 +13,10 @@ export const SUMMARY_FILE_VARIABLE = 'TEST_SUMMARY_FILE'
 /** Returns the summary of `npm test`, which lists the skipped and failed tests and ends with a line of counts. */
 export function formatSummary(summary: TestRunSummary): string[] {
   const lines: string[] = ['']
-  for (const [why, [first, ...others]] of Map.groupBy(summary.skipped, ({ why }) => why)) {
+  for (const [why, [first, ...others]] of Map.groupBy(summary.skipped, ({ reason }) => reason)) {
     lines.push(`skipped: ${first?.name}${others.length > 0 ? `, and ${others.length} more` : ''} (${why})`)
   }
-  for (const { name, why } of summary.failed) lines.push(`failed: ${name}${why === '' ? '' : ` (${why})`}`)
+  for (const { name, reason } of summary.failed) lines.push(`failed: ${name}${reason === '' ? '' : ` (${reason})`}`)
   lines.push(`${summary.passed} passed, ${summary.failed.length} failed, ${summary.skipped.length} skipped`)
   return lines
 }

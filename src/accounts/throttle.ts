@@ -20,7 +20,7 @@ export const PAUSE_AFTER_FAILURE_MS = 500
 export class LoginThrottle {
   readonly #clock: Clock
   /** The failures per client address, ordered from the least to the most recent attempt. */
-  readonly #failuresByAddress = new Map<string, { failures: number; lastMs: number }>()
+  readonly #failuresByAddress = new Map<string, { failures: number; lastAttemptMs: number }>()
   #queue: Promise<unknown> = Promise.resolve()
   #queuedCount = 0
 
@@ -31,13 +31,13 @@ export class LoginThrottle {
   async attempt(source: string, check: () => Promise<boolean>): Promise<Result<unknown, LoginFailure>> {
     const nowMs = this.#clock.now().monoMs
     this.#pruneOldFailures(nowMs)
-    const record = this.#failuresByAddress.get(source) ?? { failures: 0, lastMs: nowMs }
-    const waitMs = record.lastMs + delayAfterFailures(record.failures) - nowMs
+    const record = this.#failuresByAddress.get(source) ?? { failures: 0, lastAttemptMs: nowMs }
+    const waitMs = record.lastAttemptMs + delayAfterFailures(record.failures) - nowMs
     if (waitMs > 0) return throttledFailure('Too many failed logins from this address.', waitMs)
     if (this.#queuedCount >= MAX_QUEUED_LOGINS) return throttledFailure('Too many logins are in progress.', 1000)
     // The attempt is counted as a failure in advance, so that concurrent guesses are throttled too.
     record.failures += 1
-    record.lastMs = nowMs
+    record.lastAttemptMs = nowMs
     this.#failuresByAddress.delete(source)
     this.#failuresByAddress.set(source, record)
     if (!(await this.#checkSerially(check))) return failure('unauthorized', 'Incorrect username or password.')
@@ -63,8 +63,8 @@ export class LoginThrottle {
   }
 
   #pruneOldFailures(nowMs: number): void {
-    for (const [source, { lastMs }] of this.#failuresByAddress) {
-      if (nowMs - lastMs < FAILURE_RETENTION_MS) return
+    for (const [source, { lastAttemptMs }] of this.#failuresByAddress) {
+      if (nowMs - lastAttemptMs < FAILURE_RETENTION_MS) return
       this.#failuresByAddress.delete(source)
     }
   }

@@ -71,7 +71,7 @@ export const BACKUP_ROUTES = {
     method: 'GET',
     path: '/api/v1/backups',
     on: 'both',
-    says: 'Returns the backup status of each guest and job, checked against the job schedules.',
-    answer: backupsSchema,
+    description: 'Returns the backup status of each guest and job, checked against the job schedules.',
+    response: backupsSchema,
   },
 } as const satisfies Record<string, Route>

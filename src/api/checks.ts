@@ -63,7 +63,7 @@ export const CHECK_ROUTES = {
     method: 'GET',
     path: '/api/v1/checks',
     on: 'both',
-    says: 'Returns the health check results and measured values for each cluster and Backup Server.',
-    answer: checkResultListSchema,
+    description: 'Returns the health check results and measured values for each cluster and Backup Server.',
+    response: checkResultListSchema,
   },
 } as const satisfies Record<string, Route>

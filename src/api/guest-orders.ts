@@ -16,7 +16,7 @@ const COMMON_ROUTE_FIELDS = {
   method: 'POST',
   on: 'socket',
   body: guestOrderRequest,
-  answer: orderResponse,
+  response: orderResponse,
   refusalStatus: 409,
 } as const
 
@@ -24,11 +24,12 @@ export const GUEST_ORDER_ROUTES = {
   startGuest: {
     ...COMMON_ROUTE_FIELDS,
     path: '/api/v1/guests/start',
-    says: 'Starts a stopped guest that is set to start at boot and is not managed by HA. Responds once the guest is running.',
+    description:
+      'Starts a stopped guest that is set to start at boot and is not managed by HA. Responds once the guest is running.',
   },
   resumeGuest: {
     ...COMMON_ROUTE_FIELDS,
     path: '/api/v1/guests/resume',
-    says: 'Resumes a VM that is paused or frozen by an I/O error, if its storage has recovered.',
+    description: 'Resumes a VM that is paused or frozen by an I/O error, if its storage has recovered.',
   },
 } as const satisfies Record<string, Route>

@@ -74,9 +74,9 @@ export const relayResponse = z.object({
 export type HookRoute = {
   readonly method: string
   readonly path: string
-  readonly says: string
+  readonly description: string
   readonly body?: z.ZodType
-  readonly answer: z.ZodType
+  readonly response: z.ZodType
 }
 
 /** The OpenAPI descriptions of the webhooks, which are served on the HTTP port and require a token. */
@@ -84,34 +84,38 @@ export const HOOK_ROUTES = {
   alertmanager: {
     method: 'POST',
     path: '/hooks/alertmanager',
-    says: 'Receives Alertmanager webhooks (version 4). Each alert is validated separately, and unknown fields are kept.',
-    answer: hookResponse,
+    description:
+      'Receives Alertmanager webhooks (version 4). Each alert is validated separately, and unknown fields are kept.',
+    response: hookResponse,
   },
   proxmox: {
     method: 'POST',
     path: '/hooks/proxmox',
-    says: 'Receives Proxmox notifications that use the template in docs/hooks.md.',
-    answer: hookResponse,
+    description: 'Receives Proxmox notifications that use the template in docs/hooks.md.',
+    response: hookResponse,
   },
   generic: {
     method: 'POST',
     path: '/hooks/generic',
-    says: 'Receives one alert from a script or program, in the watchdog’s own format. The response lists invalid fields, but the alert is still accepted if it has a name.',
+    description:
+      'Receives one alert from a script or program, in the watchdog’s own format. The response lists invalid fields, but the alert is still accepted if it has a name.',
     body: genericAlertSchema,
-    answer: hookResponse,
+    response: hookResponse,
   },
   heartbeats: {
     method: 'POST or GET',
     path: '/heartbeats/:name',
-    says: 'Receives a heartbeat from the named sender. The body is optional, and an invalid body still counts as a heartbeat.',
+    description:
+      'Receives a heartbeat from the named sender. The body is optional, and an invalid body still counts as a heartbeat.',
     body: heartbeatBody,
-    answer: heartbeatResponse,
+    response: heartbeatResponse,
   },
   relay: {
     method: 'POST',
     path: '/relay/states',
-    says: 'Lets the other alert relay query which notifications this relay has delivered. Requires the token shared by both relays.',
+    description:
+      'Lets the other alert relay query which notifications this relay has delivered. Requires the token shared by both relays.',
     body: relayRequest,
-    answer: relayResponse,
+    response: relayResponse,
   },
 } as const satisfies Record<string, HookRoute>

@@ -91,7 +91,7 @@ const SECURITY_SCHEMES = {
 export function buildOpenApiDocument() {
   const routes = Object.entries<Route>({ ...ROUTES, ...SESSION_ROUTES })
   const hooks = Object.entries<HookRoute>(HOOK_ROUTES)
-  const { components, ofAnswer } = buildResponseSchemas([...routes, ...hooks].map(([, { answer }]) => answer))
+  const { components, ofAnswer } = buildResponseSchemas([...routes, ...hooks].map(([, { response }]) => response))
   const paths: Record<string, Record<string, object>> = {}
   const addOperation = (method: string, path: string, operation: OpenApiOperation) => {
     const { query, body, isBodyOptional, responses, ...rest } = operation
@@ -107,12 +107,12 @@ export function buildOpenApiDocument() {
     }
   }
   for (const [name, route] of routes)
-    addOperation(route.method, route.path, buildRouteOperation(name, route, ofAnswer(route.answer)))
-  for (const [name, { method, path, says, body, answer }] of hooks) {
+    addOperation(route.method, route.path, buildRouteOperation(name, route, ofAnswer(route.response)))
+  for (const [name, { method, path, description, body, response }] of hooks) {
     const hook = {
-      description: `${says}\n\n${HOOK_ACCESS_NOTE}`,
+      description: `${description}\n\n${HOOK_ACCESS_NOTE}`,
       security: [{ hookToken: [] }, { hookLogin: [] }, { hookQuery: [] }],
-      responses: { 200: { description: 'Accepted.', content: jsonContent(ofAnswer(answer)) } },
+      responses: { 200: { description: 'Accepted.', content: jsonContent(ofAnswer(response)) } },
     }
     const acceptsGet = method.includes('GET')
     addOperation('POST', path, {
@@ -217,13 +217,13 @@ const ACCESS_NOTES = {
 }
 
 function buildRouteOperation(name: string, route: Route, schema: Schema): OpenApiOperation {
-  const { on, says, query, body, stream, refusalStatus } = route
-  const accessLevel = on === 'socket' ? HTTP_ACCESS_RULES[name as SocketRoute].needs : on
+  const { on, description, query, body, stream, refusalStatus } = route
+  const accessLevel = on === 'socket' ? HTTP_ACCESS_RULES[name as SocketRoute].requiredAccess : on
   // OpenAPI 3.1 cannot describe the items of a stream, so this extension mirrors `itemSchema` from OpenAPI 3.2.
   const content = stream ? { 'text/event-stream': { 'x-itemSchema': schema } } : jsonContent(schema)
   return {
     operationId: name,
-    description: [says, ACCESS_NOTES[accessLevel], describeFormerNames(name)]
+    description: [description, ACCESS_NOTES[accessLevel], describeFormerNames(name)]
       .filter((part) => part !== '')
       .join('\n\n'),
     ...(accessLevel === 'operator' && { security: [{ token: ['operator'] }] }),

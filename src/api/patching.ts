@@ -49,8 +49,8 @@ export const PATCHING_ROUTES = {
     method: 'GET',
     path: '/api/v1/inventory',
     on: 'socket',
-    says: 'Returns the guests as an Ansible inventory, in patching order.',
-    answer: z.object({
+    description: 'Returns the guests as an Ansible inventory, in patching order.',
+    response: z.object({
       hosts: z.array(
         z.object({ name: z.string(), groups: z.array(z.string()), vars: z.record(z.string(), z.unknown()) }),
       ),
@@ -60,27 +60,27 @@ export const PATCHING_ROUTES = {
     method: 'GET',
     path: '/api/v1/patching',
     on: 'both',
-    says: 'Lists recent guest patching runs, newest first.',
-    answer: z.object({ runs: z.array(patchRunSchema) }),
+    description: 'Lists recent guest patching runs, newest first.',
+    response: z.object({ runs: z.array(patchRunSchema) }),
   },
   reportPatching: {
     method: 'POST',
     path: '/api/v1/patching/reports',
     on: 'socket',
-    says: 'Records the progress of an Ansible run. A single summary notification is sent when the run finishes.',
+    description: 'Records the progress of an Ansible run. A single summary notification is sent when the run finishes.',
     body: patchReportSchema,
-    answer: patchingResponse,
+    response: patchingResponse,
     refusalStatus: 409,
   },
   restorePoint: {
     method: 'POST',
     path: '/api/v1/patching/restore-points',
     on: 'socket',
-    says:
+    description:
       'Takes a snapshot of a guest or finds a verified backup (`protect`), rolls the guest back (`roll-back`), or removes the ' +
       'pre-patch snapshots (`release`). Responds once the Proxmox task has finished.',
     body: restorePointRequest,
-    answer: patchingResponse.extend({
+    response: patchingResponse.extend({
       snapshot: z.string().optional(),
       wayBack: z.string().optional(),
       rollsBack: z.boolean().optional().describe('whether the guest may be rolled back automatically'),

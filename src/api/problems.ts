@@ -43,7 +43,7 @@ export const PROBLEM_ROUTES = {
     method: 'GET',
     path: '/api/v1/problems',
     on: 'both',
-    says: 'Lists current problems and planned work with their consequences, most important first.',
-    answer: z.object({ problems: z.array(problemSchema) }),
+    description: 'Lists current problems and planned work with their consequences, most important first.',
+    response: z.object({ problems: z.array(problemSchema) }),
   },
 } as const satisfies Record<string, Route>

@@ -61,10 +61,10 @@ export const REBOOT_ROUTES = {
     method: 'GET',
     path: '/api/v1/nodes/:node/reboots',
     on: 'socket',
-    says:
+    description:
       'Why a Proxmox node rebooted. `:node` is its name, `CLUSTER/NODE` (with %2F), or its configured host name. ' +
       'If the newest reboot has not been analysed yet, this request analyses it, which may take a few seconds.',
     query: rebootsQuery,
-    answer: rebootsResponse,
+    response: rebootsResponse,
   },
 } as const satisfies Record<string, Route>

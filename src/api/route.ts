@@ -9,11 +9,11 @@ export type Route = {
    * HTTP port.
    */
   readonly on: 'both' | 'socket' | 'port'
-  readonly says: string
+  readonly description: string
   readonly query?: z.ZodType
   readonly body?: z.ZodType
-  readonly answer: z.ZodType
-  /** If set, the response is an endless stream of server-sent events, each of which matches the `answer` schema. */
+  readonly response: z.ZodType
+  /** If set, the response is an endless stream of server-sent events, each of which matches the `response` schema. */
   readonly stream?: true
   /** The HTTP status of a refused request. The body then has the same schema as a successful response. */
   readonly refusalStatus?: number

@@ -35,23 +35,24 @@ export const SESSION_ROUTES = {
     method: 'GET',
     path: '/api/v1/session',
     on: 'port',
-    says: 'The caller’s identity and permissions, and the available login methods. Does not require authentication.',
-    answer: sessionSchema,
+    description:
+      'The caller’s identity and permissions, and the available login methods. Does not require authentication.',
+    response: sessionSchema,
   },
   login: {
     method: 'POST',
     path: '/api/v1/session/login',
     on: 'port',
-    says: 'Logs in with a password and sets the session cookie. The body must be sent as `application/json`.',
+    description: 'Logs in with a password and sets the session cookie. The body must be sent as `application/json`.',
     body: loginRequest,
-    answer: sessionSchema,
+    response: sessionSchema,
   },
   logout: {
     method: 'POST',
     path: '/api/v1/session/logout',
     on: 'port',
-    says: 'Ends the session.',
-    answer: sessionSchema,
+    description: 'Ends the session.',
+    response: sessionSchema,
   },
 } as const satisfies Record<string, Route>
 

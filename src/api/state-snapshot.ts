@@ -89,7 +89,7 @@ export function parseStateSnapshot(
   json: unknown,
 ):
   | { readonly ok: true; readonly snapshot: StateSnapshot }
-  | { readonly ok: false; readonly sentences: readonly string[] } {
+  | { readonly ok: false; readonly messages: readonly string[] } {
   const parsed = stateSnapshotSchema.safeParse(json)
   if (parsed.success) {
     const situation = { ...parsed.data, state: fromStoredState(parsed.data.state) }
@@ -98,5 +98,5 @@ export function parseStateSnapshot(
   const messages = parsed.error.issues
     .slice(0, 10)
     .map(({ path, message }) => `${path.join('.') || 'top level'}: ${message}`)
-  return { ok: false, sentences: messages }
+  return { ok: false, messages }
 }

@@ -64,16 +64,18 @@ export const WHAT_IF_ROUTES = {
     method: 'GET',
     path: '/api/v1/what-if',
     on: 'socket',
-    says: 'Predicts what would happen if each host failed now, with the most severe results first. Nothing is changed.',
+    description:
+      'Predicts what would happen if each host failed now, with the most severe results first. Nothing is changed.',
     query: whatIfQuery,
-    answer: z.object({ hosts: z.array(whatIfSchema) }),
+    response: z.object({ hosts: z.array(whatIfSchema) }),
   },
   whatIf: {
     method: 'GET',
     path: '/api/v1/what-if/:host',
     on: 'socket',
-    says: 'Predicts what would happen to a host, its cluster and its guests if it failed now. Nothing is changed.',
+    description:
+      'Predicts what would happen to a host, its cluster and its guests if it failed now. Nothing is changed.',
     query: whatIfQuery,
-    answer: whatIfSchema,
+    response: whatIfSchema,
   },
 } as const satisfies Record<string, Route>

@@ -14,7 +14,7 @@ import { lookUpDriver, REGISTRIES } from './registry.ts'
 
 export type DaemonComponents = {
   readonly policy: Policy
-  readonly probing: RoundProber
+  readonly prober: RoundProber
   readonly devices: readonly PowerDevice[]
   /** Sends a Wake-on-LAN packet. It is undefined if no host has `wakeOnLan` and no UPS is configured. */
   readonly wakeOnLan?: (target: WakeOnLan) => Promise<Result>
@@ -30,7 +30,7 @@ export async function createComponents(configuration: Configuration, clock: Cloc
   const [devices, probes] = await Promise.all([createDevices(configuration), createProbes(targets)])
   return {
     policy: isUnchanged ? policy : { ...policy, references: policy.references.map(markAsFallbackReference) },
-    probing: new RoundProber({ targets, probes, clock, vantage: 'here' }),
+    prober: new RoundProber({ targets, probes, clock, instanceName: 'here' }),
     devices,
     wakeOnLan: await loadWakeOnLan(configuration),
     configuration,
@@ -75,8 +75,8 @@ export function listProbeTargets({ hosts, references }: Configuration): RoundTar
 }
 
 function toProbeTarget(owner: string, address: string, probe: ProbeConfiguration): RoundTarget {
-  const { name, kind, settings, proves } = probe
-  return { of: owner, name, kind, address, settings, proves }
+  const { name, kind, settings, proves: livenessLevel } = probe
+  return { owner, name, kind, address, settings, livenessLevel }
 }
 
 const markAsFallbackReference = (reference: ReferencePolicy): ReferencePolicy => ({ ...reference, standsIn: true })

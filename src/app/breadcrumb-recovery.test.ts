@@ -42,7 +42,7 @@ function opened({ payable = () => true }: { payable?: (outlet: string) => boolea
       },
     } as unknown as Clock,
     state: () => state,
-    note: (_code, sentence) => notes.push(sentence),
+    reportEvent: (_code, sentence) => notes.push(sentence),
     dispatch(input) {
       events.push(input as Found)
       for (const { operation, outlet } of (input as Found).breadcrumbs) {
@@ -79,7 +79,7 @@ test('thousands of breadcrumbs are processed in batches after startup, configure
   expect(owed.hasPendingOutlets('another')).toBe(true)
   await owed.run()
   expect(owed.hasPendingOutlets('another')).toBe(false)
-  expect(owed.left).toBe(0)
+  expect(owed.pendingCount).toBe(0)
   const expected = Array.from({ length: 4_000 }, (_, index) => 3_999 - index).filter((index) => index % 3 !== 2)
   expect(paid()).toEqual(['7', '3', ...expected.filter((index) => index !== 7 && index !== 3).map(String)])
   expect(events[0]?.breadcrumbs).toEqual([])

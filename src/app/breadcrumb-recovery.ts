@@ -27,7 +27,7 @@ type BreadcrumbRecoveryDeps = {
   readonly clock: Clock
   readonly state: () => State
   readonly dispatch: (input: Input) => void
-  readonly note: (code: EventCode, sentence: string) => void
+  readonly reportEvent: (code: EventCode, sentence: string) => void
 }
 
 type StartupBreadcrumbs = {
@@ -82,7 +82,7 @@ export class BreadcrumbRecovery {
     return this.#pendingCountByDevice === undefined || (this.#pendingCountByDevice.get(device) ?? 0) > 0
   }
 
-  get left(): number {
+  get pendingCount(): number {
     return this.#pendingBreadcrumbs.length + this.#unreadFiles.length
   }
 
@@ -161,7 +161,7 @@ export class BreadcrumbRecovery {
         `The watchdog turned off ${count} whose device is no longer configured: ${abbreviateList(orphans)}. Restore power manually, then remove the corresponding files from ${this.#deps.breadcrumbs.folder}.`,
       )
     }
-    if (messages.length > 0) this.#deps.note('breadcrumb-orphaned', messages.join(' '))
+    if (messages.length > 0) this.#deps.reportEvent('breadcrumb-orphaned', messages.join(' '))
   }
 }
 

@@ -81,10 +81,10 @@ function daemonOn(strip: PowerDevice, part: Partial<DaemonDeps> = {}, directory 
   const clock = new SystemClock()
   const opened = openStore({ directory, now: () => clock.now() })
   if (!opened.ok) throw new Error(opened.sentence)
-  const probing = new RoundProber({ targets: [], probes: {}, clock, vantage: 'here' })
-  const components: DaemonComponents = { policy: POLICY, probing, devices: [strip], configuration: NOTHING_ELSE }
+  const prober = new RoundProber({ targets: [], probes: {}, clock, instanceName: 'here' })
+  const components: DaemonComponents = { policy: POLICY, prober, devices: [strip], configuration: NOTHING_ELSE }
   const daemon = new RunningDaemon({
-    about: { version: '0', startedAt: clock.now(), pid: 1, configuration: 'test', stateDirectory: directory },
+    info: { version: '0', startedAt: clock.now(), pid: 1, configuration: 'test', stateDirectory: directory },
     clock,
     store: opened.store,
     breadcrumbs: openBreadcrumbFolder(directory),

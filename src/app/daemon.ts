@@ -52,7 +52,7 @@ import type { PairService } from './pair/pair-service.ts'
 import type { ClusterClientsDeps } from './proxmox/clients.ts'
 
 export type DaemonDeps = {
-  readonly about: DaemonInfo
+  readonly info: DaemonInfo
   readonly clock: Clock
   readonly store: Store
   readonly breadcrumbs: BreadcrumbFolder
@@ -86,7 +86,7 @@ const MAX_FIRING_ALERTS = 10_000
 
 /** The running watchdog. It runs the engine, the probe rounds and the device checks on one store, and backs the API. */
 export class RunningDaemon implements Daemon {
-  readonly about: DaemonInfo
+  readonly info: DaemonInfo
   readonly histories = new HostHistories()
   readonly archive: HostArchive
   readonly #deps: DaemonDeps
@@ -99,7 +99,7 @@ export class RunningDaemon implements Daemon {
   #alertService: AlertService | undefined
   readonly #deviceQueues: DeviceQueues
   readonly #listeners = new Set<(event: Event) => void>()
-  #probing: DaemonComponents['probing']
+  #probing: DaemonComponents['prober']
   #wakeOnLan: DaemonComponents['wakeOnLan']
   #configuration: Configuration
   #needsRestart: readonly string[] = []
@@ -116,21 +116,21 @@ export class RunningDaemon implements Daemon {
 
   constructor(deps: DaemonDeps) {
     const { clock, store, breadcrumbs, components } = deps
-    this.about = deps.about
+    this.info = deps.info
     this.archive = new HostArchive(store.hostDays)
     this.#deps = deps
-    this.#probing = components.probing
+    this.#probing = components.prober
     this.#wakeOnLan = components.wakeOnLan
     this.#configuration = components.configuration
     this.#deviceQueues = new DeviceQueues(components.devices, clock)
     this.#pairService = this.#createPair()
-    const journal = new JournalWithReserve(store, deps.about.stateDirectory)
+    const journal = new JournalWithReserve(store, deps.info.stateDirectory)
     this.#engine = new Engine({
-      leadership: this.#pairService?.pair,
+      leadership: this.#pairService?.coordinator,
       clock,
       journal,
       breadcrumbs,
-      probing: components.probing,
+      prober: components.prober,
       queues: this.#deviceQueues,
       wakeOnLan: (target) => this.#wakeOnLan?.(target),
       actions: { run: (action) => this.loaded.then(() => this.#services.run(action)) },
@@ -138,8 +138,8 @@ export class RunningDaemon implements Daemon {
       state: initialState(journal.load(), components.policy, clock.now()),
       onEvents: (event) => this.#publish(event),
       onIncoming: (incoming, committed) => {
-        if (this.#alertService !== undefined) this.#alertService.take(incoming, committed)
-        else void this.loaded.then(() => this.#alerts.take(incoming, committed))
+        if (this.#alertService !== undefined) this.#alertService.handleCoreAlerts(incoming, committed)
+        else void this.loaded.then(() => this.#alerts.handleCoreAlerts(incoming, committed))
       },
     })
     this.#services = new OptionalServices(
@@ -154,7 +154,7 @@ export class RunningDaemon implements Daemon {
         write: (changes) => this.#engine.write(changes),
         state: () => this.#engine.state,
         order: (order) => this.#engine.submitUpdateOrder(order),
-        firing: () => this.#alerts.path.list({ status: 'firing', limit: MAX_FIRING_ALERTS }),
+        firingIncidents: () => this.#alerts.path.list({ status: 'firing', limit: MAX_FIRING_ALERTS }),
         eventsSince: (sinceWallMs) => this.events({ sinceWallMs, limit: MAX_EVENTS }),
         log: deps.log,
       },
@@ -163,7 +163,7 @@ export class RunningDaemon implements Daemon {
     this.#probeRounds = new RoundScheduler(
       this.#engine,
       clock,
-      components.probing,
+      components.prober,
       (sentence, fatal) => this.#reportLateRound(sentence, fatal),
       () => {
         this.histories.record(this.#engine.state, this.probeStats())
@@ -175,7 +175,7 @@ export class RunningDaemon implements Daemon {
       clock,
       state: () => this.#engine.state,
       dispatch: (input) => this.#engine.dispatch(input),
-      note: (code, sentence) => this.note(code, sentence),
+      reportEvent: (code, sentence) => this.reportEvent(code, sentence),
     })
     this.#deviceChecks = new DeviceChecks(this.#engine, clock, this.#deviceQueues, (device) =>
       this.#breadcrumbRecovery.hasPendingOutlets(device),
@@ -183,7 +183,7 @@ export class RunningDaemon implements Daemon {
   }
 
   #createPair(): PairService | undefined {
-    const { PairService, clock, store, breadcrumbs, components, about, log } = this.#deps
+    const { PairService, clock, store, breadcrumbs, components, info, log } = this.#deps
     const { configuration } = components
     if (PairService === undefined || configuration.pair === undefined) return undefined
     return new PairService(configuration.pair, {
@@ -192,7 +192,7 @@ export class RunningDaemon implements Daemon {
       breadcrumbs,
       configuration,
       log,
-      version: about.version,
+      version: info.version,
       queues: this.#deviceQueues,
       histories: this.histories,
       state: () => this.#engine.state,
@@ -203,7 +203,7 @@ export class RunningDaemon implements Daemon {
   }
 
   get pair(): PairControl | undefined {
-    return this.#pairService?.pair
+    return this.#pairService?.coordinator
   }
 
   start(storeLost: string | undefined): void {
@@ -253,7 +253,7 @@ export class RunningDaemon implements Daemon {
       configuration: components.configuration.alerting,
       dispatch: (input) => this.#engine.dispatch(input),
       state: () => this.#engine.state,
-      health: () => ({ missedProbeRounds: this.#probeRounds.health().lost, storeOk: this.#engine.storeOk }),
+      health: () => ({ missedProbeRounds: this.#probeRounds.health().skippedRounds, storeOk: this.#engine.storeOk }),
       senders,
       shouldRemind: (incident) => this.#pairService?.shouldRemind(incident) ?? true,
       site: () => ({
@@ -303,7 +303,7 @@ export class RunningDaemon implements Daemon {
 
   /** Returns the authentication checks for incoming alerts under the current configuration. */
   webhookAuth(): WebhookAuth {
-    return this.#alerts.gate()
+    return this.#alerts.getWebhookAuth()
   }
 
   /** Returns the current HTTP settings, which control who may read and who may act. */
@@ -322,7 +322,7 @@ export class RunningDaemon implements Daemon {
   }
 
   images(): ImageCheck | undefined {
-    return this.#services.images?.last
+    return this.#services.images?.lastCheck
   }
 
   clusters(): readonly ClusterWatch[] {
@@ -377,11 +377,11 @@ export class RunningDaemon implements Daemon {
     return this.#services.proxmox.reboots(node, boot)
   }
 
-  proof(): ReportedHealth {
-    return this.#alerts.proof()
+  checkHealth(): ReportedHealth {
+    return this.#alerts.checkHealth()
   }
 
-  note(code: EventCode, sentence: string): void {
+  reportEvent(code: EventCode, sentence: string): void {
     this.#engine.dispatch({ kind: 'noted', code, sentence })
   }
 
@@ -407,11 +407,14 @@ export class RunningDaemon implements Daemon {
   }
 
   health(): DaemonHealth {
-    const { rounds, lateRounds, loopLagMs, lost } = this.#probeRounds.health()
+    const { rounds, lateRounds, loopLagMs, skippedRounds } = this.#probeRounds.health()
     const round = this.#engine.state.roundNow.now
     const reasons: string[] = []
     if (!this.#engine.storeOk) reasons.push('The state cannot be written.')
-    if (lost > 0) reasons.push(lost === 1 ? 'A probe round was missed.' : `${lost} probe rounds in a row were missed.`)
+    if (skippedRounds > 0)
+      reasons.push(
+        skippedRounds === 1 ? 'A probe round was missed.' : `${skippedRounds} probe rounds in a row were missed.`,
+      )
     const hasFinishedRound = round !== undefined && round.round > 0
     const { intervalMs } = this.#engine.state.policy
     const sinceMs = round === undefined ? 0 : this.now().monoMs - round.at.monoMs
@@ -431,7 +434,7 @@ export class RunningDaemon implements Daemon {
 
   /** Reports whether probe rounds are still running. If they are not, the process must be restarted. */
   isProbingOnSchedule(): boolean {
-    return this.#probeRounds.health().lost < MAX_SKIPPED_ROUNDS
+    return this.#probeRounds.health().skippedRounds < MAX_SKIPPED_ROUNDS
   }
 
   probeStats(): readonly ProbeStats[] {
@@ -454,17 +457,17 @@ export class RunningDaemon implements Daemon {
       return { ok: false, sentence: 'The configuration was not reloaded because the watchdog is stopping.' }
     if (!next.ok) {
       const sentence = `The new configuration was rejected, and the old one remains active: ${next.sentence}`
-      this.note('configuration-refused', sentence)
+      this.reportEvent('configuration-refused', sentence)
       return { ok: false, sentence }
     }
-    const { policy, probing, devices, configuration } = next.components
+    const { policy, prober, devices, configuration } = next.components
     const previousProber = this.#probing
-    this.#probing = probing
+    this.#probing = prober
     this.#wakeOnLan = next.components.wakeOnLan
     this.#configuration = configuration
-    this.#probeRounds.setProber(probing)
+    this.#probeRounds.setProber(prober)
     this.#pairService?.reconfigure(configuration)
-    this.#engine.reconfigure(policy, probing)
+    this.#engine.reconfigure(policy, prober)
     this.#alerts.reconfigure(configuration.alerting, next.senders, configuration.http.url)
     await next.activateServices()
     this.#pendingDevices = [...devices]
@@ -528,7 +531,7 @@ export class RunningDaemon implements Daemon {
   }
 
   #reportLateRound(sentence: string, fatal: boolean): void {
-    this.note(fatal ? 'watchdog-late-exit' : 'watchdog-late', sentence)
+    this.reportEvent(fatal ? 'watchdog-late-exit' : 'watchdog-late', sentence)
     if (fatal) this.#deps.onFatal(sentence)
   }
 }

@@ -19,12 +19,12 @@ import type { UpsService } from './ups/ups-service.ts'
 
 type OptionalServicesDeps = Omit<ClusterServiceDeps, 'configuration' | 'patchRuns' | 'clients'> &
   Pick<ClusterClientsDeps, 'nodeAccess'> &
-  Pick<UpdateServiceDeps, 'order' | 'firing'>
+  Pick<UpdateServiceDeps, 'order' | 'firingIncidents'>
 type ProxmoxServiceApi = Pick<
   ClusterService,
   'findHostName' | 'nodeWatchdogs' | 'guestWatchdogs' | 'guestOrders' | 'reboots' | 'lastReboot' | 'stop'
 >
-type UpsServiceApi = Pick<UpsService, 'control' | 'use' | 'close'>
+type UpsServiceApi = Pick<UpsService, 'control' | 'configure' | 'close'>
 
 const NOOP_PROXMOX_SERVICE: ProxmoxServiceApi = {
   findHostName: () => undefined,
@@ -38,7 +38,7 @@ const NOOP_PROXMOX_SERVICE: ProxmoxServiceApi = {
 
 const NOOP_UPS_SERVICE: UpsServiceApi = {
   control: undefined,
-  use: async () => {},
+  configure: async () => {},
   close: async () => {},
 }
 
@@ -90,7 +90,7 @@ export class OptionalServices {
       this.#ups === NOOP_UPS_SERVICE && configuration.ups !== undefined ? this.#createUps() : this.#ups,
     ])
     const updates = this.updates ?? (await this.#createUpdates(configuration))
-    const storedPatchRuns = this.#deps.store.transact((rows) => rows.kept('patching'))
+    const storedPatchRuns = this.#deps.store.transact((rows) => rows.listRecords('patching'))
     if (storedPatchRuns.ok && storedPatchRuns.value.length > 0) await this.patching()
     return async () => {
       const runningProxmox = this.#proxmox
@@ -100,9 +100,9 @@ export class OptionalServices {
       this.updates = updates
       if (runningProxmox === undefined) await proxmox?.start()
       else await runningProxmox.reconfigure(configuration)
-      await ups.use(configuration.ups)
+      await ups.configure(configuration.ups)
       updates?.start()
-      await this.images?.use(configuration.images)
+      await this.images?.configure(configuration.images)
     }
   }
 
@@ -142,7 +142,7 @@ export class OptionalServices {
   }
 
   async stop(): Promise<void> {
-    await this.images?.use(undefined)
+    await this.images?.configure(undefined)
     await this.updates?.close()
     this.#patching?.close()
     await this.ups.close()

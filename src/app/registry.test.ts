@@ -27,6 +27,6 @@ describe('the registries', () => {
       for (const form of schema.oneOf ?? []) walk(form, path)
     }
     walk(configurationJsonSchema(REGISTRIES), '')
-    expect({ bare, loose }).toEqual({ bare: [], loose: [] })
+    expect({ packagesWithoutDeps: bare, loose }).toEqual({ packagesWithoutDeps: [], loose: [] })
   })
 })

@@ -82,7 +82,7 @@ export async function runDaemon(options: RunOptions): Promise<ExitReason> {
   })
   if (!started.ok) {
     const problems = started.problems === undefined ? [] : [formatProblems(started.problems)]
-    for (const sentence of [...problems, ...started.sentences, ...outletsLeftOffWarnings(options)]) {
+    for (const sentence of [...problems, ...started.messages, ...outletsLeftOffWarnings(options)]) {
       process.stderr.write(`${escapeInvisible(sentence)}\n`)
     }
     return started.code

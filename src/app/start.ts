@@ -40,7 +40,7 @@ export type StartOptions = {
 export type StartupFailure = {
   readonly ok: false
   readonly code: 'configuration' | 'state'
-  readonly sentences: readonly string[]
+  readonly messages: readonly string[]
   readonly problems?: readonly Problem[]
 }
 
@@ -57,12 +57,12 @@ const HTTP_RETRY_MS = 15_000
 /** Starts the watchdog. If it cannot start, it releases everything that it opened and returns the reason. */
 export async function startDaemon(options: StartOptions): Promise<StartedDaemon | StartupFailure> {
   const loaded = options.load()
-  if (!loaded.ok) return { ok: false, code: 'configuration', sentences: [], problems: loaded.problems }
+  if (!loaded.ok) return { ok: false, code: 'configuration', messages: [], problems: loaded.problems }
   const { configuration } = loaded
   // An empty configuration is an error, unless an earlier process left outlets off that must be turned on.
   if (hasNothingToDo(configuration) && !openBreadcrumbFolder(configuration.stateDirectory).hasOutletsLeftOff()) {
     const sentence = 'No hosts are configured, so there is nothing to watch. Add `hosts:` to the file or set HOSTS.'
-    return { ok: false, code: 'configuration', sentences: [sentence] }
+    return { ok: false, code: 'configuration', messages: [sentence] }
   }
   for (const warning of loaded.warnings) options.log.warn({ code: warning.code }, warning.sentence)
   const lockResult = acquireLock(configuration.stateDirectory)
@@ -77,7 +77,7 @@ export async function startDaemon(options: StartOptions): Promise<StartedDaemon 
   const breadcrumbs = openBreadcrumbFolder(configuration.stateDirectory)
   if (!opened.ok && !mustRunWithoutStore(opened, breadcrumbs)) {
     lockResult.lock.release()
-    return { ok: false, code: 'state', sentences: [opened.sentence] }
+    return { ok: false, code: 'state', messages: [opened.sentence] }
   }
   const store = opened.ok ? opened.store : createUnavailableStore(configuration.stateDirectory, opened)
   const openReport = opened.ok
@@ -111,12 +111,12 @@ const UNUSABLE_DIRECTORY_CODES: readonly StoreFailure['code'][] = ['permission',
  */
 function stateDirectoryFailure({ code, sentence }: StoreFailure, configuration: Configuration): StartupFailure {
   const { stateDirectory } = configuration
-  if (!UNUSABLE_DIRECTORY_CODES.includes(code)) return { ok: false, code: 'state', sentences: [sentence] }
+  if (!UNUSABLE_DIRECTORY_CODES.includes(code)) return { ok: false, code: 'state', messages: [sentence] }
   const isVolume = code === 'read-only' && stateDirectory === DEFAULT_STATE_DIRECTORY
   const remedy = isVolume ? 'Mount the state directory read-write.' : stateDirectoryHint(configuration)
   const hasOutletsLeftOff = openBreadcrumbFolder(stateDirectory).hasOutletsLeftOff()
   const hasState = hasOutletsLeftOff || existsSync(stateFilePath(stateDirectory))
-  return { ok: false, code: hasState ? 'state' : 'configuration', sentences: [`${sentence} ${remedy}`] }
+  return { ok: false, code: hasState ? 'state' : 'configuration', messages: [`${sentence} ${remedy}`] }
 }
 
 function stateDirectoryHint({ file, stateDirectory }: Configuration): string {
@@ -185,7 +185,7 @@ async function createDaemon(
   const { reloadConfiguration = async () => toReloadResult(options.load()) } = options
   const changes = new ConfigurationChanges(configuration)
   return new RunningDaemon({
-    about: {
+    info: {
       version: VERSION,
       startedAt: clock.now(),
       pid: process.pid,
@@ -240,7 +240,7 @@ async function serve(
     // Logins use real time, even if the clock of the lab runs faster.
     clock: new SystemClock(),
     settings: () => daemon.httpSettings(),
-    record: (sentence) => daemon.note('operator-asked', sentence),
+    record: (sentence) => daemon.reportEvent('operator-asked', sentence),
     log: (level, sentence) => options.log[level](sentence),
   })
   const http = await serveHttp({
@@ -250,18 +250,22 @@ async function serve(
     socketPath: join(configuration.stateDirectory, SOCKET_NAME),
     port,
     host: listen,
-    hooks: () => daemon.webhookAuth(),
+    getWebhookAuth: () => daemon.webhookAuth(),
     onInternalError: (error) => options.log.error({ err: error }, 'Internal error while handling an HTTP request.'),
     onNotice: (sentence) => options.log.warn(sentence),
   })
-  if (!http.socket.ok) daemon.note('http-unavailable', http.socket.sentence)
+  if (!http.socket.ok) daemon.reportEvent('http-unavailable', http.socket.sentence)
   const tcp = http.tcp()
   if (!tcp.ok)
-    daemon.note('http-unavailable', `${tcp.sentence} The watchdog retries every ${formatDurationText(HTTP_RETRY_MS)}.`)
+    daemon.reportEvent(
+      'http-unavailable',
+      `${tcp.sentence} The watchdog retries every ${formatDurationText(HTTP_RETRY_MS)}.`,
+    )
   const retryTimer = setInterval(async () => {
     if (http.tcp().ok) return
     const retryResult = await http.retryTcp()
-    if (retryResult.ok) daemon.note('http-available', `The HTTP server is now listening on port ${retryResult.port}.`)
+    if (retryResult.ok)
+      daemon.reportEvent('http-available', `The HTTP server is now listening on port ${retryResult.port}.`)
   }, HTTP_RETRY_MS)
   const stop = async (signal: AbortSignal) => {
     clearInterval(retryTimer)

@@ -27,7 +27,7 @@ function notifier(): { readonly env: NodeJS.ProcessEnv; readonly heard: () => st
 describe('the watchdog of the service manager', () => {
   it('notifications are enabled only if systemd expects them from this process', () => {
     const env = { NOTIFY_SOCKET: '/run/systemd/notify', WATCHDOG_USEC: '180000000' }
-    expect(readSystemdWatchdogSettings(env)).toEqual({ everyMs: 60_000, socket: '/run/systemd/notify' })
+    expect(readSystemdWatchdogSettings(env)).toEqual({ intervalMs: 60_000, socket: '/run/systemd/notify' })
     expect(readSystemdWatchdogSettings({ ...env, WATCHDOG_PID: String(process.pid) })).toBeDefined()
     expect(readSystemdWatchdogSettings({ ...env, WATCHDOG_PID: '1' })).toBeUndefined()
     expect(readSystemdWatchdogSettings({ WATCHDOG_USEC: '1000' })).toBeUndefined()
@@ -41,7 +41,7 @@ describe('the watchdog of the service manager', () => {
   it('systemd is notified repeatedly while the daemon is healthy, and no longer once it is not', async () => {
     const { env, heard } = notifier()
     let alive = true
-    const stop = startSystemdNotifier({ everyMs: 20, socket: '/the/socket' }, () => alive, env)
+    const stop = startSystemdNotifier({ intervalMs: 20, socket: '/the/socket' }, () => alive, env)
     await vi.waitFor(() => expect(heard().length).toBeGreaterThan(2), { timeout: 20_000 })
     expect(new Set(heard())).toEqual(new Set(['/the/socket READY=1 WATCHDOG=1']))
     alive = false
@@ -52,7 +52,7 @@ describe('the watchdog of the service manager', () => {
     const { env, heard } = notifier()
     let asked = 0
     const stop = startSystemdNotifier(
-      { everyMs: 5, socket: '/the/socket' },
+      { intervalMs: 5, socket: '/the/socket' },
       () => {
         asked += 1
         return false

@@ -1,7 +1,7 @@
 import { runChild } from '../io/process/run-child.ts'
 
 /** The notification settings that systemd passes to a service. See sd_notify(3) and sd_watchdog_enabled(3). */
-export type SystemdWatchdogSettings = { readonly everyMs: number; readonly socket: string }
+export type SystemdWatchdogSettings = { readonly intervalMs: number; readonly socket: string }
 
 const NOTIFY_TIMEOUT_MS = 10_000
 /** If systemd only waits for readiness, the notification is repeated at this interval in case the first one is lost. */
@@ -10,10 +10,10 @@ const READY_NOTIFY_INTERVAL_MS = 30_000
 /** Reads the notification settings from the environment. Returns undefined if systemd expects no notifications. */
 export function readSystemdWatchdogSettings(env: NodeJS.ProcessEnv): SystemdWatchdogSettings | undefined {
   const { NOTIFY_SOCKET: socket, WATCHDOG_USEC: microseconds, WATCHDOG_PID: pid } = env
-  const everyMs = microseconds === undefined ? READY_NOTIFY_INTERVAL_MS : Number(microseconds) / 3000
-  if (socket === undefined || socket === '' || !(everyMs > 0)) return undefined
+  const intervalMs = microseconds === undefined ? READY_NOTIFY_INTERVAL_MS : Number(microseconds) / 3000
+  if (socket === undefined || socket === '' || !(intervalMs > 0)) return undefined
   if (pid !== undefined && pid !== '' && Number(pid) !== process.pid) return undefined
-  return { everyMs, socket }
+  return { intervalMs, socket }
 }
 
 /**
@@ -36,6 +36,6 @@ export function startSystemdNotifier(
     })
   }
   notify()
-  const timer = setInterval(notify, settings.everyMs)
+  const timer = setInterval(notify, settings.intervalMs)
   return () => clearInterval(timer)
 }

@@ -16,7 +16,10 @@ type WhatIfSources = Pick<Daemon, 'state' | 'now' | 'clusters' | 'checkData'>
 
 /** The dependencies are cached for this long, so that the page's repeated requests do not each cause DNS lookups. */
 const DEPENDENCIES_CACHE_MS = 300_000
-const dependenciesCache = new WeakMap<Configuration, { readonly at: Instant; readonly path: Promise<AlertingPath> }>()
+const dependenciesCache = new WeakMap<
+  Configuration,
+  { readonly cachedAt: Instant; readonly path: Promise<AlertingPath> }
+>()
 
 /**
  * Predicts the effects of a failure of one host, or of each host if none is named. The list is empty if the named host
@@ -40,9 +43,9 @@ export async function predictFailures(
 
 function getAlertDependencies(configuration: Configuration, now: Instant, fresh: boolean): Promise<AlertingPath> {
   const cached = dependenciesCache.get(configuration)
-  if (!fresh && cached !== undefined && elapsedMs(cached.at, now) < DEPENDENCIES_CACHE_MS) return cached.path
+  if (!fresh && cached !== undefined && elapsedMs(cached.cachedAt, now) < DEPENDENCIES_CACHE_MS) return cached.path
   const path = gatherAlertDependencies(configuration, now.wallMs, undefined)
-  dependenciesCache.set(configuration, { at: now, path })
+  dependenciesCache.set(configuration, { cachedAt: now, path })
   return path
 }
 

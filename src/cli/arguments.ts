@@ -47,7 +47,7 @@ export const localCalendar: Calendar = {
       weekday: date.getDay(),
     }
   },
-  wallMs: ({ year, month, day, hour, minute, second }) =>
+  toWallMs: ({ year, month, day, hour, minute, second }) =>
     new Date(year, month - 1, day, hour, minute, second).getTime(),
 }
 

@@ -8,7 +8,7 @@ export type Cli = {
   /** Returns the global options, which may appear before or after any command. */
   globals(): { readonly stateDirectory?: string; readonly config?: string; readonly lab?: number }
   /** Sets the exit status of the command. */
-  end(exit: Exit): void
+  setExitStatus(exit: Exit): void
 }
 
 /** Prints a failure on standard error and returns its exit status. */

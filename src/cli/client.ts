@@ -16,7 +16,7 @@ import type { Exit } from './exit-codes.ts'
 export type CliFailure = Failure<{ exit: Exit }>
 export type Reply<T> = Result<{ value: T }, CliFailure>
 
-type RouteResponse<Name extends RouteName> = z.output<(typeof ROUTES)[Name]['answer']>
+type RouteResponse<Name extends RouteName> = z.output<(typeof ROUTES)[Name]['response']>
 
 export type CallOptions = {
   /** Replaces `:host` in the route's path. */
@@ -52,7 +52,7 @@ export class Client {
     if (body === undefined) return this.#incompatibleServerError('its response is not JSON')
     if (status >= 400 && !('refusalStatus' in route && route.refusalStatus === status))
       return this.#failureFromResponse(status, body)
-    const parsed = route.answer.safeParse(withBothNames(name, body))
+    const parsed = route.response.safeParse(withBothNames(name, body))
     // Parsing drops the deprecated field names from the response. They are added back here, because `--json` must still
     // print them.
     if (parsed.success) return { ok: true, value: withBothNames(name, parsed.data) as RouteResponse<Name> }
@@ -166,17 +166,17 @@ export async function resolveStateDirectory(cli: Cli, allowLab = true): Promise<
   if (directoryOption !== undefined) return { ok: true, directory: resolve(directoryOption) }
   if (lab !== undefined && allowLab) return resolveLabStateDirectory(cli)
   const located = locateConfigFile(config, cli.env, existsSync)
-  if (located.how !== 'none') {
+  if (located.kind !== 'none') {
     const result = await readStateDirectory(located.file)
     if ('directory' in result && result.directory !== undefined) return { ok: true, directory: result.directory }
-    if ('sentence' in result && located.how === 'named') {
+    if ('sentence' in result && located.kind === 'named') {
       return { ok: false, exit: 'configuration', sentence: result.sentence }
     }
   }
   // systemd may pass a colon-separated list. The first entry is used.
   const fromSystemd = cli.env.STATE_DIRECTORY?.split(':')[0]
   if (fromSystemd) return { ok: true, directory: resolve(fromSystemd) }
-  if (located.how !== 'none' || existsSync(join(DEFAULT_STATE_DIRECTORY, SOCKET_NAME))) {
+  if (located.kind !== 'none' || existsSync(join(DEFAULT_STATE_DIRECTORY, SOCKET_NAME))) {
     return { ok: true, directory: DEFAULT_STATE_DIRECTORY }
   }
   if (!allowLab) return { ok: true, directory: DEFAULT_STATE_DIRECTORY }

@@ -17,7 +17,7 @@ import { Client } from './client.ts'
 const QUERY_TIMEOUT_MS = 20_000
 
 export type OutletComparison = {
-  readonly doubts: readonly { readonly code: string; readonly sentence: string; readonly remedy: string }[]
+  readonly warnings: readonly { readonly code: string; readonly sentence: string; readonly remedy: string }[]
   /** One message for each device that could not be compared, with the reason. */
   readonly comparisonErrors: readonly string[]
 }
@@ -31,7 +31,7 @@ export async function compareOutlets(configuration: Configuration, queryDevices:
   const storedState = await loadStoredOutletState(configuration.stateDirectory)
   const pins: Record<string, PinnedDeviceIdentity> = { ...storedState.pins }
   const comparisonErrors: string[] = []
-  const faults: OutletComparison['doubts'][number][] = []
+  const faults: OutletComparison['warnings'][number][] = []
   for (const device of configuration.powerDevices) {
     const hostOutlets = outletsPoweringHosts(policy, device.name)
     if (hostOutlets.length === 0) continue
@@ -55,7 +55,7 @@ export async function compareOutlets(configuration: Configuration, queryDevices:
       remedy: getConflictRemedy(code, host.name),
     })),
   )
-  return { doubts: [...conflicts, ...faults], comparisonErrors }
+  return { warnings: [...conflicts, ...faults], comparisonErrors }
 }
 
 function createDevice({ name, driver, settings }: PowerDeviceConfiguration): Promise<PowerDevice> {

@@ -60,12 +60,13 @@ export async function discoverDevice(
   const { login } = loadedDriver.setup
   const username = options.username ?? (cli.env[login.usernameVariable ?? ''] || undefined)
   const target = { address, port: options.port, username, overrides: parsed.overrides }
-  const hasSecretOverride = login.secret in parsed.overrides
-  const isOnDemand = login.needed === 'on-demand'
-  const needsSecret = login.needed === 'always' || username !== undefined || (isOnDemand && process.env[login.variable])
+  const hasSecretOverride = login.secretKind in parsed.overrides
+  const isOnDemand = login.requirement === 'on-demand'
+  const needsSecret =
+    login.requirement === 'always' || username !== undefined || (isOnDemand && process.env[login.secretVariable])
   const inspectWithSecret = async () =>
     (await promptForSecret(cli, login, username ?? address)) ??
-    inspectDevice(loadedDriver, { ...target, secret: { env: login.variable } })
+    inspectDevice(loadedDriver, { ...target, secret: { env: login.secretVariable } })
   const found = await (needsSecret && !hasSecretOverride ? inspectWithSecret() : inspectDevice(loadedDriver, target))
   if (found.ok) return found
   if (found.exit === 'unavailable' && options.driver === undefined) {
@@ -105,7 +106,7 @@ function parseYamlValue(text: string): unknown {
 }
 
 async function inspectDevice({ driver, setup }: DriverWithSetup, target: SetupTarget): Promise<DeviceDiscoveryResult> {
-  const defaultSection = await setup.section(target)
+  const defaultSection = await setup.buildConfigSection(target)
   if (!defaultSection.ok)
     return defaultSection.error.code === 'not-supported'
       ? usageError(defaultSection.error.sentence)
@@ -125,7 +126,7 @@ async function inspectDevice({ driver, setup }: DriverWithSetup, target: SetupTa
   }
   const settings = parsed.data
   const missing = findMissingSecret(settings)
-  if (missing !== undefined) return usageError(`The ${setup.login.secret} is missing: ${missing}.`)
+  if (missing !== undefined) return usageError(`The ${setup.login.secretKind} is missing: ${missing}.`)
   const inspection = await (setup.inspect?.(settings) ?? readIdentity({ driver, setup }, settings))
   return inspection.ok
     ? { ok: true, driver, setup, identity: inspection.value, section }
@@ -164,13 +165,14 @@ function toCliFailure({ code, sentence }: DeviceError): CliFailure {
 
 /** Prompts for the secret and stores it in this process's environment, where the secret reference will find it. */
 async function promptForSecret(cli: Cli, login: DeviceSetup['login'], owner: string): Promise<CliFailure | undefined> {
-  const { variable, secret } = login
-  if (process.env[variable]) return undefined
-  if (!cli.terminal.canPrompt) return usageError(`Cannot prompt for the ${secret} without a terminal: set ${variable}.`)
+  const { secretVariable, secretKind } = login
+  if (process.env[secretVariable]) return undefined
+  if (!cli.terminal.canPrompt)
+    return usageError(`Cannot prompt for the ${secretKind} without a terminal: set ${secretVariable}.`)
   const { promptSecret } = await import('./prompt.ts')
-  const input = await promptSecret(`${secret === 'token' ? 'Token' : 'Password'} for ${owner}`)
+  const input = await promptSecret(`${secretKind === 'token' ? 'Token' : 'Password'} for ${owner}`)
   if (input === undefined || input === '')
-    return usageError(`No ${secret} was entered, so the device was not contacted.`)
-  process.env[variable] = input
+    return usageError(`No ${secretKind} was entered, so the device was not contacted.`)
+  process.env[secretVariable] = input
   return undefined
 }

@@ -8,7 +8,7 @@ import { loadDriver } from './discover-device.ts'
 type DiscoveredDevice = FoundDevice & { readonly driver: string }
 
 export type NetworkDiscoveryResult = Result<
-  { devices: readonly DiscoveredDevice[]; troubles: readonly string[] },
+  { devices: readonly DiscoveredDevice[]; errors: readonly string[] },
   CliFailure
 >
 
@@ -40,7 +40,7 @@ export async function discoverNetwork(
   )
   await Promise.all(searches)
   const sorted = [...devices].sort(([a], [b]) => a.localeCompare(b, 'en', { numeric: true }))
-  return { ok: true, devices: sorted.map(([, device]) => device), troubles: [...errors] }
+  return { ok: true, devices: sorted.map(([, device]) => device), errors: [...errors] }
 }
 
 /** Returns every IPv4 network that this machine is connected to. */

@@ -18,7 +18,7 @@ export type StreamResult = Result<unknown, CliFailure>
 export function readEvents(
   socketPath: string,
   query: CallOptions['query'],
-  handlers: { readonly opened?: () => void; readonly event: (event: Event) => void },
+  handlers: { readonly onOpen?: () => void; readonly onEvent: (event: Event) => void },
   signal: AbortSignal,
 ): Promise<StreamResult> {
   return new Promise((resolve) => {
@@ -38,7 +38,7 @@ export function readEvents(
 
 function handleStreamResponse(
   outgoing: ClientRequest,
-  handlers: { readonly opened?: () => void; readonly event: (event: Event) => void },
+  handlers: { readonly onOpen?: () => void; readonly onEvent: (event: Event) => void },
   resolve: (result: StreamResult) => void,
 ): void {
   outgoing.on('response', (incoming) => {
@@ -56,14 +56,14 @@ function handleStreamResponse(
     incoming.setEncoding('utf8')
     incoming.on('error', () => resolve({ ok: true }))
     incoming.on('data', (chunk: string) => {
-      if (!opened) handlers.opened?.()
+      if (!opened) handlers.onOpen?.()
       opened = true
       text += chunk
       const frames = text.split('\n\n')
       text = frames.pop() ?? ''
       for (const frame of frames) {
         const next = parseEventFrame(frame)
-        if (next !== undefined) handlers.event(next)
+        if (next !== undefined) handlers.onEvent(next)
       }
     })
   })

@@ -80,8 +80,8 @@ it.each(['operation', 'intent'])('?%s= filters the history and the stream of eve
   expect(body).toMatchObject({ events: [wanted] })
   const stop = new AbortController()
   onTestFinished(() => stop.abort())
-  const first = await new Promise<Event>((event) => {
-    void readEvents(served.socketPath, { [key]: 'plan-9', after: 0 }, { event }, stop.signal)
+  const first = await new Promise<Event>((onEvent) => {
+    void readEvents(served.socketPath, { [key]: 'plan-9', after: 0 }, { onEvent }, stop.signal)
   })
   expect(first).toMatchObject(wanted)
 })

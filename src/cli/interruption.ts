@@ -40,11 +40,11 @@ async function redrawUntilInterrupted(cli: Cli, draw: (canvas: Canvas) => Promis
   const { terminal } = cli
   const signal = interruptSignal()
   let previousText: string | undefined
-  if (terminal.interactive) terminal.screen()
+  if (terminal.interactive) terminal.drawScreen()
   while (!signal.aborted) {
     const text = await draw(createCanvas(terminal))
     if (signal.aborted) break
-    if (terminal.interactive) terminal.screen(text)
+    if (terminal.interactive) terminal.drawScreen(text)
     else if (text !== previousText) terminal.out(text)
     previousText = text
     await pause(REDRAW_INTERVAL_MS, signal)

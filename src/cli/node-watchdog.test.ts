@@ -34,11 +34,11 @@ beforeEach(async () => {
     shells: () => [shell],
     report: () => {},
     state: () => journal.state(),
-    late: () => {},
+    reportRearmOverdue: () => {},
   })
   site.daemon.watchdogs = service
   site.daemon.now = () => clock.now()
-  shell.more = () => ({ marker: ha.holding.includes('pve1') })
+  shell.getExtraFacts = () => ({ marker: ha.nodesHoldingWatchdog.includes('pve1') })
 })
 afterEach(async () => {
   await service.stop()
@@ -71,13 +71,13 @@ describe('node-watchdog', () => {
     expect(code).toBe(0)
     expect(err).toContain('will be disarmed for the whole cluster that pve1 belongs to')
     await expect(steps(out)).toMatchFileSnapshot(golden('node-watchdog-disarm'))
-    expect(ha.armed).toBe('disarmed')
+    expect(ha.armedState).toBe('disarmed')
     const status = await command('node-watchdog', 'status', 'pve1')
     expect(status.out).toMatch(/requested +disarmed, will be re-armed in 29 d \d+ h, requested by cli:anna, done\./)
     const armed = await command('node-watchdog', 'arm', 'pve1')
     expect(armed).toMatchObject({ code: 0, err: '' })
     expect(steps(armed.out)).toContain('pve1: HA in cluster home is armed again.')
-    expect(ha.armed).toBe('armed')
+    expect(ha.armedState).toBe('armed')
   })
 
   it('node-watchdog disarm --for-good prints each step', async () => {
@@ -93,12 +93,12 @@ describe('node-watchdog', () => {
   })
 
   it('node-watchdog explains a refusal, and gives manual steps if the API cannot do it', async () => {
-    ha.armed = 'unknown'
+    ha.armedState = 'unknown'
     const { code, err } = await command('node-watchdog', 'disarm', 'pve1', '--for', '2h', '--yes')
     expect(code).toBe(1)
     expect(err).toContain('Refused: Disarming HA through the API requires pve-ha-manager 5.1.3 (Proxmox VE 9.2)')
     expect(err).toContain('ha-manager set vm:100 --state ignored')
-    ha.armed = 'armed'
+    ha.armedState = 'armed'
     ha.queuedFailures = [{ ok: false, code: 'forbidden', sentence: 'It needs Sys.Console on /.' }]
     const refused = await command('node-watchdog', 'disarm', 'pve1', '--for', '2h', '--yes')
     expect(refused.code).toBe(5)
@@ -113,7 +113,7 @@ describe('node-watchdog', () => {
     [['pve1', '--for', '2h']],
   ])('node-watchdog disarm %j is a usage error', async (args) => {
     expect((await command('node-watchdog', 'disarm', ...args)).code).toBe(64)
-    expect(ha.asked).toEqual([])
+    expect(ha.receivedRequests).toEqual([])
   })
 
   it('the node watchdog route needs a login from other machines, and reports a missing cluster', async () => {

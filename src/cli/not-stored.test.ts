@@ -22,7 +22,7 @@ test.each([
       terminal: { ...NULL_CLI.terminal, err: (text) => void said.push(text), columns: () => 0 },
       env: {},
       globals: () => ({ stateDirectory: served.directory }),
-      end: (exit) => void said.push(exit),
+      setExitStatus: (exit) => void said.push(exit),
     }).parseAsync(args, { from: 'user' })
     expect(said).toEqual([expect.stringContaining('not stored'), 'state'])
   },

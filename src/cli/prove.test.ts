@@ -19,7 +19,7 @@ async function open<D extends FakeDaemon>(daemon: D) {
       terminal: { ...NULL_CLI.terminal, out: print, err: print, columns: () => 0, rows: () => 0 },
       env: {},
       globals: () => ({ stateDirectory: served.directory }),
-      end: (exit) => Object.assign(ended, { exit }),
+      setExitStatus: (exit) => Object.assign(ended, { exit }),
     }).parseAsync(['verify', ...args.split(' ')], { from: 'user' })
     return ended
   }

@@ -84,7 +84,7 @@ const MAX_DIAGNOSED_LENGTH = 64 * 1024
  */
 function explainProblems(text: string, file: string, problems: readonly Problem[]): string {
   if (text.length > MAX_DIAGNOSED_LENGTH) return formatProblems(problems)
-  const judge = {
+  const checkText = {
     parse(candidateText: string) {
       const result = readDocument(candidateText, file, readAlertmanagerScalar)
       return { readable: result.document !== undefined, problems: result.problems }
@@ -105,12 +105,12 @@ function explainProblems(text: string, file: string, problems: readonly Problem[
     },
   }
   const invisibleCharacterProblem =
-    judge.parse(normalizePastedText(text)).problems.length === 0
+    checkText.parse(normalizePastedText(text)).problems.length === 0
       ? findInvisibleCharacters(text, file, NON_SECRET_KEYS)
       : undefined
   if (invisibleCharacterProblem !== undefined) return formatProblems([invisibleCharacterProblem])
   // Only syntax errors are reported here. `alertmanager check` reports the other problems once the file parses.
-  const problemsFound = explainMistakes(text, { file, judge, knownKeys: NON_SECRET_KEYS }).filter(
+  const problemsFound = explainMistakes(text, { file, checkText, knownKeys: NON_SECRET_KEYS }).filter(
     (problem) => problem.file !== undefined,
   )
   return formatProblems(problemsFound)

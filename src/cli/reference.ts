@@ -36,7 +36,7 @@ export const NULL_CLI: Cli = {
     out: () => {},
     raw: () => {},
     err: () => {},
-    screen: () => {},
+    drawScreen: () => {},
     writeStatusLine: () => {},
     interactive: false,
     canPrompt: false,
@@ -46,7 +46,7 @@ export const NULL_CLI: Cli = {
   },
   env: {},
   globals: () => ({}),
-  end: () => {},
+  setExitStatus: () => {},
 }
 
 function commandSection(command: Command, parent: string, depth: number): string[] {

@@ -20,7 +20,7 @@ export async function runCli(argv: readonly string[], env: NodeJS.ProcessEnv = p
     terminal,
     env,
     globals: () => program.opts(),
-    end: (status) => {
+    setExitStatus: (status) => {
       exit = status
     },
   }

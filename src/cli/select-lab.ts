@@ -12,7 +12,7 @@ export async function selectLab(
   getSocketPath: (paths: LabPaths) => string,
 ): Promise<Result<{ paths: LabPaths }, CliFailure>> {
   const { lab } = cli.globals()
-  const { running, foreign } = await findRunningLabs(cli.env, getSocketPath)
+  const { running, warnings } = await findRunningLabs(cli.env, getSocketPath)
   const [first, ...others] = running
   const number = lab ?? first
   if (number !== undefined && running.includes(number)) {
@@ -21,8 +21,8 @@ export async function selectLab(
     }
     return { ok: true, paths: labPaths(labDirectory(cli.env, number)) }
   }
-  for (const sentence of foreign) cli.terminal.err(sentence)
+  for (const sentence of warnings) cli.terminal.err(sentence)
   const reason = lab === undefined ? 'No lab is running.' : `Lab ${lab} is not running under your user.`
-  const exit = foreign.length > 0 ? 'noPermission' : 'unavailable'
+  const exit = warnings.length > 0 ? 'noPermission' : 'unavailable'
   return { ok: false, exit, sentence: `${reason} Start one in another terminal: proxmox-watchdog lab.` }
 }

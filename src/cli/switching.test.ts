@@ -210,7 +210,7 @@ describe('watching', () => {
     let rounds = 0
     const change = setInterval(() => {
       rounds += 1
-      daemon.wrong = { rounds }
+      daemon.validationError = { rounds }
     }, 100)
     const { code, err } = await line.ended
     clearInterval(change)

@@ -13,7 +13,7 @@ export type Terminal = {
   /** Writes a message to standard error. */
   err(text: string): void
   /** Redraws the whole screen, truncated to the terminal's height. Without `text` it clears the screen. */
-  screen(text?: string): void
+  drawScreen(text?: string): void
   /** Writes a temporary status line, which the next output overwrites. */
   writeStatusLine(text: string): void
   /** True if standard output is a terminal. */
@@ -42,7 +42,7 @@ export function createProcessTerminal(env: NodeJS.ProcessEnv = process.env): Ter
       void stderr.write(
         `${sanitizeForTerminal(wrapLines(text, stderr.isTTY === true ? (stderr.columns ?? 0) : parseTerminalSize(env.COLUMNS)))}\n`,
       ),
-    screen: (text) => {
+    drawScreen: (text) => {
       if (text === undefined) return void stdout.write('\u001b[2J')
       // Overwriting each line and then clearing the rest avoids the flicker of clearing the screen first.
       const visibleText = isJson(text) ? text : truncateLines(wrapLines(text, columns()), rows() - 1)

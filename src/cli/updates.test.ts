@@ -21,7 +21,7 @@ async function open<D extends FakeDaemon>(daemon: D) {
       terminal: { ...NULL_CLI.terminal, out: print, err: print, columns: () => 0, rows: () => 0 },
       env: { SUDO_USER: 'anna' },
       globals: () => ({ stateDirectory: servedCertificate.directory }),
-      end: (exit) => Object.assign(ended, { exit }),
+      setExitStatus: (exit) => Object.assign(ended, { exit }),
     }).parseAsync(args, { from: 'user' })
     return ended
   }

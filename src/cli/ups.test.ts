@@ -178,7 +178,7 @@ test('ups rehearse reports for each part of the plan whether it would work', asy
     { about: 'rack', result: 'ok', sentence: 'It is responding: OL.' },
     { about: 'pve2', result: 'failed', sentence: 'SSH: permission denied.' },
   ]
-  Object.assign(served.daemon, { upsControl: () => ({ rehearse: async () => parts }) })
+  Object.assign(served.daemon, { upsControl: () => ({ checkPlan: async () => parts }) })
   const { out, code } = await command('ups', 'rehearse')
   expect(code).toBe(1)
   expect(out).toMatch(/^rack\n {2}ok {4}It is responding: OL\.\npve2\n {2}no {4}SSH: permission denied\.\n/)

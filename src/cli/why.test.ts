@@ -26,8 +26,8 @@ function verdictOf(name: string): RebootVerdict {
   return classifyReboot({
     node: 'pve2',
     previous: { lines: lines('prev.txt'), endMissing: false },
-    current: { lines: lines('cur.txt'), endMissing: true },
-    also: {},
+    currentBoot: { lines: lines('cur.txt'), endMissing: true },
+    external: {},
   })
 }
 

@@ -168,7 +168,9 @@ function findDuplicateProbes({ probes, path }: ProbedTarget): ConfigFinding[] {
   return probes.flatMap((probe, index) => {
     const first = probes.findIndex(({ name }) => name === probe.name)
     if (first === index) return []
-    return [{ path: [...path, index], first: [...path, first], message: `the probe ${probe.name} is listed twice` }]
+    return [
+      { path: [...path, index], conflictingPath: [...path, first], message: `the probe ${probe.name} is listed twice` },
+    ]
   })
 }
 
@@ -201,7 +203,7 @@ function checkRoundInterval(
     return [{ path: slowest.path, message }]
   }
   const message = `the interval must be longer than the slowest probe, but ${slowest.name} may take ${duration}`
-  return [{ path: ['rounds', 'interval'], first: slowest.path, message, value: formatDuration(intervalMs) }]
+  return [{ path: ['rounds', 'interval'], conflictingPath: slowest.path, message, value: formatDuration(intervalMs) }]
 }
 
 function toDeviceConfiguration(parsed: unknown, { drivers }: Registries) {

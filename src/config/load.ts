@@ -33,7 +33,7 @@ export type LoadResult =
       readonly ok: true
       readonly configuration: Configuration
       readonly warnings: readonly Warning[]
-      readonly written: RawConfiguration
+      readonly rawConfiguration: RawConfiguration
     }
   | { readonly ok: false; readonly problems: readonly Problem[] }
 
@@ -78,7 +78,7 @@ export function loadConfiguration(source: ConfigurationSource, registries: Regis
     },
   }
   const knownKeys = getSchemas(registries).keys()
-  return { ok: false, problems: sortProblems(explainMistakes(normalizedText, { file, judge: checker, knownKeys })) }
+  return { ok: false, problems: sortProblems(explainMistakes(normalizedText, { file, checkText: checker, knownKeys })) }
 }
 
 function loadText({ file, text, env }: ConfigurationSource, registries: Registries): LoadResult {
@@ -95,7 +95,7 @@ function loadText({ file, text, env }: ConfigurationSource, registries: Registri
     append(findings, resolved.findings)
     if (findings.length + problems.length === 0) {
       const rawConfiguration = { data: data as Record<string, unknown>, origins: overlaid.origins }
-      return { ok: true, configuration: resolved.configuration, warnings: overlaid.warnings, written: rawConfiguration }
+      return { ok: true, configuration: resolved.configuration, warnings: overlaid.warnings, rawConfiguration }
     }
   } else {
     append(
@@ -143,8 +143,8 @@ function findContradictions(data: unknown, registries: Registries): ConfigFindin
 }
 
 function findingToProblem(finding: ConfigFinding, sources: ValueSources): Problem {
-  const { path, first, message, ...rest } = finding
-  const firstLocation = first === undefined ? undefined : describeLocation(sources, first)
+  const { path, conflictingPath, message, ...rest } = finding
+  const firstLocation = conflictingPath === undefined ? undefined : describeLocation(sources, conflictingPath)
   return createProblemAtPath(sources, path, {
     ...rest,
     message: firstLocation === undefined ? message : `${message} (${firstLocation})`,

@@ -11,11 +11,11 @@ describe('locateFile', () => {
   it('locateFile tries --config, the variable, the current folder and /etc in that order', () => {
     const env = { PROXMOX_WATCHDOG_CONFIG: '/srv/w.yaml' }
     const all = there('./proxmox-watchdog.yaml', ETC)
-    expect(locateConfigFile('mine.yaml', env, all)).toMatchObject({ how: 'named', file: 'mine.yaml' })
-    expect(locateConfigFile(undefined, env, all)).toMatchObject({ how: 'named', file: '/srv/w.yaml' })
-    expect(locateConfigFile(undefined, {}, all)).toEqual({ how: 'usual', file: './proxmox-watchdog.yaml' })
-    expect(locateConfigFile(undefined, {}, there(ETC))).toEqual({ how: 'usual', file: ETC })
-    expect(locateConfigFile(undefined, { PROXMOX_WATCHDOG_CONFIG: '' }, there())).toEqual({ how: 'none' })
+    expect(locateConfigFile('mine.yaml', env, all)).toMatchObject({ kind: 'named', file: 'mine.yaml' })
+    expect(locateConfigFile(undefined, env, all)).toMatchObject({ kind: 'named', file: '/srv/w.yaml' })
+    expect(locateConfigFile(undefined, {}, all)).toEqual({ kind: 'usual', file: './proxmox-watchdog.yaml' })
+    expect(locateConfigFile(undefined, {}, there(ETC))).toEqual({ kind: 'usual', file: ETC })
+    expect(locateConfigFile(undefined, { PROXMOX_WATCHDOG_CONFIG: '' }, there())).toEqual({ kind: 'none' })
   })
 })
 

@@ -13,9 +13,9 @@ export const DEFAULT_CONFIG_FILES = ['./proxmox-watchdog.yaml', SERVICE_CONFIG_F
  * that it was found at a default path.
  */
 export type LocatedFile =
-  | { readonly how: 'named'; readonly file: string; readonly by: '--config' | typeof CONFIG_FILE_VARIABLE }
-  | { readonly how: 'usual'; readonly file: string }
-  | { readonly how: 'none' }
+  | { readonly kind: 'named'; readonly file: string; readonly source: '--config' | typeof CONFIG_FILE_VARIABLE }
+  | { readonly kind: 'usual'; readonly file: string }
+  | { readonly kind: 'none' }
 
 /** Chooses the file to load: `--config`, then PROXMOX_WATCHDOG_CONFIG, then the first default path that exists. */
 export function locateConfigFile(
@@ -23,11 +23,11 @@ export function locateConfigFile(
   env: Environment,
   fileExists: (file: string) => boolean,
 ): LocatedFile {
-  if (flagValue !== undefined) return { how: 'named', file: flagValue, by: '--config' }
+  if (flagValue !== undefined) return { kind: 'named', file: flagValue, source: '--config' }
   const envValue = readVariable(env, CONFIG_FILE_VARIABLE)
-  if (envValue !== undefined) return { how: 'named', file: envValue, by: CONFIG_FILE_VARIABLE }
+  if (envValue !== undefined) return { kind: 'named', file: envValue, source: CONFIG_FILE_VARIABLE }
   const file = DEFAULT_CONFIG_FILES.find(fileExists)
-  return file === undefined ? { how: 'none' } : { how: 'usual', file }
+  return file === undefined ? { kind: 'none' } : { kind: 'usual', file }
 }
 
 /**
@@ -38,6 +38,6 @@ export function detectConfigurationSource(
   env: Environment,
   fileExists: (file: string) => boolean,
 ): 'file' | 'environment' | 'none' {
-  if (locateConfigFile(undefined, env, fileExists).how !== 'none') return 'file'
+  if (locateConfigFile(undefined, env, fileExists).kind !== 'none') return 'file'
   return definedVariableNames(env).length > 0 ? 'environment' : 'none'
 }

@@ -85,7 +85,7 @@ describe('mistakes in a secret', () => {
     ['https://example.org/a b', 'token', false, 'not allowed in a URL'],
   ])('the secret %j in the form %s is classified without being quoted', (secret, form, usable, words) => {
     const odd = findSecretProblem(secret, form)
-    expect([odd?.isUsable, odd?.words ?? '']).toEqual([usable, expect.stringContaining(words)])
-    expect(`${odd?.words} ${odd?.remedy}`).not.toContain('s3')
+    expect([odd?.isUsable, odd?.description ?? '']).toEqual([usable, expect.stringContaining(words)])
+    expect(`${odd?.description} ${odd?.remedy}`).not.toContain('s3')
   })
 })

@@ -113,17 +113,17 @@ function trimSecret(text: string, form: SecretForm): string {
 }
 
 /**
- * A probable mistake in the value of a secret. `words` describes the mistake for use in a message, and never contains
+ * A probable mistake in the value of a secret. `description` describes the mistake for use in a message, and never contains
  * any part of the secret.
  */
-export type SecretProblem = { readonly isUsable: boolean; readonly words: string; readonly remedy: string }
+export type SecretProblem = { readonly isUsable: boolean; readonly description: string; readonly remedy: string }
 
 const SAVE_AS_UTF8_REMEDY = 'Save it again as one line of UTF-8.'
 
 export function findSecretProblem(secret: string, form: SecretForm): SecretProblem | undefined {
-  const unusableProblem = (words: string, remedy = SAVE_AS_UTF8_REMEDY): SecretProblem => ({
+  const unusableProblem = (description: string, remedy = SAVE_AS_UTF8_REMEDY): SecretProblem => ({
     isUsable: false,
-    words,
+    description,
     remedy,
   })
   if (secret.includes('\uFFFD')) return unusableProblem('contains bytes that are not valid UTF-8')
@@ -133,15 +133,15 @@ export function findSecretProblem(secret: string, form: SecretForm): SecretProbl
   const remedy = 'If that is not intended, correct the file or variable.'
   if (/^\s|\s$/.test(secret)) {
     const position = /\s$/.test(secret) ? 'ends' : 'begins'
-    return { isUsable: true, words: `${position} with a space, which is treated as part of the secret`, remedy }
+    return { isUsable: true, description: `${position} with a space, which is treated as part of the secret`, remedy }
   }
   if (/^(["']).+\1$/.test(secret)) {
-    return { isUsable: true, words: 'is in quotes, which are treated as part of the secret', remedy }
+    return { isUsable: true, description: 'is in quotes, which are treated as part of the secret', remedy }
   }
   if (/\s#\s/.test(secret)) {
     return {
       isUsable: true,
-      words: 'ends with what looks like a comment, which is treated as part of the secret',
+      description: 'ends with what looks like a comment, which is treated as part of the secret',
       remedy,
     }
   }
@@ -149,7 +149,7 @@ export function findSecretProblem(secret: string, form: SecretForm): SecretProbl
   if (invisibleCharacter === undefined) return undefined
   return {
     isUsable: true,
-    words: `contains ${describeCodePoint(invisibleCharacter)}, which is invisible but is treated as part of the secret`,
+    description: `contains ${describeCodePoint(invisibleCharacter)}, which is invisible but is treated as part of the secret`,
     remedy,
   }
 }
@@ -165,7 +165,7 @@ function findHeaderProblem(secret: string, form: 'header' | 'token'): SecretProb
   const usageLabel = isUrl ? 'a URL' : form === 'token' ? 'a token' : 'a header'
   return {
     isUsable: false,
-    words: `contains ${characterLabel}, which is not allowed in ${usageLabel}`,
+    description: `contains ${characterLabel}, which is not allowed in ${usageLabel}`,
     remedy: 'Copy the secret again from its original source.',
   }
 }

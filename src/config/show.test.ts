@@ -16,7 +16,7 @@ ${POWER_STRIP_YAML}hosts:
   - { name: b, address: 10.0.0.2, probes: *p }
 `
   const loaded = load(text, { CHECK_INTERVAL: '20', KASA_USERNAME: 'u', KASA_PASSWORD: 'hunter2' })
-  const shown = showConfiguration(loaded.configuration, loaded.written, TEST_REGISTRIES)
+  const shown = showConfiguration(loaded.configuration, loaded.rawConfiguration, TEST_REGISTRIES)
   expect(shown).toContain('interval: 20s # from CHECK_INTERVAL')
   expect(shown).toContain('password: { env: KASA_PASSWORD } # from KASA_PASSWORD')
   expect(shown).toContain('failureThreshold: 3 # default')

@@ -18,11 +18,11 @@ export function showConfiguration(
   rawConfiguration: RawConfiguration,
   registries: Registries,
 ): string {
-  const { data, remarks } = fillDefaults(configuration, rawConfiguration, configurationJsonSchema(registries))
+  const { data, annotations } = fillDefaults(configuration, rawConfiguration, configurationJsonSchema(registries))
   const document = new Document(data, { aliasDuplicateObjects: false })
   const origin = configuration.file === undefined ? 'the environment' : configuration.file
   document.commentBefore = ` The effective configuration, loaded from ${origin}.`
-  const annotatedNodes = remarks.map(({ path, annotation }) => ({
+  const annotatedNodes = annotations.map(({ path, annotation }) => ({
     node: document.getIn(path, true) as Node | undefined,
     annotation,
   }))
@@ -56,7 +56,7 @@ export type DataWithDefaults = {
   /** The data as it would appear in a file, with durations as strings and secrets as references. */
   readonly data: Record<string, unknown>
   /** The origin of each value that did not come from the file. */
-  readonly remarks: readonly { readonly path: Path; readonly annotation: string }[]
+  readonly annotations: readonly { readonly path: Path; readonly annotation: string }[]
 }
 
 /** Fills in all defaults, so that the data describes the whole effective configuration. */
@@ -65,10 +65,10 @@ function fillDefaults(
   rawConfiguration: RawConfiguration,
   schema: JsonSchema,
 ): DataWithDefaults {
-  const remarks: { path: Path; annotation: string }[] = []
+  const annotations: { path: Path; annotation: string }[] = []
   const walk = (value: unknown, valueSchema: JsonSchema, path: Path): unknown => {
     const variable = rawConfiguration.origins.variableAtExactPath(path)
-    if (variable !== undefined) remarks.push({ path, annotation: `from ${variable}` })
+    if (variable !== undefined) annotations.push({ path, annotation: `from ${variable}` })
     const items = valueSchema.items
     if (Array.isArray(value)) return value.map((item, index) => (items ? walk(item, items, [...path, index]) : item))
     if (!isRecord(value)) return value
@@ -90,12 +90,12 @@ function fillDefaults(
   }
   const resolveDefault = (valueSchema: JsonSchema, path: Path): unknown => {
     if (isRecord(valueSchema.default)) return walk(valueSchema.default, valueSchema, path)
-    remarks.push({ path, annotation: 'default' })
+    annotations.push({ path, annotation: 'default' })
     return valueSchema.default
   }
   const data = walk(rawConfiguration.data, schema, []) as Record<string, unknown>
-  addComputedDefaults(data, configuration, remarks)
-  return { data, remarks }
+  addComputedDefaults(data, configuration, annotations)
+  return { data, annotations }
 }
 
 /**

@@ -55,7 +55,7 @@ export function observe(draft: Draft, input: Input): void {
     case 'marks-found':
       return handleLateBreadcrumbs(draft, input.breadcrumbs)
     case 'configured':
-      return applyNewConfiguration(draft, input.moved ?? [])
+      return applyNewConfiguration(draft, input.readdressedHosts ?? [])
     case 'round': {
       const evidenceByHost = Map.groupBy(filterFreshEvidence(draft, input.evidence), ({ host }) => host)
       observeRound(draft, input.round, evidenceByHost)

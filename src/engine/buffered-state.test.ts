@@ -41,7 +41,7 @@ function setUp() {
   const journal = new FakeJournal([])
   const memory = new BufferedStateStore(journal, initialState(EMPTY_SNAPSHOT, POLICY, AT))
   const full = (yes: boolean) => {
-    journal.refuses = () => yes
+    journal.shouldReject = () => yes
   }
   return { journal, memory, full }
 }
@@ -49,25 +49,28 @@ function setUp() {
 describe('memory', () => {
   test('volatile changes stay in memory, and an empty decision is not committed', () => {
     const { journal, memory } = setUp()
-    expect(memory.take(decision([seen])).outcome).toEqual({ ok: true })
+    expect(memory.applyDecision(decision([seen])).outcome).toEqual({ ok: true })
     expect(memory.state.devicesNow.strip?.reachable).toBe(true)
     expect(journal.commits).toEqual([])
-    memory.take(decision([seen, record('pve1', 1)], [events('a')]))
+    memory.applyDecision(decision([seen, record('pve1', 1)], [events('a')]))
     expect(journal.commits).toEqual([{ changes: [record('pve1', 1)], events: [events('a')] }])
   })
 
   test('on a full disk, the latest value of each row and every event are buffered', () => {
     const { journal, memory, full } = setUp()
     full(true)
-    expect(memory.take(decision([record('pve1', 1)], [events('a')])).outcome).toMatchObject({ ok: false, code: 'full' })
+    expect(memory.applyDecision(decision([record('pve1', 1)], [events('a')])).outcome).toMatchObject({
+      ok: false,
+      code: 'full',
+    })
     expect(memory.state.hosts.pve1?.outage?.cycles).toBe(1)
-    expect(memory.settled).toBe(false)
-    memory.take(decision([record('pve1', 2), record('pve2', 1)], [events('b')]))
-    memory.take(decision([{ collection: 'hosts', key: 'pve2', value: undefined }]))
+    expect(memory.isFlushed).toBe(false)
+    memory.applyDecision(decision([record('pve1', 2), record('pve2', 1)], [events('b')]))
+    memory.applyDecision(decision([{ collection: 'hosts', key: 'pve2', value: undefined }]))
     expect(memory.retry().outcome).toMatchObject({ ok: false })
     full(false)
     expect(memory.retry().outcome).toEqual({ ok: true })
-    expect(memory.settled).toBe(true)
+    expect(memory.isFlushed).toBe(true)
     expect(journal.commits).toEqual([
       {
         changes: [record('pve1', 2), { collection: 'hosts', key: 'pve2', value: undefined }],
@@ -81,23 +84,23 @@ describe('memory', () => {
   test('buffered writes are included in the commit of the next decision', () => {
     const { journal, memory, full } = setUp()
     full(true)
-    memory.take(decision([record('pve1', 1)], [events('a')]))
+    memory.applyDecision(decision([record('pve1', 1)], [events('a')]))
     full(false)
-    expect(memory.take(decision([], [events('b')])).outcome).toEqual({ ok: true })
+    expect(memory.applyDecision(decision([], [events('b')])).outcome).toEqual({ ok: true })
     expect(journal.commits).toEqual([{ changes: [record('pve1', 1)], events: [events('a'), events('b')] }])
   })
 
   test('even an empty decision fails while buffered writes cannot be committed', () => {
     const { memory, full } = setUp()
     full(true)
-    memory.take(decision([record('pve1', 1)]))
-    expect(memory.take(decision([seen])).outcome).toMatchObject({ ok: false })
+    memory.applyDecision(decision([record('pve1', 1)]))
+    expect(memory.applyDecision(decision([seen])).outcome).toMatchObject({ ok: false })
   })
 
   test('the event buffer is bounded and keeps the newest events', () => {
     const { journal, memory, full } = setUp()
     full(true)
-    for (let count = 0; count < 1_500; count += 1) memory.take(decision([], [events(`word ${count}`)]))
+    for (let count = 0; count < 1_500; count += 1) memory.applyDecision(decision([], [events(`word ${count}`)]))
     full(false)
     memory.retry()
     const kept = journal.commits[0]?.events ?? []
@@ -107,10 +110,10 @@ describe('memory', () => {
 
   test('inbox alerts are committed only with their own decision', () => {
     const { journal, memory } = setUp()
-    const taken = memory.take({ ...decision([record('pve1', 1)], [events('a')]), incoming: [alert(1)] })
+    const taken = memory.applyDecision({ ...decision([record('pve1', 1)], [events('a')]), incoming: [alert(1)] })
     expect(taken).toEqual({ outcome: { ok: true }, incoming: [alert(1)] })
-    expect(memory.take(decision([record('pve1', 2)]))).toEqual({ outcome: { ok: true }, incoming: [] })
-    expect(memory.take({ ...decision([]), incoming: [alert(2)] }).incoming).toEqual([alert(2)])
+    expect(memory.applyDecision(decision([record('pve1', 2)]))).toEqual({ outcome: { ok: true }, incoming: [] })
+    expect(memory.applyDecision({ ...decision([]), incoming: [alert(2)] }).incoming).toEqual([alert(2)])
     expect(journal.commits).toHaveLength(3)
     expect(journal.inbox).toEqual([alert(1), alert(2)])
   })
@@ -118,26 +121,27 @@ describe('memory', () => {
   test('an alert that could not be committed is buffered and written once', () => {
     const { journal, memory, full } = setUp()
     full(true)
-    expect(memory.take({ ...decision([]), incoming: [alert(1)] })).toMatchObject({
+    expect(memory.applyDecision({ ...decision([]), incoming: [alert(1)] })).toMatchObject({
       outcome: { ok: false },
       incoming: [alert(1)],
     })
-    expect(memory.settled).toBe(false)
+    expect(memory.isFlushed).toBe(false)
     // Only the new alert is returned, because the first was already sent directly.
-    expect(memory.take({ ...decision([]), incoming: [alert(2)] }).incoming).toEqual([alert(2)])
+    expect(memory.applyDecision({ ...decision([]), incoming: [alert(2)] }).incoming).toEqual([alert(2)])
     expect(memory.retry()).toMatchObject({ outcome: { ok: false }, incoming: [] })
     full(false)
     expect(memory.retry()).toEqual({ outcome: { ok: true }, incoming: [alert(1), alert(2)] })
     expect(memory.retry()).toEqual({ outcome: { ok: true }, incoming: [] })
-    expect(memory.take(decision([], [events('b')])).incoming).toEqual([])
+    expect(memory.applyDecision(decision([], [events('b')])).incoming).toEqual([])
     expect(journal.inbox).toEqual([alert(1), alert(2)])
   })
 
   test('the alert buffer is bounded and drops notes first, then the oldest alerts', () => {
     const { journal, memory, full } = setUp()
     full(true)
-    for (let count = 0; count < 900; count += 1) memory.take({ ...decision([]), incoming: [alert(count), NOTE] })
-    for (let count = 900; count < 1_100; count += 1) memory.take({ ...decision([]), incoming: [alert(count)] })
+    for (let count = 0; count < 900; count += 1)
+      memory.applyDecision({ ...decision([]), incoming: [alert(count), NOTE] })
+    for (let count = 900; count < 1_100; count += 1) memory.applyDecision({ ...decision([]), incoming: [alert(count)] })
     full(false)
     expect(memory.retry().incoming).toHaveLength(1_000)
     expect(journal.inbox[0]).toEqual(alert(100))
@@ -148,7 +152,7 @@ describe('memory', () => {
     const { journal, memory } = setUp()
     const alerts = Array.from({ length: 1_500 }, (_, index) => alert(index))
     const all = alerts.map(({ startsMs }) => events(`${startsMs}`))
-    expect(memory.take({ ...decision([], all), incoming: alerts }).incoming).toEqual(alerts)
+    expect(memory.applyDecision({ ...decision([], all), incoming: alerts }).incoming).toEqual(alerts)
     expect(journal.inbox).toEqual(alerts)
     expect(journal.commits[0]?.events).toEqual(all)
   })

@@ -41,7 +41,7 @@ export class BufferedStateStore {
   }
 
   /** True if every decision has been written to disk. */
-  get settled(): boolean {
+  get isFlushed(): boolean {
     return this.#unwrittenChanges.size === 0 && this.#unwrittenEvents.length === 0 && this.#unwrittenAlerts.length === 0
   }
 
@@ -54,7 +54,7 @@ export class BufferedStateStore {
   }
 
   /** Commits a decision and then applies it in memory, even if the commit failed. */
-  take(decision: Decision): CommitResult {
+  applyDecision(decision: Decision): CommitResult {
     const result = this.#commit(decision.changes.filter(isDurable), decision.events, decision.incoming)
     this.#state = decision.state
     return result
@@ -82,7 +82,7 @@ export class BufferedStateStore {
 
   #commit(changes: readonly Change[], events: readonly Event[], incoming: readonly InboxItem[]): CommitResult {
     const isEmpty = changes.length === 0 && events.length === 0 && incoming.length === 0
-    if (isEmpty && this.settled) return { outcome: { ok: true }, incoming }
+    if (isEmpty && this.isFlushed) return { outcome: { ok: true }, incoming }
     for (const change of changes) this.#unwrittenChanges.set(rowKey(change), change)
     this.#unwrittenEvents = [...this.#unwrittenEvents, ...events]
     this.#unwrittenAlerts = [...this.#unwrittenAlerts, ...incoming]

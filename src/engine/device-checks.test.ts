@@ -31,7 +31,7 @@ async function lookedAt(decisionMs: number) {
   }
   const checks = new DeviceChecks(engine as unknown as Engine, busy, { inspect } as unknown as DeviceQueues)
   const running = checks.run()
-  await clock.pass(20_000)
+  await clock.advance(20_000)
   checks.close()
   await running
   return fed.map((input) => (input.kind === 'devices-looked-at' ? input.devicePolls.map(({ device }) => device) : []))

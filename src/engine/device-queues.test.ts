@@ -47,7 +47,7 @@ describe('commands', () => {
   test('commands for a device are sent one at a time, in order', async () => {
     const { run, diary, device, clock } = setUp()
     const hold = held()
-    device.before = (call) => (call === 'read' ? hold.promise : Promise.resolve(undefined))
+    device.beforeCall = (call) => (call === 'read' ? hold.promise : Promise.resolve(undefined))
     const all = [run('read'), run('off'), run('on')]
     await clock.settle()
     expect(diary).toEqual(['read'])
@@ -63,7 +63,7 @@ describe('commands', () => {
     await queues.waitForCommands(new AbortController().signal)
     expect(diary).toEqual(['identify', 'on'])
     const hold = held()
-    device.before = () => hold.promise
+    device.beforeCall = () => hold.promise
     const read = run('read')
     const enough = new AbortController()
     const waiting = queues.waitForCommands(enough.signal)
@@ -75,7 +75,7 @@ describe('commands', () => {
 
   test('a command aborts a running device check and is sent at once', async () => {
     const { run, queues, diary, device, clock } = setUp()
-    device.before = (call, signal) => (call === 'readAll' ? untilAborted(signal) : Promise.resolve(undefined))
+    device.beforeCall = (call, signal) => (call === 'readAll' ? untilAborted(signal) : Promise.resolve(undefined))
     const look = queues.inspect('strip')
     await clock.settle()
     expect(await run('off')).toMatchObject({ outcome: 'ok' })
@@ -86,11 +86,11 @@ describe('commands', () => {
   test('a stale or unwanted OFF is not sent, but an ON always is', async () => {
     const { run, diary, device, clock } = setUp()
     const hold = held()
-    device.before = (call) => (call === 'read' ? hold.promise : Promise.resolve(undefined))
+    device.beforeCall = (call) => (call === 'read' ? hold.promise : Promise.resolve(undefined))
     const read = run('read')
     const stale = [run('off'), run('arm')]
     const on = run('on')
-    await clock.pass(5_000)
+    await clock.advance(5_000)
     hold.resolve(undefined)
     for (const each of stale) expect(await each).toMatchObject({ outcome: 'not-sent', code: 'expired' })
     expect(await on).toMatchObject({ outcome: 'ok', reading: { state: 'on' } })
@@ -103,10 +103,10 @@ describe('commands', () => {
   test('a queued OFF only gets the remainder of its send deadline', async () => {
     const { run, device, clock } = setUp()
     const hold = held()
-    device.before = (call) => (call === 'read' ? hold.promise : Promise.resolve(undefined))
+    device.beforeCall = (call) => (call === 'read' ? hold.promise : Promise.resolve(undefined))
     const read = run('read')
     const off = run('off')
-    await clock.pass(3_000)
+    await clock.advance(3_000)
     hold.resolve(undefined)
     await read
     expect(await off).toMatchObject({ outcome: 'ok' })
@@ -115,7 +115,7 @@ describe('commands', () => {
 
   test('an OFF in flight is aborted once it is unwanted, but an ON never is', async () => {
     const { run, command, queues, device, diary, clock } = setUp()
-    device.before = (call, signal) => (call === 'off' ? untilAborted(signal) : Promise.resolve(undefined))
+    device.beforeCall = (call, signal) => (call === 'off' ? untilAborted(signal) : Promise.resolve(undefined))
     let wanted = true
     const off = queues.run(command('off'), () => wanted)
     await clock.settle()
@@ -134,15 +134,15 @@ describe('commands', () => {
       ok: false as const,
       error: { code: 'timeout' as const, sentence: 'no answer', mayHaveTakenEffect },
     })
-    device.before = fail(true)
+    device.beforeCall = fail(true)
     expect(await run('off')).toEqual({ outcome: 'ambiguous', code: 'timeout', sentence: 'no answer' })
-    device.before = fail(false)
+    device.beforeCall = fail(false)
     expect(await run('off')).toEqual({ outcome: 'failed', code: 'timeout', sentence: 'no answer' })
   })
 
   test('a command is ambiguous if the driver throws, and the next one is still sent', async () => {
     const { run, queues, device } = setUp()
-    device.before = async () => {
+    device.beforeCall = async () => {
       throw new TypeError('an internal error')
     }
     expect(await run('off')).toMatchObject({
@@ -155,7 +155,7 @@ describe('commands', () => {
       code: 'driver-failed',
       sentence: expect.stringMatching(/strip.*an internal error/),
     })
-    device.before = async () => undefined
+    device.beforeCall = async () => undefined
     expect(await run('on')).toMatchObject({ outcome: 'ok' })
   })
 
@@ -181,7 +181,7 @@ describe('the queues', () => {
 
   test('closing the queues aborts running calls and then closes the devices', async () => {
     const { run, queues, diary, device, clock } = setUp()
-    device.before = (_call, signal) => untilAborted(signal)
+    device.beforeCall = (_call, signal) => untilAborted(signal)
     const read = run('read')
     const look = queues.inspect('strip')
     await clock.settle()
@@ -194,7 +194,7 @@ describe('the queues', () => {
 
 function withHungDriver() {
   const bench = setUp()
-  bench.device.before = () => new Promise(() => {})
+  bench.device.beforeCall = () => new Promise(() => {})
   return bench
 }
 
@@ -202,9 +202,9 @@ test('a call that never ends times out as ambiguous and does not block an ON for
   const { clock, device, run } = withHungDriver()
   const off = run('off')
   await clock.settle()
-  device.before = async () => undefined
+  device.beforeCall = async () => undefined
   const on = run('on')
-  await clock.pass(CALL_TIMEOUT_MS)
+  await clock.advance(CALL_TIMEOUT_MS)
   expect(await off).toMatchObject({ outcome: 'ambiguous', code: 'driver-failed' })
   expect(await on).toMatchObject({ outcome: 'ok', reading: { state: 'on' } })
 })
@@ -212,6 +212,6 @@ test('a call that never ends times out as ambiguous and does not block an ON for
 test('a device check that never ends times out as failed', async () => {
   const { clock, queues } = withHungDriver()
   const look = queues.inspect('strip')
-  await clock.pass(CALL_TIMEOUT_MS)
+  await clock.advance(CALL_TIMEOUT_MS)
   expect(await look).toMatchObject({ ok: false, code: 'driver-failed' })
 })

@@ -41,7 +41,10 @@ export class DeviceQueues {
   readonly #queueTails = new Map<string, Promise<unknown>>()
   readonly #runningChecks = new Map<string, AbortController>()
   /** The power-off commands that are in flight. */
-  readonly #powerOffsInFlight = new Set<{ readonly isStillNeeded: () => boolean; readonly end: AbortController }>()
+  readonly #powerOffsInFlight = new Set<{
+    readonly isStillNeeded: () => boolean
+    readonly abortController: AbortController
+  }>()
   readonly #commands = new Set<Promise<unknown>>()
   readonly #closing = new AbortController()
 
@@ -98,7 +101,7 @@ export class DeviceQueues {
    * take a minute to take effect.
    */
   abortUnwantedPowerOffs(): void {
-    for (const powerOff of this.#powerOffsInFlight) if (!powerOff.isStillNeeded()) powerOff.end.abort()
+    for (const powerOff of this.#powerOffsInFlight) if (!powerOff.isStillNeeded()) powerOff.abortController.abort()
   }
 
   /**
@@ -112,14 +115,14 @@ export class DeviceQueues {
   }
 
   async #turnOff(device: PowerDevice, command: Command, isStillNeeded: () => boolean): Promise<CommandResult> {
-    const powerOff = { isStillNeeded, end: new AbortController() }
+    const powerOff = { isStillNeeded, abortController: new AbortController() }
     this.#powerOffsInFlight.add(powerOff)
-    if (this.#closing.signal.aborted) powerOff.end.abort()
+    if (this.#closing.signal.aborted) powerOff.abortController.abort()
     // Convert to real time, because devices do not follow the simulator's accelerated clock.
     const withinMs = Math.min(OFF_SEND_DEADLINE_MS, this.#timeLeftMs(command) / this.#clock.pace)
     try {
       return this.#toCommandResult(
-        await device.turnOff(command.ref.outlet, powerOff.end.signal, withinMs, command.armSeconds),
+        await device.turnOff(command.ref.outlet, powerOff.abortController.signal, withinMs, command.armSeconds),
       )
     } finally {
       this.#powerOffsInFlight.delete(powerOff)
@@ -174,7 +177,7 @@ export class DeviceQueues {
   async close(): Promise<void> {
     this.#closing.abort()
     for (const check of this.#runningChecks.values()) check.abort()
-    for (const powerOff of this.#powerOffsInFlight) powerOff.end.abort()
+    for (const powerOff of this.#powerOffsInFlight) powerOff.abortController.abort()
     await Promise.all(this.#queueTails.values())
     await Promise.all([...this.#devices.values()].map((device) => device.close()))
   }

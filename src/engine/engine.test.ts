@@ -31,7 +31,7 @@ function setUp(policy = POLICY) {
   const clock = new ManualClock()
   const journal = new FakeJournal(diary)
   const breadcrumbs = new FakeBreadcrumbs(diary)
-  const probing = new FakeProber(clock)
+  const prober = new FakeProber(clock)
   const device = new FakeDevice(diary)
   const queues = new DeviceQueues([device], clock)
   const events: Event[] = []
@@ -41,10 +41,22 @@ function setUp(policy = POLICY) {
   const onIncoming = (incoming: readonly InboxItem[], committed: boolean) => {
     for (const each of incoming) if (each.kind === 'alert') isBodySent.push([committed, wordOf(each)])
   }
-  const engine = new Engine({ clock, journal, breadcrumbs, probing, queues, state, onEvents, onIncoming })
+  const engine = new Engine({ clock, journal, breadcrumbs, prober, queues, state, onEvents, onIncoming })
   engines.push(engine)
   const codes = () => events.map(({ code }) => code)
-  return { diary, clock, journal, breadcrumbs, probing, device, queues, events, isBodySent, engine, codes }
+  return {
+    diary,
+    clock,
+    journal,
+    breadcrumbs,
+    probing: prober,
+    device,
+    queues,
+    events,
+    isBodySent,
+    engine,
+    showCodes: codes,
+  }
 }
 
 const wordOf = ({ labels, status }: AlertUpdate) => `${labels.alertname} ${status}`
@@ -64,7 +76,7 @@ async function watching(bench = setUp(), breadcrumbs: FoundBreadcrumb[] = []): P
 }
 
 async function round({ engine, probing, clock }: Bench): Promise<void> {
-  const evidence: readonly Evidence[] = await probing.ask(1, 0, new AbortController().signal)
+  const evidence: readonly Evidence[] = await probing.runRound(1, 0, new AbortController().signal)
   engine.dispatch({ kind: 'round', round: 1, evidence })
   await clock.settle()
 }
@@ -73,7 +85,7 @@ async function round({ engine, probing, clock }: Bench): Promise<void> {
 async function dies(bench: Bench, rounds = 3): Promise<void> {
   bench.probing.alive = false
   for (let count = 0; count < rounds; count += 1) {
-    await bench.clock.pass(POLICY.intervalMs)
+    await bench.clock.advance(POLICY.intervalMs)
     await round(bench)
   }
 }
@@ -81,7 +93,7 @@ async function dies(bench: Bench, rounds = 3): Promise<void> {
 /** Advances time while rounds continue, so that the core does not detect a stall. */
 async function pass(bench: Bench, ms: number): Promise<void> {
   for (let left = ms; left > 0; left -= POLICY.intervalMs) {
-    await bench.clock.pass(Math.min(left, POLICY.intervalMs))
+    await bench.clock.advance(Math.min(left, POLICY.intervalMs))
     await round(bench)
   }
 }
@@ -111,13 +123,13 @@ describe('switching off', () => {
   test('the host is probed once more before an OFF, and left alone if it replies', async () => {
     const bench = await watching()
     bench.probing.alive = false
-    const asked = bench.probing.ask.bind(bench.probing)
-    bench.probing.ask = (number, deadlineMs, signal, hosts) => {
+    const asked = bench.probing.runRound.bind(bench.probing)
+    bench.probing.runRound = (number, deadlineMs, signal, hosts) => {
       bench.probing.alive = hosts !== undefined
       return asked(number, deadlineMs, signal, hosts)
     }
     await dies(bench)
-    expect(bench.codes()).toContain('cycle-abandoned')
+    expect(bench.showCodes()).toContain('cycle-abandoned')
     expect(bench.diary).not.toContain('off')
   })
 
@@ -125,19 +137,19 @@ describe('switching off', () => {
     'nothing is sent if the commit of %s fails, and the operation continues once the disk recovers',
     async (op) => {
       const bench = await watching()
-      bench.journal.refuses = fullAt(op)
+      bench.journal.shouldReject = fullAt(op)
       await dies(bench)
       expect(bench.diary).toContain('commit failed')
       expect(bench.diary).not.toContain('off')
       if (op === 'arm') expect(bench.diary).not.toContain('arm')
       expect(bench.breadcrumbs.files.size).toBe(0)
       expect(bench.device.state).toBe('on')
-      expect(bench.codes()).toContain('store-unavailable')
+      expect(bench.showCodes()).toContain('store-unavailable')
       expect(bench.engine.storeOk).toBe(false)
-      bench.journal.refuses = () => false
+      bench.journal.shouldReject = () => false
       await pass(bench, 120_000)
       expect(bench.engine.storeOk).toBe(true)
-      expect(bench.codes()).toContain('store-recovered')
+      expect(bench.showCodes()).toContain('store-recovered')
     },
   )
 
@@ -153,7 +165,7 @@ describe('switching off', () => {
 
   test('the outlet is read back if the driver throws during an OFF', async () => {
     const bench = await watching()
-    bench.device.before = async (call) => {
+    bench.device.beforeCall = async (call) => {
       if (call === 'off') throw new TypeError('an internal error')
       return undefined
     }
@@ -161,7 +173,7 @@ describe('switching off', () => {
     await pass(bench, 60_000)
     expect(bench.diary.slice(bench.diary.indexOf('off'))).toContain('read')
     expect(bench.device.state).toBe('on')
-    expect(bench.codes()).toContain('cycle-failed')
+    expect(bench.showCodes()).toContain('cycle-failed')
     expect(bench.breadcrumbs.files.size).toBe(0)
   })
 })
@@ -171,13 +183,13 @@ describe('switching on', () => {
     const bench = await watching()
     await dies(bench)
     expect(bench.device.state).toBe('off')
-    bench.journal.refuses = () => true
+    bench.journal.shouldReject = () => true
     await pass(bench, HOLD + 120_000)
     expect(bench.device.state).toBe('on')
     expect(bench.diary).toContain('on')
     expect(bench.engine.state.operations).toEqual({})
     expect(bench.breadcrumbs.files.size).toBe(1)
-    bench.journal.refuses = () => false
+    bench.journal.shouldReject = () => false
     await pass(bench, 30_000)
     expect(bench.breadcrumbs.files.size).toBe(0)
     const written = bench.journal.commits.flatMap(({ events }) => events.map(({ code }) => code))
@@ -198,7 +210,7 @@ describe('switching on', () => {
 
   test('an outlet with an orphaned breadcrumb is switched on at once, even if the disk is full', async () => {
     const bench = setUp()
-    bench.journal.refuses = () => true
+    bench.journal.shouldReject = () => true
     bench.device.state = 'off'
     const offAt = bench.clock.now()
     const breadcrumb = {
@@ -213,7 +225,7 @@ describe('switching on', () => {
     await watching(bench, [breadcrumb])
     await pass(bench, 60_000)
     expect(bench.device.state).toBe('on')
-    expect(bench.codes()).toContain('breadcrumb-honoured')
+    expect(bench.showCodes()).toContain('breadcrumb-honoured')
   })
 })
 
@@ -231,12 +243,12 @@ describe('alerts', () => {
     const off = bench.journal.commits.findIndex(({ changes }) =>
       changes.some(({ collection, value }) => collection === 'commands' && value?.op === 'off'),
     )
-    expect(bench.journal.announced[off]?.filter(isAlert).map(wordOf)).toEqual(['ProxmoxPowerCycle firing'])
+    expect(bench.journal.inboxBatches[off]?.filter(isAlert).map(wordOf)).toEqual(['ProxmoxPowerCycle firing'])
   })
 
   test('alerts that cannot be committed are published anyway, and again once they are stored', async () => {
     const bench = await watching()
-    bench.journal.refuses = () => true
+    bench.journal.shouldReject = () => true
     await dies(bench)
     expect(bench.isBodySent).toEqual([
       [false, 'WatchdogStateStore firing'],
@@ -245,8 +257,8 @@ describe('alerts', () => {
     expect(bench.journal.inbox).toEqual([])
     await pass(bench, 60_000)
     expect(bench.isBodySent).toHaveLength(2)
-    bench.journal.refuses = () => false
-    await bench.clock.pass(5_000)
+    bench.journal.shouldReject = () => false
+    await bench.clock.advance(5_000)
     expect(bench.isBodySent.slice(2, 4)).toEqual([
       [true, 'WatchdogStateStore firing'],
       [true, 'ProxmoxHostDown firing'],
@@ -280,7 +292,7 @@ function setUpWithoutAlertPath() {
   const clock = new ManualClock()
   const journal = new FakeJournal([])
   const state = initialState(EMPTY_SNAPSHOT, POLICY, clock.now())
-  const parts = { clock, journal, state, breadcrumbs: new FakeBreadcrumbs([]), probing: new FakeProber(clock) }
+  const parts = { clock, journal, state, breadcrumbs: new FakeBreadcrumbs([]), prober: new FakeProber(clock) }
   const engine = new Engine({ ...parts, queues: new DeviceQueues([], clock), onEvents: () => undefined })
   engines.push(engine)
   return { engine, journal }
@@ -333,7 +345,7 @@ describe('orders', () => {
 
   test('an order is answered even if the disk is full or the engine has stopped', async () => {
     const bench = await watching()
-    bench.journal.refuses = () => true
+    bench.journal.shouldReject = () => true
     expect(await bench.engine.order({ by, order: 'pause', target: 'pve1', reason })).toMatchObject({
       code: expect.any(String),
     })
@@ -364,7 +376,7 @@ describe('the loop', () => {
 
   test('stopping waits until all cut outlets are on again or the caller aborts', async () => {
     const without = setUp()
-    without.device.before = async (call) =>
+    without.device.beforeCall = async (call) =>
       call === 'arm'
         ? { ok: false, error: { code: 'not-supported', sentence: 'no timer', mayHaveTakenEffect: false } }
         : undefined
@@ -408,17 +420,17 @@ test('a queued OFF is not sent if its operation is aborted', async () => {
     epoch: 1,
     sendBefore: addMs(clock.now(), 86_400_000),
   }
-  device.before = async (call) => {
+  device.beforeCall = async (call) => {
     if (call === 'arm') void queues.run(read, () => true)
     return call === 'read' ? slow.promise : undefined
   }
   await dies(bench, POLICY.failureThreshold)
-  await clock.pass(100)
+  await clock.advance(100)
   expect(diary.slice(-3)).toEqual(['read', 'committed off', 'breadcrumb put'])
   expect(Object.values(engine.state.commands).map(({ op }) => op)).toEqual(['off'])
   engine.dispatch({ kind: 'stopping' })
   slow.resolve(undefined)
-  await clock.pass(100)
+  await clock.advance(100)
   expect(diary).toContain('on')
   expect(diary).not.toContain('off')
 })
@@ -426,17 +438,17 @@ test('a queued OFF is not sent if its operation is aborted', async () => {
 test('a slow OFF is aborted and the outlet switched on if the host recovers', async () => {
   const bench = await watching()
   const { diary, clock, probing, device } = bench
-  device.before = async (call, signal) => {
+  device.beforeCall = async (call, signal) => {
     if (call !== 'off') return undefined
     await untilAborted(signal)
     diary.push('off ended')
     return { ok: false, error: { code: 'aborted', sentence: 'It was ended.', mayHaveTakenEffect: true } }
   }
   await dies(bench, POLICY.failureThreshold)
-  await clock.pass(10_000)
+  await clock.advance(10_000)
   expect(diary.at(-1)).toBe('off')
   probing.alive = true
-  await clock.pass(10_000)
+  await clock.advance(10_000)
   expect(diary.filter((each) => ['off', 'off ended', 'on'].includes(each))).toEqual(['off', 'off ended', 'on'])
 })
 
@@ -464,10 +476,10 @@ describe('the rows of a service', () => {
   ])('%s that the disk refused is not stored when the disk recovers', async (_, before, wanted) => {
     const { engine, journal } = await watching()
     engine.write([disarm(before)])
-    journal.refuses = () => true
+    journal.shouldReject = () => true
     expect(engine.write([disarm(wanted)])).toBe(false)
     expect([engine.storeOk, engine.state.disarms['main/pve1']]).toEqual([false, before])
-    journal.refuses = () => false
+    journal.shouldReject = () => false
     engine.dispatch({ kind: 'wake' })
     expect([engine.storeOk, stored(journal)]).toEqual([true, before])
   })
@@ -475,7 +487,7 @@ describe('the rows of a service', () => {
   test('a write is refused while a decision is being committed, and after the engine has closed', async () => {
     const { engine, journal } = await watching()
     const written: boolean[] = []
-    journal.refuses = () => {
+    journal.shouldReject = () => {
       written.push(engine.write([disarm(disarmRowFixture())]))
       return false
     }

@@ -32,7 +32,7 @@ export type EngineDeps = {
   readonly clock: Clock
   readonly journal: Journal
   readonly breadcrumbs: Breadcrumbs
-  readonly probing: HostProber
+  readonly prober: HostProber
   readonly queues: DeviceQueues
   readonly actions?: Pick<Actions, 'run'>
   /** Returns the rolling update module, or undefined until it has been configured and loaded. */
@@ -73,7 +73,7 @@ export class Engine {
 
   constructor(deps: EngineDeps) {
     this.#deps = deps
-    this.#prober = deps.probing
+    this.#prober = deps.prober
     this.#stateKeeper = new BufferedStateStore(deps.journal, deps.state)
     this.#wakeTimer = new WakeTimer(deps.clock, () => this.dispatch({ kind: 'wake' }))
     this.#storeRetryTimer = new WakeTimer(deps.clock, () => this.#retryStore())
@@ -153,9 +153,9 @@ export class Engine {
 
   reconfigure(policy: State['policy'], probing: HostProber): void {
     this.#prober = probing
-    const moved = findReaddressedHosts(this.state.policy, policy)
+    const readdressedHosts = findReaddressedHosts(this.state.policy, policy)
     this.#stateKeeper.setPolicy(policy)
-    this.dispatch({ kind: 'configured', policy, moved })
+    this.dispatch({ kind: 'configured', policy, readdressedHosts })
   }
 
   /** Resolves once every outlet that the watchdog is power-cycling is on again, or when `signal` aborts. */
@@ -190,8 +190,8 @@ export class Engine {
     const [now, updateStep] = [clock.now(), updates?.()?.step]
     const decision =
       leadership?.decide(this.state, input, now, updateStep) ?? decide(this.state, input, now, updateStep)
-    const previous = this.#stateKeeper.settled
-    const { outcome, incoming } = this.#stateKeeper.take(decision)
+    const previous = this.#stateKeeper.isFlushed
+    const { outcome, incoming } = this.#stateKeeper.applyDecision(decision)
     // A command that postpones a shutdown cannot be saved to the reserved disk space, because it is part of the power
     // failure record, which is too large.
     const isPostponement = input.kind === 'operator' && input.order.order === 'postpone'
@@ -339,7 +339,7 @@ export class Engine {
 
   async #probe(hosts: readonly string[]): Promise<void> {
     const deadlineMs = this.state.policy.intervalMs * 0.9
-    const evidence = await this.#prober.ask(0, deadlineMs, this.#closing.signal, hosts)
+    const evidence = await this.#prober.runRound(0, deadlineMs, this.#closing.signal, hosts)
     this.dispatch({ kind: 'probed', evidence })
   }
 

@@ -21,7 +21,7 @@ const MAX_GAP_INTERVALS = 3
 type RunningMean = { sum: number; count: number }
 type HostAccumulator = {
   today: HostDay
-  past?: readonly HostDay[]
+  pastDays?: readonly HostDay[]
   slotIndex?: number
   means: RunningMean[]
   wasPlanned?: boolean
@@ -56,16 +56,16 @@ export class HostArchive implements HostArchiveSource {
       if (verdict === 'unknown') continue
       const { today } = accumulator
       if (verdict === 'up') {
-        const wasUp = today.upSinceMs !== undefined && Math.abs(at.wallMs - today.seenMs) <= MAX_UNSEEN_MS
+        const wasUp = today.upSinceMs !== undefined && Math.abs(at.wallMs - today.lastSeenMs) <= MAX_UNSEEN_MS
         const upSinceMs = wasUp ? today.upSinceMs : at.wallMs
-        accumulator.today = { ...today, upMs: today.upMs + countedMs, seenMs: at.wallMs, upSinceMs }
+        accumulator.today = { ...today, upMs: today.upMs + countedMs, lastSeenMs: at.wallMs, upSinceMs }
         accumulator.wasPlanned = false
         continue
       }
       this.#hasHostGoneDown ||= today.upSinceMs !== undefined
       accumulator.wasPlanned = isPlannedDowntime(state, host) || (accumulator.wasPlanned && isBooting(state, host, at))
       const field = accumulator.wasPlanned ? 'plannedMs' : 'downMs'
-      accumulator.today = { ...today, [field]: today[field] + countedMs, seenMs: at.wallMs, upSinceMs: undefined }
+      accumulator.today = { ...today, [field]: today[field] + countedMs, lastSeenMs: at.wallMs, upSinceMs: undefined }
     }
     if (this.#accumulators.size === state.policy.hosts.length) return
     const names = new Set(state.policy.hosts.map(({ name }) => name))
@@ -91,8 +91,8 @@ export class HostArchive implements HostArchiveSource {
     const accumulator = this.#accumulators.get(host)
     if (accumulator === undefined) return []
     // The samples are dropped from this cache, because they are needed only while the graphs of a host are open.
-    accumulator.past ??= this.#pastDays(accumulator.today).map((day) => ({ ...day, samples: NO_SAMPLES }))
-    return [...accumulator.past, accumulator.today]
+    accumulator.pastDays ??= this.#pastDays(accumulator.today).map((day) => ({ ...day, samples: NO_SAMPLES }))
+    return [...accumulator.pastDays, accumulator.today]
   }
 
   upSinceMs(host: string): number | undefined {
@@ -105,7 +105,7 @@ export class HostArchive implements HostArchiveSource {
     return [...this.#pastDays(today), today].flatMap(({ day, samples }) =>
       Array.from({ length: SLOTS_PER_DAY }, (_, slot) => ({
         wallMs: day * DAY_MS + slot * SLOT_MS,
-        answerMs: roundMeasurement(samples[2 * slot]),
+        responseTimeMs: roundMeasurement(samples[2 * slot]),
         watts: roundMeasurement(samples[2 * slot + 1]),
       })),
     )
@@ -125,10 +125,11 @@ export class HostArchive implements HostArchiveSource {
     if (existing?.today.day === day) return existing
     if (existing !== undefined) this.#unsavedDays.set(host, existing.today)
     const storedDays = this.#store.days(host, day - 1)
-    const { seenMs = 0, upSinceMs } = existing?.today ?? storedDays.findLast((storedDay) => storedDay.day <= day) ?? {}
+    const { lastSeenMs = 0, upSinceMs } =
+      existing?.today ?? storedDays.findLast((storedDay) => storedDay.day <= day) ?? {}
     const samples = new Float32Array(2 * SLOTS_PER_DAY).fill(Number.NaN)
     const emptyDay = { host, day, upMs: 0, downMs: 0, plannedMs: 0, samples }
-    const today = { ...(storedDays.find((storedDay) => storedDay.day === day) ?? emptyDay), seenMs, upSinceMs }
+    const today = { ...(storedDays.find((storedDay) => storedDay.day === day) ?? emptyDay), lastSeenMs, upSinceMs }
     const accumulator = { today, means: [], wasPlanned: existing?.wasPlanned }
     this.#accumulators.set(host, accumulator)
     return accumulator
@@ -141,7 +142,7 @@ function addSample(accumulator: HostAccumulator, at: Instant, sample: HostSample
   const slot = Math.floor((at.wallMs % DAY_MS) / SLOT_MS)
   if (accumulator.slotIndex !== slot) accumulator.means = []
   accumulator.slotIndex = slot
-  for (const [field, value] of [sample?.answerMs, sample?.watts].entries()) {
+  for (const [field, value] of [sample?.responseTimeMs, sample?.watts].entries()) {
     if (value === undefined) continue
     const { sum = 0, count = 0 } = accumulator.means[field] ?? {}
     accumulator.means[field] = { sum: sum + value, count: count + 1 }

@@ -20,7 +20,7 @@ test('a round without a reply has no response time, and an unreachable device ha
   )
   expect(histories.replies('pve2', 30)).toEqual(['all', 'none', 'unknown'])
   expect(histories.replies('pve2', 1)).toEqual(['unknown'])
-  expect(histories.samples('pve2').map(({ answerMs, watts }) => [answerMs, watts])).toEqual([
+  expect(histories.samples('pve2').map(({ responseTimeMs, watts }) => [responseTimeMs, watts])).toEqual([
     [0.4, 61],
     [undefined, 0],
     [undefined, undefined],

@@ -67,7 +67,7 @@ export class HostHistories implements HostHistorySource {
       .filter(({ values }) => values[offset] !== 0)
       .map(({ at, values }) => ({
         at,
-        answerMs: roundMeasurement(values[offset + 1]),
+        responseTimeMs: roundMeasurement(values[offset + 1]),
         watts: roundMeasurement(values[offset + 2]),
       }))
   }
@@ -110,8 +110,8 @@ function summarizeReplies(state: State, host: HostPolicy): ReplyStatus {
 
 function findFastestReplyTimes(stats: readonly ProbeStats[]): Map<string, number> {
   const fastest = new Map<string, number>()
-  for (const { of, target, last } of stats) {
-    if (of !== 'host' || last?.says !== 'life') continue
+  for (const { targetKind, target, last } of stats) {
+    if (targetKind !== 'host' || last?.outcome !== 'life') continue
     fastest.set(target, Math.min(last.durationMs, fastest.get(target) ?? last.durationMs))
   }
   return fastest

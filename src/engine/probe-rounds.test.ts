@@ -8,7 +8,7 @@ type Round = Probe['round']
 
 const life = ({ id }: ProbeTarget): ProbeResult => ({
   id,
-  says: 'life',
+  outcome: 'life',
   proves: 'kernel',
   durationMs: 1,
   detail: '1 ms',
@@ -16,13 +16,13 @@ const life = ({ id }: ProbeTarget): ProbeResult => ({
 const alive: Round = async (targets) => targets.map(life)
 const never: Round = () => new Promise(() => {})
 
-const target = (of: string, kind: string): RoundTarget => ({
-  of,
+const target = (owner: string, kind: string): RoundTarget => ({
+  owner,
   name: kind,
   kind,
   address: '192.0.2.1',
   settings: {},
-  proves: 'kernel',
+  livenessLevel: 'kernel',
 })
 const TARGETS = ['pve1', 'pve2', 'reference:gateway'].flatMap((of) => [target(of, 'good'), target(of, 'bad')])
 
@@ -31,13 +31,13 @@ function setUp(bad: Round, pace = 1) {
   const probe = (kind: string, round: Round): Probe => ({ kind, round, close: async () => void closed.push(kind) })
   const clock = Object.assign(new ManualClock(), { pace })
   const probes = { good: probe('good', alive), bad: probe('bad', bad) }
-  return { rounds: new RoundProber({ targets: TARGETS, probes, clock, vantage: 'here' }), closed }
+  return { rounds: new RoundProber({ targets: TARGETS, probes, clock, instanceName: 'here' }), closed }
 }
 
 const signal = () => new AbortController().signal
 
 async function saysOf(rounds: RoundProber, kind: string, hosts?: readonly string[]) {
-  const evidence = await rounds.ask(7, 20, signal(), hosts)
+  const evidence = await rounds.runRound(7, 20, signal(), hosts)
   return evidence.filter(({ channel: name }) => name === kind).map(({ host, says, detail }) => ({ host, says, detail }))
 }
 
@@ -49,14 +49,19 @@ describe('probing', () => {
     const calls: number[] = []
     const { rounds, closed } = setUp(async (targets) => {
       calls.push(targets.length)
-      return targets.map((target) => ({ ...life(target), says: 'silence' as const, proves: 'none' as const }))
+      return targets.map((target) => ({ ...life(target), outcome: 'silence' as const, proves: 'none' as const }))
     })
-    const evidence = await rounds.ask(7, 20, signal())
+    const evidence = await rounds.runRound(7, 20, signal())
     expect(evidence).toHaveLength(6)
     expect(calls).toEqual([3])
     expect(evidence[0]).toMatchObject({ host: 'pve1', channel: 'good', round: 7, vantage: 'here', says: 'life' })
     expect(rounds.stats()).toHaveLength(6)
-    expect(rounds.stats().at(-1)).toMatchObject({ of: 'reference', target: 'gateway', silence: 1, life: 0 })
+    expect(rounds.stats().at(-1)).toMatchObject({
+      targetKind: 'reference',
+      target: 'gateway',
+      silence: 1,
+      replyCount: 0,
+    })
     await rounds.close()
     expect(closed.sort()).toEqual(['bad', 'good'])
   })
@@ -94,7 +99,7 @@ describe('probing', () => {
       rounds
         .stats()
         .filter(({ kind }) => kind === 'bad')
-        .every((stat) => stat.broken === 2),
+        .every((stat) => stat.errorCount === 2),
     ).toBe(true)
   })
 
@@ -121,10 +126,10 @@ describe('probing', () => {
   test('closing aborts a round at once, including one that starts afterwards', async () => {
     const { rounds } = setUp(never)
     const closing = new AbortController()
-    const asked = rounds.ask(1, 3_600_000, closing.signal)
+    const asked = rounds.runRound(1, 3_600_000, closing.signal)
     closing.abort()
     expect((await asked).filter(({ says }) => says === 'probe-broken')).toHaveLength(3)
-    expect((await rounds.ask(2, 3_600_000, closing.signal)).filter(({ says }) => says === 'life')).toHaveLength(3)
+    expect((await rounds.runRound(2, 3_600_000, closing.signal)).filter(({ says }) => says === 'life')).toHaveLength(3)
   })
 
   test('the probe deadline is in real time, so it is shorter with a scaled clock', async () => {
@@ -133,14 +138,14 @@ describe('probing', () => {
       deadlines.push(deadlineMs)
       return targets.map(life)
     }, 60)
-    await rounds.ask(1, 27_000, signal())
+    await rounds.runRound(1, 27_000, signal())
     expect(deadlines).toEqual([450])
   })
 
   test('a round leaves no listener on the signal of the process', async () => {
     const { rounds } = setUp(alive)
     const { signal: long } = new AbortController()
-    for (let round = 1; round <= 20; round += 1) await rounds.ask(round, 20, long)
+    for (let round = 1; round <= 20; round += 1) await rounds.runRound(round, 20, long)
     expect(getEventListeners(long, 'abort')).toEqual([])
   })
 })

@@ -7,23 +7,23 @@ import type { HostProber, Probe, ProbeResult, ProbeTarget } from '../ports/probe
 /** One probe of a monitored host or of a reference target. */
 export type RoundTarget = {
   /** The name of the probed host, or `reference:NAME` for a reference target. */
-  readonly of: string
+  readonly owner: string
   readonly name: string
   readonly kind: string
   readonly address: string
   readonly settings: unknown
-  readonly proves: LivenessLevel
+  readonly livenessLevel: LivenessLevel
 }
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] }
 type MutableProbeStat = Mutable<Omit<ProbeStats, 'last'>> & { last?: Mutable<NonNullable<ProbeStats['last']>> }
 
 /** The request and the counters of one target. They are created once and reused in every round. */
-type PreparedTarget = { readonly of: string; readonly asked: ProbeTarget; readonly stat: MutableProbeStat }
+type PreparedTarget = { readonly owner: string; readonly probeTarget: ProbeTarget; readonly stat: MutableProbeStat }
 type ProbeKindGroup = {
   readonly kind: string
   readonly targets: readonly PreparedTarget[]
-  readonly asked: readonly ProbeTarget[]
+  readonly probeTargets: readonly ProbeTarget[]
 }
 
 /** The time by which a probe may exceed its deadline before it counts as broken. */
@@ -44,16 +44,16 @@ export class RoundProber implements HostProber {
     readonly targets: readonly RoundTarget[]
     readonly probes: Readonly<Record<string, Probe>>
     readonly clock: Clock
-    readonly vantage: string
+    readonly instanceName: string
   }) {
     this.#targets = deps.targets.map(prepareTarget)
     this.#targetsByKind = groupByKind(this.#targets)
     this.#probes = deps.probes
     this.#clock = deps.clock
-    this.#instanceName = deps.vantage
+    this.#instanceName = deps.instanceName
   }
 
-  async ask(
+  async runRound(
     round: number,
     deadlineMs: number,
     signal: AbortSignal,
@@ -63,7 +63,7 @@ export class RoundProber implements HostProber {
     const groups =
       requestedHosts === undefined
         ? this.#targetsByKind
-        : groupByKind(this.#targets.filter(({ of }) => requestedHosts.has(of)))
+        : groupByKind(this.#targets.filter(({ owner }) => requestedHosts.has(owner)))
     const evidence = await Promise.all(groups.map((kind) => this.#probeKind(kind, round, deadlineMs, signal)))
     // `concat` is used because `flat` is many times slower.
     return ([] as Evidence[]).concat(...evidence)
@@ -78,21 +78,31 @@ export class RoundProber implements HostProber {
   }
 
   async #probeKind(
-    { kind, targets, asked }: ProbeKindGroup,
+    { kind, targets, probeTargets }: ProbeKindGroup,
     round: number,
     deadlineMs: number,
     signal: AbortSignal,
   ): Promise<Evidence[]> {
     const sentAt = this.#clock.now()
     // Convert to real time, because probes do not follow the simulator's accelerated clock.
-    const results = await this.#runProbe(kind, asked, deadlineMs / this.#clock.pace, signal)
+    const results = await this.#runProbe(kind, probeTargets, deadlineMs / this.#clock.pace, signal)
     const receivedAt = this.#clock.now()
-    return targets.map(({ of: host, stat }, index): Evidence => {
+    return targets.map(({ owner: host, stat }, index): Evidence => {
       const result = results[index] as ProbeResult
       updateCounters(stat, result, receivedAt)
-      const { says, proves, detail, noSuchName } = result
+      const { outcome, proves, detail, noSuchName } = result
       const { channel } = stat
-      const evidence = { host, vantage: this.#instanceName, channel, round, says, proves, sentAt, receivedAt, detail }
+      const evidence = {
+        host,
+        vantage: this.#instanceName,
+        channel,
+        round,
+        says: outcome,
+        proves,
+        sentAt,
+        receivedAt,
+        detail,
+      }
       return noSuchName === true ? { ...evidence, noSuchName } : evidence
     })
   }
@@ -137,13 +147,17 @@ export class RoundProber implements HostProber {
 }
 
 function prepareTarget(target: RoundTarget): PreparedTarget {
-  const { of, name, address, settings } = target
-  return { of, asked: { id: `${of}/${name}`, address, settings }, stat: emptyProbeStat(target) }
+  const { owner, name, address, settings } = target
+  return { owner, probeTarget: { id: `${owner}/${name}`, address, settings }, stat: emptyProbeStat(target) }
 }
 
 function groupByKind(preparedTargets: readonly PreparedTarget[]): ProbeKindGroup[] {
   const byKind = Map.groupBy(preparedTargets, ({ stat }) => stat.kind)
-  return [...byKind].map(([kind, targets]) => ({ kind, targets, asked: targets.map(({ asked }) => asked) }))
+  return [...byKind].map(([kind, targets]) => ({
+    kind,
+    targets,
+    probeTargets: targets.map(({ probeTarget }) => probeTarget),
+  }))
 }
 
 /** Returns one result per target, in target order. A probe may return its results in any order or omit some. */
@@ -159,32 +173,32 @@ function sortByTargetOrder(targets: readonly ProbeTarget[], results: readonly Pr
  */
 function updateCounters(
   stat: MutableProbeStat,
-  { says, durationMs, detail }: ProbeResult,
+  { outcome, durationMs, detail }: ProbeResult,
   at: Evidence['receivedAt'],
 ): void {
-  stat.last ??= { at, says, durationMs, detail }
+  stat.last ??= { at, outcome, durationMs, detail }
   stat.last.at = at
-  stat.last.says = says
+  stat.last.outcome = outcome
   stat.last.durationMs = durationMs
   stat.last.detail = detail
-  if (says === 'life') stat.life += 1
-  else if (says === 'silence') stat.silence += 1
-  else stat.broken += 1
+  if (outcome === 'life') stat.replyCount += 1
+  else if (outcome === 'silence') stat.silence += 1
+  else stat.errorCount += 1
 }
 
 function brokenProbeResult(id: string): ProbeResult {
-  return { id, says: 'probe-broken', proves: 'none', durationMs: 0, detail: 'the probe did not finish in time' }
+  return { id, outcome: 'probe-broken', proves: 'none', durationMs: 0, detail: 'the probe did not finish in time' }
 }
 
-function emptyProbeStat({ of, name, kind }: RoundTarget): MutableProbeStat {
-  const isReference = of.startsWith(REFERENCE_PREFIX)
+function emptyProbeStat({ owner, name, kind }: RoundTarget): MutableProbeStat {
+  const isReference = owner.startsWith(REFERENCE_PREFIX)
   return {
-    of: isReference ? 'reference' : 'host',
-    target: isReference ? of.slice(REFERENCE_PREFIX.length) : of,
+    targetKind: isReference ? 'reference' : 'host',
+    target: isReference ? owner.slice(REFERENCE_PREFIX.length) : owner,
     channel: name,
     kind,
-    life: 0,
+    replyCount: 0,
     silence: 0,
-    broken: 0,
+    errorCount: 0,
   }
 }

@@ -21,7 +21,7 @@ class SlowProbing implements HostProber {
     this.#clock = clock
   }
 
-  async ask(round: number, deadlineMs: number, signal: AbortSignal): Promise<readonly Evidence[]> {
+  async runRound(round: number, deadlineMs: number, signal: AbortSignal): Promise<readonly Evidence[]> {
     this.asked.push({ round, deadlineMs, atMs: this.#clock.now().monoMs })
     this.under += 1
     this.most = Math.max(this.most, this.under)
@@ -53,7 +53,7 @@ describe('rounds', () => {
     const startMs = clock.now().monoMs
     for (const tookMs of [100, 20_000, 1]) {
       probing.tookMs = tookMs
-      await clock.pass(INTERVAL)
+      await clock.advance(INTERVAL)
     }
     expect(probing.asked.map(({ round, atMs }) => [round, atMs - startMs])).toEqual([
       [1, 0],
@@ -64,16 +64,16 @@ describe('rounds', () => {
     expect(probing.asked.every(({ deadlineMs }) => deadlineMs < INTERVAL)).toBe(true)
     expect(fed).toHaveLength(3)
     expect(late).toEqual([])
-    expect(rounds.health()).toEqual({ rounds: 4, lateRounds: 0, loopLagMs: 0, lost: 0 })
+    expect(rounds.health()).toEqual({ rounds: 4, lateRounds: 0, loopLagMs: 0, skippedRounds: 0 })
     await end()
   })
 
   test('an unfinished round causes the next to be skipped, and the third skip in a row is fatal', async () => {
     const { clock, probing, late, rounds, end } = setUp(3.5 * INTERVAL)
-    await clock.pass(2 * INTERVAL)
+    await clock.advance(2 * INTERVAL)
     expect(late.map(({ fatal }) => fatal)).toEqual([false, false])
-    expect(rounds.health()).toMatchObject({ rounds: 1, lost: 2, lateRounds: 2 })
-    await clock.pass(INTERVAL)
+    expect(rounds.health()).toMatchObject({ rounds: 1, skippedRounds: 2, lateRounds: 2 })
+    await clock.advance(INTERVAL)
     expect(late.at(-1)).toEqual({ sentence: expect.stringMatching(/skipped.*3 in a row/), fatal: true })
     expect(probing.most).toBe(1)
     await end()
@@ -81,26 +81,26 @@ describe('rounds', () => {
 
   test('the count of skipped rounds is reset when a round starts', async () => {
     const { clock, probing, late, rounds, end } = setUp(2.5 * INTERVAL)
-    await clock.pass(2 * INTERVAL)
+    await clock.advance(2 * INTERVAL)
     probing.tookMs = 1
-    await clock.pass(INTERVAL)
-    expect(rounds.health()).toMatchObject({ rounds: 2, lost: 0 })
+    await clock.advance(INTERVAL)
+    expect(rounds.health()).toMatchObject({ rounds: 2, skippedRounds: 0 })
     probing.tookMs = 2.5 * INTERVAL
-    await clock.pass(3 * INTERVAL)
+    await clock.advance(3 * INTERVAL)
     expect(late.some(({ fatal }) => fatal)).toBe(false)
     await end()
   })
 
   test('a stall of the process counts as one late round and restarts the schedule', async () => {
     const { clock, probing, late, rounds, end } = setUp()
-    await clock.pass(INTERVAL)
+    await clock.advance(INTERVAL)
     await clock.simulateStall(20 * INTERVAL)
     expect(late).toEqual([{ sentence: expect.stringMatching(/started \d+ ms late/), fatal: false }])
     expect(rounds.health().loopLagMs).toBeGreaterThan(10 * INTERVAL)
     const before = probing.asked.length
-    await clock.pass(2 * INTERVAL)
+    await clock.advance(2 * INTERVAL)
     expect(probing.asked.length).toBe(before + 2)
-    expect(rounds.health()).toMatchObject({ loopLagMs: 0, lost: 0 })
+    expect(rounds.health()).toMatchObject({ loopLagMs: 0, skippedRounds: 0 })
     await end()
   })
 
@@ -109,7 +109,7 @@ describe('rounds', () => {
     const other = new SlowProbing(clock)
     other.tookMs = 10 * INTERVAL
     rounds.setProber(other)
-    await clock.pass(INTERVAL)
+    await clock.advance(INTERVAL)
     expect([probing.asked.length, other.asked.length]).toEqual([1, 1])
     expect(fed).toHaveLength(1)
     await end()

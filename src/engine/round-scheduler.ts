@@ -7,7 +7,7 @@ export type RoundHealth = {
   readonly lateRounds: number
   readonly loopLagMs: number
   /** The number of consecutive rounds that were skipped because the previous one had not finished. */
-  readonly lost: number
+  readonly skippedRounds: number
 }
 
 /** After this many consecutive skipped rounds, the process exits so that its supervisor restarts it. */
@@ -46,7 +46,12 @@ export class RoundScheduler {
   }
 
   health(): RoundHealth {
-    return { rounds: this.#round, lateRounds: this.#lateRounds, loopLagMs: this.#lagMs, lost: this.#skippedInARow }
+    return {
+      rounds: this.#round,
+      lateRounds: this.#lateRounds,
+      loopLagMs: this.#lagMs,
+      skippedRounds: this.#skippedInARow,
+    }
   }
 
   setProber(prober: HostProber): void {
@@ -91,7 +96,7 @@ export class RoundScheduler {
     this.#round += 1
     const round = this.#round
     this.#running = this.#prober
-      .ask(round, intervalMs * DEADLINE_FRACTION, this.#closing.signal)
+      .runRound(round, intervalMs * DEADLINE_FRACTION, this.#closing.signal)
       .then((evidence) => {
         if (this.#closing.signal.aborted) return
         this.#engine.dispatch({ kind: 'round', round, evidence })

@@ -153,7 +153,7 @@ function restrictRoutesToLeader(app: Hono, pair: PairControl): void {
       // A watchdog instance that cannot find a leader sends notifications itself, so it is also allowed to manage its
       // own silences.
       if ((name === 'silence' || name === 'endSilence') && pair.status().role === 'detached') return next()
-      const sentence = pair.refusal()
+      const sentence = pair.getRefusalReason()
       if (sentence !== undefined) return context.json({ ok: false, code: 'not-leader', sentence }, refusalStatus)
       await next()
       const replication = context.res.ok ? await pair.permit() : undefined

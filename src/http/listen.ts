@@ -102,16 +102,19 @@ export type TcpOptions = {
   /** The address to bind. The default is all IPv6 and IPv4 addresses. */
   readonly host?: string | undefined
   readonly tls?: TlsFiles
-  readonly rules: ConnectionLimiterOptions
+  readonly limits: ConnectionLimiterOptions
   /** This handler sees each request before the app does. */
-  readonly first: RawHandler
+  readonly preHandler: RawHandler
 }
 
 /** Serves the app on a TCP port. */
-export async function listenTcp(app: Hono, { port, host, tls, rules, first }: TcpOptions): Promise<ServerListenResult> {
-  const https = tls && (await (await import('./certificate.ts')).httpsServerFactory(tls, rules.onNotice))
+export async function listenTcp(
+  app: Hono,
+  { port, host, tls, limits, preHandler }: TcpOptions,
+): Promise<ServerListenResult> {
+  const https = tls && (await (await import('./certificate.ts')).httpsServerFactory(tls, limits.onNotice))
   if (https?.ok === false) return https
-  const server = createAppServer(app, rules, first, https?.create)
+  const server = createAppServer(app, limits, preHandler, https?.create)
   const error = await waitUntilListening(server, () => server.listen({ port, host, exclusive: true }))
   if (error === undefined) return { ok: true, server }
   switch (error.code) {

@@ -14,17 +14,17 @@ export class MetricText {
   #pendingText = ''
 
   /** Writes the header of a metric family. Call it once, before the samples. A family without samples is valid. */
-  family(name: string, type: 'gauge' | 'counter', help: string): void {
-    this.lines(`# HELP ${name} ${escapeHelp(help)}\n# TYPE ${name} ${type}\n`)
+  startFamily(name: string, type: 'gauge' | 'counter', help: string): void {
+    this.appendLines(`# HELP ${name} ${escapeHelp(help)}\n# TYPE ${name} ${type}\n`)
   }
 
   /** Writes one sample. `labels` comes from `formatLabels`, and callers can reuse it for several samples. */
   sample(name: string, labels: string, value: number | boolean): void {
-    this.lines(`${name}${labels} ${typeof value === 'number' ? formatSampleValue(value) : value ? '1' : '0'}\n`)
+    this.appendLines(`${name}${labels} ${typeof value === 'number' ? formatSampleValue(value) : value ? '1' : '0'}\n`)
   }
 
   /** Appends text that consists of complete lines. */
-  lines(text: string): void {
+  appendLines(text: string): void {
     this.#pendingText += text
     if (this.#pendingText.length >= CHUNK_LENGTH) this.#flush()
   }

@@ -27,7 +27,7 @@ export type HttpOptions = {
    * Returns the current webhook credentials and limits. It is called for each request. If it is not set, all hooks are
    * disabled.
    */
-  readonly hooks?: () => WebhookAuth
+  readonly getWebhookAuth?: () => WebhookAuth
   /** Called with each internal error that caused an HTTP 500 response. */
   readonly onInternalError?: (error: unknown) => void
   /** Called with a log message when a client is rejected or prevents others from being served. */
@@ -64,13 +64,18 @@ export async function serveHttp(options: HttpOptions): Promise<HttpServers> {
     closeSignal: closing.signal,
     onInternalError,
   })
-  const hooks = serveHooks({ daemon, gate: options.hooks ?? (() => HOOKS_DISABLED), onInternalError, onNotice })
+  const hooks = serveHooks({
+    daemon,
+    getAuth: options.getWebhookAuth ?? (() => HOOKS_DISABLED),
+    onInternalError,
+    onNotice,
+  })
   const servers: Server[] = []
 
   const classifyRequest: ConnectionLimiterOptions['classifyRequest'] = (incoming) =>
     isHookRequest(incoming) ? 'brings' : 'reads'
   const tryTcp = async (): Promise<ListenResult<{ readonly port: number }>> => {
-    const tcp = await listenTcp(portApp, { port, host, tls, rules: { onNotice, classifyRequest }, first: hooks })
+    const tcp = await listenTcp(portApp, { port, host, tls, limits: { onNotice, classifyRequest }, preHandler: hooks })
     if (!tcp.ok) return tcp
     servers.push(tcp.server)
     if (closing.signal.aborted) await closeServer(tcp.server)

@@ -39,7 +39,7 @@ export type Action = {
   /** The reason for the action, which determines the conditions that block it. */
   readonly purpose: ActionPurpose
   readonly cluster: string
-  readonly work: ActionRequest
+  readonly request: ActionRequest
   /** Additional details about the target, which are used to decide whether the action is blocked. */
   readonly target?: HoldTarget
   /**

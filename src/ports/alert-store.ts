@@ -72,7 +72,7 @@ export interface AlertRows {
   /**
    * Buffers an event for a receiver, unless an event with the same key is already buffered or queued for that receiver.
    */
-  hold(event: WithoutId<HeldEvent>): void
+  holdEvent(event: WithoutId<HeldEvent>): void
   /** Returns all events of every group that has a due event. The most urgent and oldest group comes first. */
   dueHeldEvents(nowMs: number, limit: number): readonly HeldEvent[]
   removeHeldEvents(ids: readonly number[]): void
@@ -142,9 +142,9 @@ export interface AlertRows {
   putMessage(channel: string, ref: string, incidents: readonly number[], nowMs: number): void
   removeMessage(channel: string, ref: string): void
 
-  keep(kind: RecordKind, key: string, value: unknown): void
-  kept(kind: RecordKind): readonly (readonly [string, unknown])[]
-  forget(kind: RecordKind, key: string): void
+  putRecord(kind: RecordKind, key: string, value: unknown): void
+  listRecords(kind: RecordKind): readonly (readonly [string, unknown])[]
+  deleteRecord(kind: RecordKind, key: string): void
 
   /**
    * Returns the earliest time at which the dispatcher must process a buffered event, an escalation step, a reminder, a
@@ -167,9 +167,9 @@ export type DueTimeLimits = {
    * The maximum delay for alert events that are waiting to be grouped, or waiting for the other relay instance to
    * deliver them.
    */
-  readonly heldMs: number
+  readonly groupingDelayMs: number
   /** The maximum delay for alert events that are waiting for quiet hours to end. */
-  readonly quietMs: number
+  readonly quietHoursDelayMs: number
   readonly stepMs: number
   readonly reminderMs: number
 }

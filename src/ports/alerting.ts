@@ -9,7 +9,7 @@ export type IncidentDetail = {
   readonly incident: Incident
   readonly timeline: readonly TimelineEntry[]
   readonly deliveries: readonly Delivery[]
-  readonly folded: number
+  readonly inhibitedCount: number
 }
 
 export type SilenceRequest = {
@@ -44,7 +44,7 @@ export type DrillReport = {
 export type ServerStatus = {
   readonly name: string
   readonly unreachableSinceMs?: number
-  readonly trouble?: { readonly code: string; readonly sentence: string }
+  readonly error?: { readonly code: string; readonly sentence: string }
 }
 
 export type ChannelStatus = ChannelQueue & {
@@ -93,11 +93,11 @@ export type AlertingStatus = {
   readonly drillDueMs?: number
   readonly heartbeatsOut: readonly OutgoingHeartbeatStatus[]
   readonly heartbeatsIn: readonly IncomingHeartbeatStatus[]
-  readonly hooks: Readonly<Record<string, Readonly<Record<string, number>>>>
+  readonly hookRequestCounts: Readonly<Record<string, Readonly<Record<string, number>>>>
 }
 
 export type IncomingHeartbeat = {
-  readonly well: boolean
+  readonly isHealthy: boolean
   readonly reasons: readonly string[]
   readonly sender?: string
 }
@@ -111,11 +111,11 @@ export interface Alerting {
   list(query: IncidentQuery): readonly Incident[]
   /** Returns the guests that were on each failed host, by problem ID. */
   formerGuests?(): Readonly<Record<string, readonly string[]>>
-  show(id: number): IncidentDetail | undefined
+  getIncident(id: number): IncidentDetail | undefined
   deliveries(query: DeliveryQuery): readonly Delivery[]
   acknowledge(id: number, by: string, comment: string): AlertingResponse
   silences(): readonly Silence[]
-  silence(request: SilenceRequest): AlertingResponse & { readonly id?: number }
+  createSilence(request: SilenceRequest): AlertingResponse & { readonly id?: number }
   endSilence(id: number, by: string): AlertingResponse
   /** Requeues dead letters: those with the given IDs, those of one channel, or all of them. */
   replay(filter: { readonly ids?: readonly number[]; readonly channel?: string }, by: string): AlertingResponse
@@ -125,7 +125,7 @@ export interface Alerting {
   /** Stores alerts that arrived through a webhook. Resolves after the commit. */
   accept(incoming: readonly InboxItem[]): Promise<CommitOutcome>
   /** Records an incoming heartbeat. The code is `unknown` if no heartbeat with this name is expected. */
-  heartbeat(name: string, heartbeat: IncomingHeartbeat): Promise<AlertingResponse>
+  receiveHeartbeat(name: string, heartbeat: IncomingHeartbeat): Promise<AlertingResponse>
   /**
    * Returns the delivery state of the alert events with these keys. It answers queries from the second watchdog
    * instance, which relays the same alerts.
@@ -156,7 +156,7 @@ export type WebhookAuth = {
  */
 export interface HeartbeatReceiver {
   /** Records a heartbeat. Returns undefined if no heartbeat with this name is expected. */
-  take(name: string, heartbeat: IncomingHeartbeat, atWallMs: number): AlertingResponse | undefined
+  recordHeartbeat(name: string, heartbeat: IncomingHeartbeat, atWallMs: number): AlertingResponse | undefined
   /**
    * Reports whether an alert serves as a heartbeat, as Alertmanager's `Watchdog` does. Such an alert is recorded as a
    * heartbeat and is not forwarded.
@@ -168,4 +168,4 @@ export interface HeartbeatReceiver {
 /**
  * Whether the watchdog may report itself healthy. If not, `reasons` explains why in sentences that contain no secrets.
  */
-export type ReportedHealth = { readonly well: boolean; readonly reasons: readonly string[] }
+export type ReportedHealth = { readonly isHealthy: boolean; readonly reasons: readonly string[] }

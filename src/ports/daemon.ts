@@ -21,7 +21,7 @@ import type { UpsControl } from './ups.ts'
 
 /** The operations that the HTTP API, the command line and the web page use on the running watchdog. */
 export interface Daemon {
-  readonly about: DaemonInfo
+  readonly info: DaemonInfo
   /** The alerting service. Undefined if it is not running. */
   readonly alerting?: Alerting
   /** The recent probe results of each host. Undefined if no history is kept. */
@@ -46,7 +46,7 @@ export interface Daemon {
   order(order: OperatorRequest): Promise<OrderResponse>
   health(): DaemonHealth
   /** Returns the health status that outgoing heartbeats report. Undefined if nothing needs it. */
-  proof?(): ReportedHealth
+  checkHealth?(): ReportedHealth
   /** Returns one entry for each probe of each host and reference, and one for the loopback self-test. */
   probeStats(): readonly ProbeStats[]
   /** Returns the last container image check, or undefined if none has run or no images are configured. */
@@ -158,7 +158,7 @@ export type DaemonHealth = {
 
 /** The counters of one probe since the process started. */
 export type ProbeStats = {
-  readonly of: 'host' | 'reference' | 'canary'
+  readonly targetKind: 'host' | 'reference' | 'canary'
   /** The name of the host or reference, or `loopback` for the self-test. */
   readonly target: string
   /** The name of the probe within the target, such as `icmp` or `https:8006`. */
@@ -167,14 +167,14 @@ export type ProbeStats = {
   readonly kind: string
   readonly last?: {
     readonly at: Instant
-    readonly says: ProbeOutcome
+    readonly outcome: ProbeOutcome
     readonly durationMs: number
     readonly detail: string
   }
-  /** The number of probes that got a reply (`life`), got no reply (`silence`), or could not run (`broken`). */
-  readonly life: number
+  /** The number of probes that got a reply (`replyCount`), got no reply (`silence`), or could not run (`errorCount`). */
+  readonly replyCount: number
   readonly silence: number
-  readonly broken: number
+  readonly errorCount: number
 }
 
 /**
@@ -182,8 +182,8 @@ export type ProbeStats = {
  */
 export type ReplyStatus = 'all' | 'some' | 'none' | 'unknown'
 
-/** The measurements of one host in one round. `answerMs` is the response time of the fastest probe. */
-export type HostSample = { readonly at: Instant; readonly answerMs?: number; readonly watts?: number }
+/** The measurements of one host in one round. `responseTimeMs` is the response time of the fastest probe. */
+export type HostSample = { readonly at: Instant; readonly responseTimeMs?: number; readonly watts?: number }
 
 /** Returns the recent history of a host, oldest first. The lists are empty for a host that is not monitored. */
 export interface HostHistorySource {

@@ -8,7 +8,7 @@ export type GuestOrderRequest = { readonly cluster: string; readonly guest: stri
 /** Starts a guest that should be running, or resumes a frozen VM, at an operator's request. No method throws. */
 export interface GuestOrders {
   /** Reads the guest's state again, and returns the reason why the order would be refused now, if any. */
-  refusal(order: GuestOrder, request: GuestOrderRequest): Promise<Hold | undefined>
+  findHold(order: GuestOrder, request: GuestOrderRequest): Promise<Hold | undefined>
   /** Carries out the order unless it is refused, and resolves once the result is known. */
   run(order: GuestOrder, request: GuestOrderRequest & { readonly by: string }): Promise<OrderResponse>
 }

@@ -3,7 +3,7 @@ import type { SettingsSchema } from './settings.ts'
 
 /** The content of a heartbeat. `reasons` holds readable sentences without secrets, and is empty when healthy. */
 export type HeartbeatReport = {
-  readonly well: boolean
+  readonly isHealthy: boolean
   readonly reasons: readonly string[]
   /** The name of the sending watchdog. */
   readonly sender: string
@@ -21,7 +21,7 @@ export type HeartbeatOutcome = Result<{ skipped?: true }, Failure<{ code: string
 export interface HeartbeatSender {
   readonly name: string
   readonly type: string
-  beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome>
+  send(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome>
   /** Signals once that the process has started, if the service supports that. */
   start?(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome>
 }

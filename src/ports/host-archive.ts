@@ -8,8 +8,8 @@ export type HostDay = {
   /** The time for which the host was down on purpose, such as for maintenance or an update. */
   readonly plannedMs: number
   /** The wall clock time of the last round in which the host's state was known. */
-  readonly seenMs: number
-  /** The wall clock time since which the host had been up at `seenMs`. It is undefined if the host was not up. */
+  readonly lastSeenMs: number
+  /** The wall clock time since which the host had been up at `lastSeenMs`. It is undefined if the host was not up. */
   readonly upSinceMs?: number
   /** Two values for each half hour: the mean response time, then the mean watts. NaN means not measured. */
   readonly samples: Float32Array
@@ -24,7 +24,7 @@ export interface HostDayStore {
 }
 
 /** The mean measurements of a host in the half hour that starts at `wallMs`. */
-export type ArchivedSample = { readonly wallMs: number; readonly answerMs?: number; readonly watts?: number }
+export type ArchivedSample = { readonly wallMs: number; readonly responseTimeMs?: number; readonly watts?: number }
 
 /** The history of hosts that survives a restart. */
 export interface HostArchiveSource {

@@ -47,11 +47,11 @@ export interface JournalTails {
   /** Returns a host's kernel lines, oldest first, or undefined if the host has never sent any. */
   kernelLines(host: string, sinceMs: number): readonly KernelLine[] | undefined
   /** Replaces the last observation of a node. */
-  see(node: NodeObservation): void
-  seen(node: NodeKey): NodeObservation | undefined
+  recordObservation(node: NodeObservation): void
+  getObservation(node: NodeKey): NodeObservation | undefined
   addReboot(reboot: RebootRecord): void
   /** Returns the recorded reboots of a node, newest first. */
-  judged(node: NodeKey, limit: number): readonly RebootRecord[]
-  /** Writes a bounded batch of pending data in one transaction. `more` is true if some data is still pending. */
-  flush(): CommitOutcome & { readonly more?: boolean }
+  listReboots(node: NodeKey, limit: number): readonly RebootRecord[]
+  /** Writes a bounded batch of pending data in one transaction. `hasMore` is true if some data is still pending. */
+  flush(): CommitOutcome & { readonly hasMore?: boolean }
 }

@@ -34,6 +34,6 @@ export type NodeCommand = (typeof NODE_COMMANDS)[number]
 export interface NodeShell {
   readonly cluster: string
   /** Reports whether shell access is configured for the node. */
-  reaches(node: string): boolean
+  hasAccess(node: string): boolean
   inspect(node: string, signal?: AbortSignal): Promise<Result<{ facts: NodeWatchdogFacts }, ShellFailure>>
 }

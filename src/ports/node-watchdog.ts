@@ -20,7 +20,7 @@ export type DisarmRequest = NodeSelector & {
 export type NodeWatchdogProgress = {
   readonly row?: DisarmRow
   /** True while the operation is still in progress. */
-  readonly working: boolean
+  readonly isInProgress: boolean
   /** The steps so far, oldest first, with consecutive IDs. */
   readonly steps: readonly { readonly id: number; readonly at: Instant; readonly sentence: string }[]
 }
@@ -38,8 +38,8 @@ export interface NodeWatchdogs {
   rows(): readonly DisarmRow[]
   /** Fetches the current status, which takes several seconds. Returns undefined if no cluster has the node. */
   status(name: NodeSelector): Promise<NodeWatchdogStatus | undefined>
-  work(name: NodeSelector): NodeWatchdogProgress | undefined
-  /** Resolves once disarming has started or was refused. Use `work` to follow its progress. */
+  getProgress(name: NodeSelector): NodeWatchdogProgress | undefined
+  /** Resolves once disarming has started or was refused. Use `getProgress` to follow its progress. */
   disarm(request: DisarmRequest): Promise<NodeWatchdogResponse>
   /**
    * Runs the same checks as `disarm` without disarming. Returns the reason why `disarm` would do nothing, or undefined

@@ -8,13 +8,13 @@ export type { Message, MessageAlert }
 export type SendRequest = {
   readonly message: Message
   /** Requests minimal plain text, because the service rejected the formatted message. */
-  readonly plain: boolean
+  readonly isPlainText: boolean
   /** The token that an earlier attempt returned, which lets this one resume a partly sent message. */
   readonly progress?: string
   /** The reference of the earlier message to edit. It is only set if the notifier supports `edits`. */
   readonly edit?: string
   /** True if the edit contains nothing new, so it must not notify anyone. */
-  readonly update?: boolean
+  readonly isSilentEdit?: boolean
 }
 
 /** The stable codes for why a channel did not accept a message. They are also metric labels. */
@@ -37,14 +37,14 @@ export type NotifyFailure = (typeof NOTIFY_FAILURES)[number]
 
 /**
  * The result of one attempt to send a message. On success, `ref` is an opaque reference for `edit` and `readBack`.
- * `note` tells users if the message was only partly accepted, for example for one of two recipients. `rest` is set if
+ * `note` tells users if the message was only partly accepted, for example for one of two recipients. `remainingRecipients` is set if
  * the remaining recipients should be retried. The retry receives this value as `progress` and skips the recipients who
  * already have the message. On failure, `retryAdvice` says what to do next: retry no sooner than `retryAfterMs` (`later`),
- * retry as plain text (`plain`), send a new message because the one to edit is gone (`anew`), or give up (`never`). The
+ * retry as plain text (`isPlainText`), send a new message because the one to edit is gone (`anew`), or give up (`never`). The
  * error message is shown to users and contains no secrets, not even inside a URL.
  */
 export type SendOutcome = Result<
-  { ref?: string; note?: string; rest?: string },
+  { ref?: string; note?: string; remainingRecipients?: string },
   Failure<{
     code: NotifyFailure
     retryAdvice: 'later' | 'plain' | 'anew' | 'never'

@@ -50,7 +50,7 @@ export interface LeaderGate {
    * Returns the reason why this instance must not act, based on the last response from etcd, or undefined on the
    * leader.
    */
-  refusal(): string | undefined
+  getRefusalReason(): string | undefined
   /**
    * Replicates all decisions made so far, and resolves once etcd has confirmed that this instance is still the leader.
    */
@@ -82,7 +82,7 @@ export type InstanceStatus = {
   readonly problems: readonly string[]
   /** The configuration sections that differ between the described instance and the local one. */
   readonly differences: readonly string[]
-  readonly heardAt: Instant
+  readonly lastSeenAt: Instant
   readonly hostVerdicts: SharedVerdicts
 }
 
@@ -91,7 +91,7 @@ export type PairStatus = {
   readonly role: InstanceRole
   readonly leader?: { readonly name: string; readonly url?: string; readonly since?: Instant }
   /** The reason why etcd cannot be used. */
-  readonly trouble?: string
+  readonly etcdError?: string
   readonly degradation?: string
   readonly mismatch?: string
   readonly unreplicatedRowCount: number

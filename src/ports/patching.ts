@@ -22,7 +22,7 @@ export type PatchGuestResult = Result<{
 export interface Patching {
   inventory(): Promise<Result<{ hosts: readonly InventoryHost[] }>>
   /** Runs the action and resolves when the Proxmox task has ended. */
-  act(request: PatchGuestRequest): Promise<PatchGuestResult>
+  handleRequest(request: PatchGuestRequest): Promise<PatchGuestResult>
   /** Records a patch run and returns its summary. */
   report(report: PatchReport): Result<{ sentence: string }>
 }

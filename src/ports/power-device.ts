@@ -212,10 +212,10 @@ export interface DeviceSetup<Settings = unknown> {
   readonly name: string
   readonly login: {
     /** The environment variable that holds the secret. */
-    readonly variable: string
-    readonly secret: 'password' | 'token'
+    readonly secretVariable: string
+    readonly secretKind: 'password' | 'token'
     /** When the secret is needed: always, only together with a user name, or only if the device asks for it. */
-    readonly needed: 'always' | 'with-username' | 'on-demand'
+    readonly requirement: 'always' | 'with-username' | 'on-demand'
     readonly usernameVariable?: string
     /** The hint that is shown when the device asks for a login and none was given. */
     readonly hint: string
@@ -228,7 +228,7 @@ export interface DeviceSetup<Settings = unknown> {
    * Returns the keys of the device's configuration section. The driver's schema validates them, and the device is read
    * with exactly these settings.
    */
-  section(target: SetupTarget): Promise<DeviceOutcome<readonly ConfigSectionKey[]>>
+  buildConfigSection(target: SetupTarget): Promise<DeviceOutcome<readonly ConfigSectionKey[]>>
   /** Lists the device's outlets, for devices that offer more than `identify` reports. */
   inspect?(settings: Settings): Promise<DeviceOutcome<InspectedDevice>>
   /** The settings that `inspect` needs to list the switches of a hub, each of which is a separate power device. */

@@ -12,7 +12,7 @@ export type ProbeTarget<Settings = unknown> = {
 /** The result of probing one target. Expected failures are reported as results and never thrown. */
 export type ProbeResult = {
   readonly id: string
-  readonly says: ProbeOutcome
+  readonly outcome: ProbeOutcome
   /**
    * The part of the host (its kernel or a service) that the reply proves to be working. For example, a TCP connection
    * that is accepted but sends no banner only proves that the kernel is running.
@@ -41,7 +41,12 @@ export interface HostProber {
    * Probes every host and reference, or only `hosts`. It always returns a result for every probe within `deadlineMs`. A
    * probe that could not run is reported as `probe-broken`.
    */
-  ask(round: number, deadlineMs: number, signal: AbortSignal, hosts?: readonly string[]): Promise<readonly Evidence[]>
+  runRound(
+    round: number,
+    deadlineMs: number,
+    signal: AbortSignal,
+    hosts?: readonly string[],
+  ): Promise<readonly Evidence[]>
 }
 
 /** A driver for one type of probe. `Deps` holds the dependencies that a test may replace. */

@@ -9,5 +9,5 @@ export type RelayResponse = Result<{ states: Readonly<Record<string, EventDelive
  * instance has delivered. The client never throws.
  */
 export interface RelayPeer {
-  ask(keys: readonly string[], signal: AbortSignal): Promise<RelayResponse>
+  queryDelivered(keys: readonly string[], signal: AbortSignal): Promise<RelayResponse>
 }

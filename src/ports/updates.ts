@@ -19,7 +19,7 @@ export interface UpdatesControl {
   /** Returns what a test of one host would do, and anything that blocks it. It has no side effects. */
   planProof(options: ProofOptions): Promise<Result<{ plan: OutletTestPlan }, CodedFailure>>
   /** Checks the host again, and starts its test unless something blocks it. */
-  prove(options: ProofOptions, by: string): Promise<OrderResponse>
+  startOutletTest(options: ProofOptions, by: string): Promise<OrderResponse>
   /** Returns the time until the next update window, or 0 if a window is open or none is configured. */
   windowOpensInMs(): number
 }

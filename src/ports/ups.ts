@@ -14,10 +14,10 @@ export interface UpsWatch {
    * Logs in to upsd on behalf of a host that draws power from the UPS, so that the primary upsmon waits for that host
    * to shut down. `release` ends the login.
    */
-  hold(ups: string, host: string): void
+  holdLogin(ups: string, host: string): void
   release(ups: string, host: string): void
   /** Returns whether each host is logged in to upsd, along with the reason if upsd refused the login. */
-  logins(ups: string): Readonly<Record<string, { readonly held: boolean; readonly refused?: string }>>
+  logins(ups: string): Readonly<Record<string, { readonly isLoggedIn: boolean; readonly rejectionReason?: string }>>
   /** Lists the instant commands that the UPS supports, such as `test.battery.start.quick`. */
   commands(ups: string): Promise<UpsCommandResult & { readonly commands: readonly string[] }>
   command(ups: string, command: string): Promise<UpsCommandResult>
@@ -44,5 +44,5 @@ export interface UpsControl extends Pick<UpsWatch, 'variables' | 'commands' | 'c
   /**
    * Checks against the real systems whether each step of the power failure plan would work, without changing anything.
    */
-  rehearse(): Promise<readonly PlanCheckResult[]>
+  checkPlan(): Promise<readonly PlanCheckResult[]>
 }

@@ -27,6 +27,6 @@ export interface VmApi {
    * Returns the guest's boot information by reading files only. Passing `known` avoids rereading values that cannot
    * change during a boot.
    */
-  boot(vm: Vm, cachedBoot?: GuestBoot): Promise<VmOutcome<GuestBoot>>
+  readBootInfo(vm: Vm, cachedBoot?: GuestBoot): Promise<VmOutcome<GuestBoot>>
   inspect(vm: Vm): Promise<VmOutcome<GuestInspection>>
 }

@@ -21,7 +21,7 @@ export interface WritableCluster extends ClusterWatch {
    * Carries out an action through the API. If the action needs several API calls, it stops at the first call that
    * fails.
    */
-  act(action: ClusterAction, signal?: AbortSignal): Promise<ClusterActionOutcome>
+  runAction(action: ClusterAction, signal?: AbortSignal): Promise<ClusterActionOutcome>
   vms?(signal: AbortSignal): WritableVmApi
   restorePoints?(guest: GuestLocation, signal?: AbortSignal): WritableRestorePoints
 }
@@ -34,23 +34,23 @@ export interface WritableVmApi extends VmApi {
   /** Resumes the VM, and succeeds once the Proxmox task has succeeded. */
   resume(vm: Vm): Promise<VmOutcome>
   setUpWatchdogFeeder(vm: Vm): Promise<VmOutcome>
-  hang(vm: Vm, fallbackS: number): Promise<VmOutcome>
+  triggerKernelPanic(vm: Vm, fallbackS: number): Promise<VmOutcome>
 }
 
 /** Creates, removes and rolls back snapshots. Each method returns once its Proxmox task has ended. */
 export interface WritableRestorePoints extends RestorePoints {
-  take(snapshot: string, description: string): Promise<ApiOutcome<TaskOutcome>>
+  createSnapshot(snapshot: string, description: string): Promise<ApiOutcome<TaskOutcome>>
   remove(snapshot: string): Promise<ApiOutcome<TaskOutcome>>
   rollBack(snapshot: string): Promise<ApiOutcome<TaskOutcome>>
 }
 
 export interface WritableShell extends NodeShell {
-  act(node: string, command: NodeCommand, signal?: AbortSignal): Promise<Result<unknown, ShellFailure>>
+  runCommand(node: string, command: NodeCommand, signal?: AbortSignal): Promise<Result<unknown, ShellFailure>>
 }
 
 export interface WritableUpdater extends HostUpdater {
   /** Runs an action on a node. The call ends within three minutes. */
-  act(node: string, action: HostAction, signal?: AbortSignal): Promise<Result<unknown, ShellFailure>>
+  runAction(node: string, action: HostAction, signal?: AbortSignal): Promise<Result<unknown, ShellFailure>>
 }
 
 /** Replaces SSH for every cluster that has `ssh` configured. Only the simulator provides an implementation. */

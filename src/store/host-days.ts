@@ -19,7 +19,7 @@ export class SqliteHostDays implements HostDayStore {
           upMs: Number(row.up_ms),
           downMs: Number(row.down_ms),
           plannedMs: Number(row.planned_ms),
-          seenMs: Number(row.seen_ms),
+          lastSeenMs: Number(row.seen_ms),
           upSinceMs: row.up_since_ms === null ? undefined : Number(row.up_since_ms),
           samples: new Float32Array(Uint8Array.from(row.samples as Uint8Array).buffer),
         }))
@@ -35,8 +35,8 @@ export class SqliteHostDays implements HostDayStore {
       const put = database.prepare(
         'replace into host_day (host, day, up_ms, down_ms, planned_ms, seen_ms, up_since_ms, samples) values (?, ?, ?, ?, ?, ?, ?, ?)',
       )
-      for (const { host, day, upMs, downMs, plannedMs, seenMs, upSinceMs, samples } of days)
-        put.run(host, day, upMs, downMs, plannedMs, seenMs, upSinceMs ?? null, new Uint8Array(samples.buffer))
+      for (const { host, day, upMs, downMs, plannedMs, lastSeenMs, upSinceMs, samples } of days)
+        put.run(host, day, upMs, downMs, plannedMs, lastSeenMs, upSinceMs ?? null, new Uint8Array(samples.buffer))
       database.prepare('delete from host_day where day < ?').run(keepFromDay)
     }).ok
   }

@@ -62,16 +62,16 @@ export function openStore(options: StoreOptions): OpenStoreResult {
   const migrations = options.migrations ?? loadBundledMigrations()
   const inspection = inspectStateFile(file)
   if (!inspection.ok) return inspection
-  if (inspection.lost !== undefined) return replaceDamagedState(options, file, migrations, inspection.lost)
-  if (inspection.missing) return createAndOpen(options, file, migrations, { created: true })
+  if (inspection.lossReason !== undefined) return replaceDamagedState(options, file, migrations, inspection.lossReason)
+  if (inspection.isMissing) return createAndOpen(options, file, migrations, { created: true })
   const openResult = openDatabase(file, migrations)
   if (openResult.ok) return buildStore(openResult.database, options, file, { created: false })
   if (openResult.code !== 'corrupt') return openResult
   return replaceDamagedState(options, file, migrations, openResult.sentence, openResult.damagedDatabase)
 }
 
-/** The result of inspecting the state file. `lost` is the reason why its data cannot be recovered. */
-type StateFileInspection = StoreResult<{ missing: boolean; lost?: string }>
+/** The result of inspecting the state file. `lossReason` is the reason why its data cannot be recovered. */
+type StateFileInspection = StoreResult<{ isMissing: boolean; lossReason?: string }>
 
 /** The minimum size of a valid database. SQLite treats a shorter file as empty and would discard its journal. */
 const MIN_DATABASE_BYTES = 512
@@ -82,15 +82,15 @@ function inspectStateFile(file: string): StateFileInspection {
   try {
     const stat = lstatSync(file, { throwIfNoEntry: false })
     if (stat === undefined) {
-      const lost = existsSync(wal)
+      const lossReason = existsSync(wal)
         ? `The state file ${file} is missing; only its write-ahead log was found.`
         : undefined
-      return { ok: true, missing: true, lost }
+      return { ok: true, isMissing: true, lossReason }
     }
     if (!stat.isFile()) return failure('not-a-file', `Could not open the state file ${file}: it is not a regular file.`)
     for (const name of [file, wal]) if (existsSync(name)) accessSync(name, constants.R_OK | constants.W_OK)
-    const lost = stat.size < MIN_DATABASE_BYTES ? `The state file ${file} is empty or truncated.` : undefined
-    return { ok: true, missing: false, lost }
+    const lossReason = stat.size < MIN_DATABASE_BYTES ? `The state file ${file} is empty or truncated.` : undefined
+    return { ok: true, isMissing: false, lossReason }
   } catch (error) {
     return toStoreFailure(error, `Could not open the state file ${file}`)
   }

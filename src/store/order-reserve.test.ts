@@ -42,7 +42,7 @@ function site() {
       clock,
       journal,
       breadcrumbs: new FakeBreadcrumbs([]),
-      probing: new FakeProber(clock),
+      prober: new FakeProber(clock),
       queues: new DeviceQueues([], clock),
       state: initialState(journal.load(), POLICY, clock.now()),
       onEvents: () => {},

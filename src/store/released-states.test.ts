@@ -65,8 +65,8 @@ test.each([
     expect(snapshot).toHaveProperty([name, String(key)], fromStoredRow(name, JSON.parse(String(value))))
   }
   expect(store.events(ALL)).toHaveProperty('events.length', counts.events)
-  expect(NODES.map((node) => store.tails.seen(node))).toMatchObject(NODES)
-  expect(NODES.flatMap((node) => store.tails.judged(node, ALL.limit))).toHaveLength(counts.reboots)
+  expect(NODES.map((node) => store.tails.getObservation(node))).toMatchObject(NODES)
+  expect(NODES.flatMap((node) => store.tails.listReboots(node, ALL.limit))).toHaveLength(counts.reboots)
 
   // Alert rows are only quarantined when a transaction reads them.
   const read = store.alerts.transact((rows) => {
@@ -75,8 +75,8 @@ test.each([
     expect(incidents.flatMap(({ id }) => rows.timeline(id, ALL.limit))).toHaveLength(counts.timeline)
     expect(store.alerts.listDeliveries({ ...ALL, states: ['delivered', 'merged'] })).toHaveLength(counts.deliveries)
     expect(rows.findPostedMessage('discord', 10)?.incidents).toContain(10)
-    expect(rows.kept('channel')).toMatchObject([['discord', { failures: 0 }]])
-    expect(rows.kept('drill')).toEqual([['state', { dueMs: expect.any(Number) }]])
+    expect(rows.listRecords('channel')).toMatchObject([['discord', { failures: 0 }]])
+    expect(rows.listRecords('drill')).toEqual([['state', { dueMs: expect.any(Number) }]])
   })
   expect(read.ok).toBe(true)
 

@@ -40,19 +40,19 @@ export class EventRetention {
   }
 
   /**
-   * Removes old events. `more` is true if rows remain for the next call. Throws SQLite errors, in which case committed
+   * Removes old events. `hasMore` is true if rows remain for the next call. Throws SQLite errors, in which case committed
    * batches stay removed.
    */
-  prune(now: Instant): { readonly removed: number; readonly more: boolean } {
+  prune(now: Instant): { readonly removed: number; readonly hasMore: boolean } {
     const keepFromId = this.#lowestIdToKeep(now)
     let removed = 0
     for (let batch = 0; batch < MAX_BATCHES; batch += 1) {
       const { first } = this.#selectIdRange.get() as { first: number | null }
-      if (first === null || first >= keepFromId) return { removed, more: false }
+      if (first === null || first >= keepFromId) return { removed, hasMore: false }
       removed += Number(this.#remove.run(keepFromId, BATCH_SIZE).changes)
     }
     const { first } = this.#selectIdRange.get() as { first: number | null }
-    return { removed, more: first !== null && first < keepFromId }
+    return { removed, hasMore: first !== null && first < keepFromId }
   }
 
   /** Returns the lowest ID to keep. */

@@ -21,7 +21,7 @@ import { SqliteJournalTails } from './tails/journal-tails.ts'
 import { Writer } from './writer.ts'
 
 export type EventsOutcome = StoreResult<{ events: readonly StoredEvent[] }>
-export type PruneOutcome = StoreResult<{ removed: number; more: boolean }>
+export type PruneOutcome = StoreResult<{ removed: number; hasMore: boolean }>
 
 export type Store = Journal & {
   readonly file: string
@@ -159,8 +159,8 @@ export class SqliteStore implements Store {
       const events = this.#retention.prune(now)
       const alerts = this.#alertRetention.prune(now)
       if (!alerts.ok) return alerts
-      const { removed, more } = alerts.value
-      return { ok: true, removed: events.removed + removed, more: events.more || more }
+      const { removed, hasMore } = alerts.value
+      return { ok: true, removed: events.removed + removed, hasMore: events.hasMore || hasMore }
     } catch (error) {
       return toStoreFailure(error, context)
     }
@@ -175,7 +175,7 @@ export class SqliteStore implements Store {
   close(): void {
     if (this.#writer.closed) return
     this.alerts.flush()
-    while (this.tails.flush().more === true);
+    while (this.tails.flush().hasMore === true);
     this.#writer.close()
   }
 }

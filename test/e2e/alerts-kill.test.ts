@@ -69,7 +69,7 @@ test(`all ${ALERTS} acknowledged alerts are delivered although the daemon is kil
   expect({ all, missing: missing.slice(0, 10) }, all ? '' : await why()).toEqual({ all: true, missing: [] })
   // A message holds at most 50 alerts and only one is in flight at a time, so each kill can duplicate that many.
   const twice = [...times.values()].reduce((sum, count) => sum + count - 1, 0)
-  const resent = [...site.manners.deliveries.values()].reduce((sum, { times: count }) => sum + count - 1, 0)
+  const resent = [...site.manners.deliveries.values()].reduce((sum, { receivedCount: count }) => sum + count - 1, 0)
   expect(twice).toBe(0)
   expect(resent).toBeLessThanOrEqual(kills)
   console.log(

@@ -30,7 +30,7 @@ describe.concurrent('a wall clock that jumps', () => {
       const daemon = await InProcess.start(site, clock)
       context.onTestFinished(() => daemon.stop())
       await daemon.seesAllUp()
-      await site.lab.act({ kind: 'hang', host: 'pve2' })
+      await site.lab.applyAction({ kind: 'hang', host: 'pve2' })
       await daemon.reports('outlets-off')
       clock.offsetMs = jumpMs
       await daemon.reports('outlets-turning-on')
@@ -58,7 +58,7 @@ describe.concurrent('a wall clock that jumps', () => {
     await daemon.reports('watchdog-suspended', anHour)
     await daemon.seesAllUp()
     clock.offsetMs = -YEARS_MS
-    await site.lab.act({ kind: 'hang', host: 'pve1' })
+    await site.lab.applyAction({ kind: 'hang', host: 'pve1' })
     await daemon.reports('cycle-done')
     expect(site.lab.state().cuts).toMatchObject([{ host: 'pve1', byOutlet: 'strip/0' }])
     expect(daemon.reported.filter(anHour)).toHaveLength(1)
@@ -68,7 +68,7 @@ describe.concurrent('a wall clock that jumps', () => {
     const site = await openSite(context)
     const first = await InProcess.start(site, new SystemClock())
     await first.seesAllUp()
-    await site.lab.act({ kind: 'hang', host: 'pve3' })
+    await site.lab.applyAction({ kind: 'hang', host: 'pve3' })
     await first.reports('outlets-off')
     await first.stop()
     expect(site.outlet(2)?.on).toBe(false)

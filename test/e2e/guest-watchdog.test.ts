@@ -20,8 +20,8 @@ async function command(stateDirectory: string, line: string) {
     ended.text += `${text}\n`
   }
   const terminal = { ...createProcessTerminal({ NO_COLOR: '1' }), out: write, raw: write, err: write, canPrompt: false }
-  const end = (exit: Exit) => Object.assign(ended, { exit })
-  const program = buildProgram({ terminal, env: {}, globals: () => ({ stateDirectory }), end })
+  const setExitStatus = (exit: Exit) => Object.assign(ended, { exit })
+  const program = buildProgram({ terminal, env: {}, globals: () => ({ stateDirectory }), setExitStatus })
   await program.parseAsync(line.split(' '), { from: 'user' })
   return ended
 }
@@ -93,10 +93,13 @@ test('an unfed watchdog is found, set up and tested, a hung VM is recovered, and
   await expect.poll(() => calls('/102/agent/ping')).toBeGreaterThan(0)
   const patching = await running.daemon.patching()
   patching.report({ run: 'r1', guests: [{ name: 'nas', state: 'running' }] })
-  await Promise.all([lab.act({ kind: 'guest-hang', guest: 'qemu/102' }), lab.act({ kind: 'hang', host: 'nas' })])
+  await Promise.all([
+    lab.applyAction({ kind: 'guest-hang', guest: 'qemu/102' }),
+    lab.applyAction({ kind: 'hang', host: 'nas' }),
+  ])
   const before = calls('/journal')
   await expect.poll(() => calls('/journal')).toBeGreaterThan(before)
-  await lab.act({ kind: 'guest-hang', guest: 'qemu/101' })
+  await lab.applyAction({ kind: 'guest-hang', guest: 'qemu/101' })
   await expect.poll(metrics.scrape, { interval: 250 }).toContain(`${resets(101)} 1`)
   expect(await metrics.scrape()).toContain(`${resets(100)} 1`)
   await expect

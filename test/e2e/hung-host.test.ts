@@ -9,7 +9,7 @@ test('the daemon detects a hung host, power-cycles it and sees it recover, over 
   for (const path of ['/healthz', '/readyz']) {
     expect(await until(async () => (await daemon.get(path)).status === 200)).toBe(true)
   }
-  await site.lab.act({ kind: 'hang', host: 'pve2' })
+  await site.lab.applyAction({ kind: 'hang', host: 'pve2' })
 
   const holding = await daemon.sees(({ operations }) => operations[0]?.barrier === 'holding', 'the hold')
   expect(holding.operations).toMatchObject([{ target: 'pve2', kind: 'cycle', legs: [{ outlet: '1', owesOn: true }] }])

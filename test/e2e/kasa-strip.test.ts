@@ -38,7 +38,7 @@ type Bench = {
   readonly lab: Lab
   readonly device: PowerDevice
   readonly strip: ReturnType<Lab['strip']>
-  readonly slow: number
+  readonly useLongTimeout: number
 }
 
 const MEASURE_EVERY_MS = 3_000
@@ -78,7 +78,7 @@ async function bench(
     await device.close()
     await lab.stop()
   })
-  return { lab, device, strip, slow }
+  return { lab, device, strip, useLongTimeout: slow }
 }
 
 const never = () => new AbortController().signal
@@ -107,7 +107,7 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
       ok: true,
       value: { deviceId: lab.state().strips[0]!.deviceId, transport, outlets: [{}, {}, {}, {}] },
     })
-    await lab.act({ kind: 'hang', host: 'pve2' })
+    await lab.applyAction({ kind: 'hang', host: 'pve2' })
     const all = await device.readAll(never())
     expect(all.ok && all.value.map(({ state, watts }) => [state, watts])).toEqual([
       ['on', 60],
@@ -160,12 +160,12 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
 
   const oneTime: [string, RequestFault][] = [
     ['a command that is lost', { kind: 'lose-command', count: 1 }],
-    ['a command that is lost silently', { kind: 'lose-command', count: 1, how: 'silence' }],
+    ['a command that is lost silently', { kind: 'lose-command', count: 1, failureMode: 'silence' }],
     ['a response that is lost', { kind: 'lose-answer', count: 1 }],
-    ['a response that is lost silently', { kind: 'lose-answer', count: 1, how: 'silence' }],
+    ['a response that is lost silently', { kind: 'lose-answer', count: 1, failureMode: 'silence' }],
     ['a duplicated response', { kind: 'double-answer', count: 1 }],
-    ['every response duplicated', { kind: 'double-answer', count: 9, of: 'any' }],
-    ['a lost read', { kind: 'lose-answer', count: 1, of: 'any' }],
+    ['every response duplicated', { kind: 'double-answer', count: 9, appliesTo: 'any' }],
+    ['a lost read', { kind: 'lose-answer', count: 1, appliesTo: 'any' }],
     ...MALFORMED_RESPONSE_KINDS.map((garbage): [string, RequestFault] => [
       `garbage once: ${garbage}`,
       { kind: 'garbage-answer', count: 1, garbage },
@@ -173,7 +173,7 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
   ]
   test.for(oneTime)('the driver turns an outlet off despite this fault: %s', async ([, mishap], context) => {
     const on = await bench(context, { transport })
-    on.strip.plan(mishap)
+    on.strip.scheduleFault(mishap)
     expect(summaryOf(await turnOff(on, '0'))).toBe('off')
     expect(relays(on)).toEqual([false, true, true, true])
     behaved(on)
@@ -183,14 +183,14 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
     ['commands are lost', { kind: 'lose-command', count: 9 }, 'unreachable, may have landed', true],
     [
       'commands are lost silently',
-      { kind: 'lose-command', count: 9, how: 'silence' },
+      { kind: 'lose-command', count: 9, failureMode: 'silence' },
       'timeout, may have landed',
       true,
     ],
     ['responses are lost', { kind: 'lose-answer', count: 9 }, 'unreachable, may have landed', false],
     [
       'responses are lost silently',
-      { kind: 'lose-answer', count: 9, how: 'silence' },
+      { kind: 'lose-answer', count: 9, failureMode: 'silence' },
       'timeout, may have landed',
       false,
     ],
@@ -217,7 +217,7 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
   ]
   test.for(lasting)('the driver reports the correct outcome when %s', async ([, mishap, says, stays], context) => {
     const on = await bench(context, { transport })
-    on.strip.plan(mishap)
+    on.strip.scheduleFault(mishap)
     expect(summaryOf(await turnOff(on, '0'))).toBe(says)
     expect(isOn(on, 0)).toBe(stays)
     expect(relays(on).slice(1)).toEqual([true, true, true])
@@ -229,16 +229,16 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
 
   test('the next read shows the effect of commands that are executed late or twice', async (context) => {
     const on = await bench(context, { transport, timeScale: 1000 })
-    on.strip.plan({ kind: 'late-command', count: 9, delayMs: 3_000_000 * on.slow })
+    on.strip.scheduleFault({ kind: 'late-command', count: 9, delayMs: 3_000_000 * on.useLongTimeout })
     expect(summaryOf(await turnOff(on, '0'))).toBe('unreachable, may have landed')
     expect(isOn(on, 0)).toBe(true)
-    expect(await on.lab.until(({ strips }) => strips[0]?.outlets[0]?.on === false, PATIENCE_MS)).toBe(true)
+    expect(await on.lab.waitUntil(({ strips }) => strips[0]?.outlets[0]?.on === false, PATIENCE_MS)).toBe(true)
     expect(summaryOf(await on.device.read('0', never()))).toBe('off')
     on.strip.clearScheduledFaults()
-    on.strip.plan({ kind: 'repeat-command', count: 1, delayMs: 3_000_000 * on.slow })
+    on.strip.scheduleFault({ kind: 'repeat-command', count: 1, delayMs: 3_000_000 * on.useLongTimeout })
     expect(summaryOf(await turnOff(on, '1'))).toBe('off')
     expect(summaryOf(await on.device.turnOn('1', never()))).toBe('on')
-    expect(await on.lab.until(({ strips }) => strips[0]?.outlets[1]?.on === false, PATIENCE_MS)).toBe(true)
+    expect(await on.lab.waitUntil(({ strips }) => strips[0]?.outlets[1]?.on === false, PATIENCE_MS)).toBe(true)
     expect(summaryOf(await on.device.read('1', never()))).toBe('off')
     behaved(on)
   })
@@ -256,7 +256,7 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
 
   test('the driver reports that a strip has no timers', async (context) => {
     const on = await bench(context, { transport })
-    await on.lab.act({ kind: 'set-timers', strip: 'strip', supported: false })
+    await on.lab.applyAction({ kind: 'set-timers', strip: 'strip', supported: false })
     const armed = await on.device.arm?.('0', 60, never())
     expect(armed).toMatchObject({ ok: false, error: { code: 'not-supported', mayHaveTakenEffect: false } })
     expect(summaryOf(await turnOff(on, '0'))).toBe('off')
@@ -265,7 +265,7 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
 
   test('the driver arms the timer although the strip loses timer commands or their replies', async (context) => {
     const on = await bench(context, { transport })
-    on.strip.plan({ kind: 'lose-answer', count: 2, of: 'timers' })
+    on.strip.scheduleFault({ kind: 'lose-answer', count: 2, appliesTo: 'timers' })
     expect(await on.device.arm?.('0', 60, never())).toMatchObject({ ok: true })
     expect(timerOf(on, 0)).toMatchObject({ on: true, fired: false })
     behaved(on)
@@ -274,10 +274,10 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
   test('the driver fails while the strip is offline, and works again once it is back', async (context) => {
     const on = await bench(context, { transport })
     expect(summaryOf(await on.device.read('0', never()))).toBe('on')
-    await on.lab.act({ kind: 'strip-offline', strip: 'strip' })
+    await on.lab.applyAction({ kind: 'strip-offline', strip: 'strip' })
     expect(summaryOf(await turnOff(on, '0'))).toMatch(/^(?:timeout|unreachable)$/)
     expect(isOn(on, 0)).toBe(true)
-    await on.lab.act({ kind: 'strip-online', strip: 'strip' })
+    await on.lab.applyAction({ kind: 'strip-online', strip: 'strip' })
     expect(summaryOf(await turnOff(on, '0'))).toBe('off')
     behaved(on)
   })
@@ -320,7 +320,7 @@ describe.concurrent('sessions and credentials', () => {
       for (const outlet of ['0', '1', '2']) expect(summaryOf(await turnOff(on, outlet))).toBe('off')
       expect(relays(on)).toEqual([false, false, false, true])
       on.strip.set({ dropsSessionAfterRequest: false })
-      await on.lab.act({ kind: 'strip-reboot', strip: 'strip', outlets: 'last' })
+      await on.lab.applyAction({ kind: 'strip-reboot', strip: 'strip', outlets: 'last' })
       const turned = async () => summaryOf(await on.device.turnOn('0', never())) === 'on'
       expect(await until(turned)).toBe(true)
       behaved(on)
@@ -370,7 +370,7 @@ describe.concurrent('sessions and credentials', () => {
     const on = await bench(context)
     expect(summaryOf(await on.device.read('0', never()))).toBe('on')
     const deviceId = 'F'.repeat(40)
-    await on.lab.act({ kind: 'swap-identity', strip: 'strip', deviceId })
+    await on.lab.applyAction({ kind: 'swap-identity', strip: 'strip', deviceId })
     expect(await on.device.identify(never())).toMatchObject({ ok: true, value: { deviceId } })
     behaved(on)
   })

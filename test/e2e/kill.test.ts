@@ -74,7 +74,7 @@ async function lane(number: number, moments: readonly number[]): Promise<void> {
       const host = VICTIMS[outage % VICTIMS.length] as string
       const what = `seed ${SEED}, lane ${number}, outage ${outage} of ${host}, killed after ${delays.map(Math.round).join(' and ')} ms`
       const cutsBefore = site.lab.state().cuts.length
-      await site.lab.act({ kind: 'hang', host })
+      await site.lab.applyAction({ kind: 'hang', host })
       for (const delay of delays) {
         await setTimeout(site.here(delay))
         await daemon.kill()
@@ -89,7 +89,7 @@ async function lane(number: number, moments: readonly number[]): Promise<void> {
       // A cycle that is abandoned before its OFF still spends budget, and no cycle is ever forgotten.
       expect(hosts[host]?.outage?.cycles, what).toBeGreaterThanOrEqual(everCut)
     }
-    const codes = await daemon.codes()
+    const codes = await daemon.showCodes()
     const times = (code: string) => codes.filter((each) => each === code).length
     const withoutCut = times('cycle-begun') - site.lab.state().cuts.length
     expect(withoutCut).toBeGreaterThanOrEqual(0)
@@ -105,8 +105,8 @@ async function loses(moment: number, damage: (site: LabSite) => void, check?: (s
   const site = await LabSite.open()
   try {
     const first = await site.startWatching()
-    await site.lab.act({ kind: 'hang', host: 'pve2' })
-    await site.lab.until(({ strips }) => strips[0]?.outlets[1]?.on === false, PATIENCE_MS)
+    await site.lab.applyAction({ kind: 'hang', host: 'pve2' })
+    await site.lab.waitUntil(({ strips }) => strips[0]?.outlets[1]?.on === false, PATIENCE_MS)
     await setTimeout(site.here(moment))
     await first.kill()
     expect(site.breadcrumbs()).toHaveLength(1)
@@ -114,7 +114,7 @@ async function loses(moment: number, damage: (site: LabSite) => void, check?: (s
     damage(site)
     const daemon = site.start()
     await settles(site, daemon, 'the loss of the state')
-    expect(await daemon.codes()).toContain('store-corrupt')
+    expect(await daemon.showCodes()).toContain('store-corrupt')
     expect(await daemon.reports('breadcrumb-honoured')).toMatchObject({ host: 'pve2', device: 'strip', outlet: '1' })
     const status = await daemon.status()
     expect(status).toMatchObject({
@@ -129,7 +129,7 @@ async function loses(moment: number, damage: (site: LabSite) => void, check?: (s
 }
 
 async function staysDryUntilResumed(site: LabSite, daemon: DaemonProcess): Promise<void> {
-  await site.lab.act({ kind: 'hang', host: 'pve3' })
+  await site.lab.applyAction({ kind: 'hang', host: 'pve3' })
   await daemon.reports('cycle-would-begin', ({ host }) => host === 'pve3')
   expect(site.lab.state().cuts).toHaveLength(1)
   expect(await daemon.order({ by: 'test', order: 'resume', target: '*' })).toMatchObject({ ok: true })

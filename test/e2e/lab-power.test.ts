@@ -38,7 +38,7 @@ async function site(over: Partial<ClusterSpec> = {}) {
     clock,
     watches: () => [watch],
     shells: () => [],
-    wake: async () => ({ ok: false }),
+    sendWakeOnLan: async () => ({ ok: false }),
   })
   const run = (work: PowerPlanClusterAction) => actions.run({ id: 'action-1', limitMs: 60_000, ...work })
   return { lab, clock, watch, run }
@@ -61,7 +61,7 @@ test.each([
       shells: () => [],
       report: (_row, sentence, kind) => events.push(`${kind}: ${sentence}`),
       state: () => journal.state(),
-      late: () => {},
+      reportRearmOverdue: () => {},
     })
     disarms.start()
     cleanup.push(() => disarms.stop())
@@ -82,7 +82,7 @@ test('an HA stack that only ignores its services has released them, but not its 
 
 test('shutting down a locked guest fails with the reason, and Ceph flags set by an earlier version are cleared', async () => {
   const { lab, run } = await site({ ceph: true })
-  await lab.act({ kind: 'guest-lock', guest: '102', lock: 'snapshot' })
+  await lab.applyAction({ kind: 'guest-lock', guest: '102', lock: 'snapshot' })
   const stop = { do: 'stop-guest', cluster: 'home', node: 'pve2', guest: 'qemu/102', timeoutMs: 60_000 } as const
   expect(await run(stop)).toMatchObject({ outcome: 'failed', sentence: expect.stringContaining('locked (snapshot)') })
   const flags = lab.world.clusters[0]?.cephFlags

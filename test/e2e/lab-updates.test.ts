@@ -62,7 +62,7 @@ async function open(options: SiteOptions, privileges: readonly string[] = ALL_PR
     clock,
     journal: new FakeJournal([]),
     breadcrumbs: new FakeBreadcrumbs([]),
-    probing: new FakeProber(new ManualClock()),
+    prober: new FakeProber(new ManualClock()),
     queues: new DeviceQueues([], clock),
     state: initialState(EMPTY_SNAPSHOT, policy, clock.now()),
     updates: () => loop,
@@ -105,10 +105,10 @@ test('a window starts one run, which migrates VMs and containers away and back t
     guests: GUESTS.slice(0, 3).map((guest) => ({ ...guest, node: 'pve1', storage: guest.ha ? 'nas' : 'local' })),
     updates: { ...updates, drain: 'always', localDisks: 'copy' },
   })
-  await lab.act({ kind: 'migration-fail', guest: 'qemu/101' })
+  await lab.applyAction({ kind: 'migration-fail', guest: 'qemu/101' })
   loop.start()
   await expect.poll(() => runs()[0]?.paused?.sentence, PATIENT).toMatch(/migrate \S+ \(101\) .* migration problems/)
-  await lab.act({ kind: 'migration-ok', guest: 'qemu/101' })
+  await lab.applyAction({ kind: 'migration-ok', guest: 'qemu/101' })
   expect(await loop.order({ order: 'resume', by: 'test' })).toMatchObject({ ok: true })
   await expect.poll(() => runs()[0]?.ended?.sentence ?? runs()[0]?.paused?.sentence, PATIENT).toMatch(/pve1 updated\.$/)
   expect(runs()[0]?.startedAt.monoMs).toBeGreaterThanOrEqual(600_000)

@@ -60,7 +60,7 @@ async function round(
 }
 
 const says = (answers: Record<string, ProbeResult>) =>
-  Object.fromEntries(Object.entries(answers).map(([address, answer]) => [address, answer.says]))
+  Object.fromEntries(Object.entries(answers).map(([address, answer]) => [address, answer.outcome]))
 
 const sysctl = (name: string, value: string) =>
   execFileSync('ip', ['netns', 'exec', nameOf(1), 'sysctl', '-qw', `${name}=${value}`], { stdio: 'ignore' })
@@ -106,7 +106,7 @@ describe.skipIf(reason)('hosts in network namespaces, with the real fping', () =
 
   test('all healthy hosts respond over IPv4 and IPv6', async () => {
     // The first packets after the link comes up may be spent on learning addresses.
-    while (!Object.values(await round(every)).every((answer) => answer.says === 'life'));
+    while (!Object.values(await round(every)).every((answer) => answer.outcome === 'life'));
     const answers = await round(every)
     expect(says(answers)).toEqual(all('life'))
     expect(answers[four(1)]).toMatchObject({ proves: 'kernel', detail: expect.stringMatching(/^[\d.]+ ms$/) })
@@ -126,26 +126,26 @@ describe.skipIf(reason)('hosts in network namespaces, with the real fping', () =
     ip('-n', WATCHDOG, 'neigh', 'flush', 'all')
     expect(says(await round(every))).toEqual({ ...all('life'), [four(2)]: 'silence', [six(2)]: 'silence' })
     const socket = await round([four(2)], { kind: 'tcp', settings: { port: 22 } })
-    expect(socket[four(2)]?.says).toBe('silence')
+    expect(socket[four(2)]?.outcome).toBe('silence')
     addAddresses(2)
-    await until(async () => Object.values(await round(every)).every((answer) => answer.says === 'life'))
+    await until(async () => Object.values(await round(every)).every((answer) => answer.outcome === 'life'))
   })
 
   test('a host whose cable is pulled counts as not responding', async () => {
     ip('-n', nameOf(3), 'link', 'set', 'eth0', 'down')
     expect(says(await round([four(1), four(3)]))).toEqual({ [four(1)]: 'life', [four(3)]: 'silence' })
     ip('-n', nameOf(3), 'link', 'set', 'eth0', 'up')
-    await until(async () => (await round([four(3)]))[four(3)]?.says === 'life')
+    await until(async () => (await round([four(3)]))[four(3)]?.outcome === 'life')
   })
 
   test('a local firewall that blocks the probe counts as a broken probe, not as a dead host', async () => {
     ip('-n', WATCHDOG, 'route', 'add', 'prohibit', '10.99.0.0/24')
     const answers = await round(['10.99.0.1', four(1)])
     expect(answers['10.99.0.1']).toMatchObject({
-      says: 'probe-broken',
+      outcome: 'probe-broken',
       detail: expect.stringMatching(/could not send the ping/),
     })
-    expect(answers[four(1)]?.says).toBe('life')
+    expect(answers[four(1)]?.outcome).toBe('life')
   })
 
   test('if the local network stack is partly down, missing replies are ignored and replies still count', async () => {
@@ -165,17 +165,17 @@ describe.skipIf(reason)('hosts in network namespaces, with the real fping', () =
     const server = await bannerServer(nameOf(1))
     try {
       const ask = () => round([four(1)], { kind: 'tcp', settings: { port: 22, banner: 'SSH-2.0-' } })
-      expect((await ask())[four(1)]).toMatchObject({ says: 'life', proves: 'userland' })
+      expect((await ask())[four(1)]).toMatchObject({ outcome: 'life', proves: 'userland' })
       process.kill(server.pid as number, 'SIGSTOP')
-      expect((await ask())[four(1)]).toMatchObject({ says: 'life', proves: 'kernel' })
+      expect((await ask())[four(1)]).toMatchObject({ outcome: 'life', proves: 'kernel' })
       process.kill(server.pid as number, 'SIGCONT')
-      expect((await ask())[four(1)]).toMatchObject({ says: 'life', proves: 'userland' })
+      expect((await ask())[four(1)]).toMatchObject({ outcome: 'life', proves: 'userland' })
     } finally {
       server.kill('SIGKILL')
       await once(server, 'exit')
     }
     const refused = await round([four(1)], { kind: 'tcp', settings: { port: 22 } })
-    expect(refused[four(1)]).toMatchObject({ says: 'life', proves: 'kernel', detail: 'connection refused' })
+    expect(refused[four(1)]).toMatchObject({ outcome: 'life', proves: 'kernel', detail: 'connection refused' })
   })
 })
 

@@ -4,9 +4,9 @@ import { openSite } from './site/lab-site.ts'
 test('the daemon starts with a configuration without hosts if an outlet still has to be turned on', async (context) => {
   const site = await openSite(context)
   site.configure((configuration) => ({ ...configuration, recovery: { ...configuration.recovery, offHold: '2s' } }))
-  await site.lab.act({ kind: 'set-timers', strip: 'strip', supported: false })
+  await site.lab.applyAction({ kind: 'set-timers', strip: 'strip', supported: false })
   const daemon = await site.startWatching()
-  await site.lab.act({ kind: 'hang', host: 'pve2' })
+  await site.lab.applyAction({ kind: 'hang', host: 'pve2' })
   await daemon.sees(({ operations }) => operations[0]?.barrier === 'holding', 'the hold')
   await daemon.kill()
   site.configure((configuration) => ({ ...configuration, hosts: [] }))

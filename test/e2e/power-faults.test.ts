@@ -49,7 +49,7 @@ describe.concurrent('a strip that cannot be used', () => {
     const daemon = site.start()
     const { sentence } = await daemon.reports('power-device-unreachable')
     expect(sentence).toMatch(/strip.*(?:credentials|password|account)/i)
-    await site.lab.act({ kind: 'hang', host: 'pve1' })
+    await site.lab.applyAction({ kind: 'hang', host: 'pve1' })
     await refusedBecause(daemon, 'power-device-unreachable')
     expect(site.lab.state().relayChanges).toEqual([])
     expect((await daemon.get('/metrics')).text).toMatch(
@@ -64,16 +64,16 @@ describe.concurrent('a strip that cannot be used', () => {
   test('a different device at the strip’s address is reported, and nothing is switched until an operator accepts it', async (context) => {
     const site = await openSite(context)
     const daemon = await site.startWatching()
-    await site.lab.act({ kind: 'swap-identity', strip: 'strip', deviceId: OTHER })
+    await site.lab.applyAction({ kind: 'swap-identity', strip: 'strip', deviceId: OTHER })
     const { sentence } = await daemon.reports('identity-mismatch')
     expect(sentence).toMatch(new RegExp(`identifies itself as ${OTHER}.*Its outlets will not be switched`))
-    await site.lab.act({ kind: 'hang', host: 'pve1' })
+    await site.lab.applyAction({ kind: 'hang', host: 'pve1' })
     await refusedBecause(daemon, 'identity-mismatch')
     expect(site.lab.state().relayChanges).toEqual([])
     expect(await daemon.order({ by: 'test', order: 'accept-device', device: 'strip' })).toMatchObject({ ok: true })
     await refusedBecause(daemon, 'mapping-suspect')
     expect(site.lab.state().relayChanges).toEqual([])
-    await site.lab.act({ kind: 'heal', host: 'pve1' })
+    await site.lab.applyAction({ kind: 'heal', host: 'pve1' })
     await rests(site, daemon)
   })
 
@@ -89,7 +89,7 @@ describe.concurrent('a strip that cannot be used', () => {
       'is called “PVE3 server” on the device but is configured for pve1; outlets are numbered from 0',
     )
     expect(await daemon.reports('outlet-missing')).toMatchObject({ host: 'pve3', severity: 'critical' })
-    await site.lab.act({ kind: 'hang', host: 'pve1' })
+    await site.lab.applyAction({ kind: 'hang', host: 'pve1' })
     await refusedBecause(daemon, 'outlet-name-mismatch')
     expect(site.lab.state().relayChanges).toEqual([])
   })
@@ -98,12 +98,12 @@ describe.concurrent('a strip that cannot be used', () => {
     const site = await openSite(context)
     const daemon = await site.startWatching()
     const { deviceId } = site.lab.state().strips[0]!
-    await site.lab.act({ kind: 'hang', host: 'pve1' })
+    await site.lab.applyAction({ kind: 'hang', host: 'pve1' })
     await daemon.reports('outlets-off')
-    await site.lab.act({ kind: 'swap-identity', strip: 'strip', deviceId: OTHER })
+    await site.lab.applyAction({ kind: 'swap-identity', strip: 'strip', deviceId: OTHER })
     await daemon.reports('identity-mismatch')
     expect(site.outlet(0)?.on).toBe(false)
-    await site.lab.act({ kind: 'swap-identity', strip: 'strip', deviceId })
+    await site.lab.applyAction({ kind: 'swap-identity', strip: 'strip', deviceId })
     await daemon.reports('cycle-done')
     await rests(site, daemon)
     expect(site.lab.state().cuts).toHaveLength(1)
@@ -112,10 +112,12 @@ describe.concurrent('a strip that cannot be used', () => {
   test('a strip that sends garbled responses is reported, and is not used until it responds properly', async (context) => {
     const site = await openSite(context)
     const daemon = await site.startWatching()
-    site.lab.strip('strip').plan({ kind: 'garbage-answer', garbage: 'not-json', count: 100_000, of: 'any' })
+    site.lab
+      .strip('strip')
+      .scheduleFault({ kind: 'garbage-answer', garbage: 'not-json', count: 100_000, appliesTo: 'any' })
     await daemon.sees(({ devices }) => /JSON/.test(devices[0]?.lastError?.sentence ?? ''), 'what is wrong')
     await daemon.reports('power-device-unreachable')
-    await site.lab.act({ kind: 'hang', host: 'pve1' })
+    await site.lab.applyAction({ kind: 'hang', host: 'pve1' })
     await refusedBecause(daemon, 'power-device-unreachable')
     expect(site.lab.state().relayChanges).toEqual([])
     site.lab.strip('strip').clearScheduledFaults()
@@ -128,14 +130,14 @@ describe.concurrent('a strip that cannot be used', () => {
     const site = await openSite(context)
     const daemon = await site.startWatching()
     site.lab.strip('strip').set({ ackWithoutApplying: true })
-    await site.lab.act({ kind: 'hang', host: 'pve1' })
+    await site.lab.applyAction({ kind: 'hang', host: 'pve1' })
     const acknowledged = () =>
       site.lab
         .strip('strip')
         .queries()
         .filter(({ methods }) => methods.includes('set_relay'))
     expect(await until(() => acknowledged().length > 0)).toBe(true)
-    expect(await daemon.codes()).not.toContain('outlets-off')
+    expect(await daemon.showCodes()).not.toContain('outlets-off')
     site.lab.strip('strip').set({ ackWithoutApplying: false })
     await daemon.reports('outlets-off')
     expect(site.outlet(0)?.on).toBe(false)
@@ -147,8 +149,8 @@ describe.concurrent('a strip that cannot be used', () => {
   test('if the replies to OFF and ON are lost, the outlet is read to verify both', async (context) => {
     const site = await openSite(context)
     const daemon = await site.startWatching()
-    site.lab.strip('strip').plan({ kind: 'lose-answer', count: 9 })
-    await site.lab.act({ kind: 'hang', host: 'pve1' })
+    site.lab.strip('strip').scheduleFault({ kind: 'lose-answer', count: 9 })
+    await site.lab.applyAction({ kind: 'hang', host: 'pve1' })
     await daemon.reports('outlets-off')
     await daemon.reports('cycle-done')
     await rests(site, daemon)
@@ -168,13 +170,13 @@ async function inPacedTime(context: Parameters<typeof openSite>[0], timers: bool
     recovery: { offHold: '2m', bootGrace: '5m', startupGrace: '60s', cycleSpacing: '0s' },
     deviceCheck: '60s',
   }))
-  await site.lab.act({ kind: 'set-timers', strip: 'strip', supported: timers })
+  await site.lab.applyAction({ kind: 'set-timers', strip: 'strip', supported: timers })
   const daemon = await InProcess.start(site, new PacedClock(pace))
   context.onTestFinished(() => daemon.stop())
   await daemon.seesAllUp()
-  await site.lab.act({ kind: 'hang', host: 'pve2' })
+  await site.lab.applyAction({ kind: 'hang', host: 'pve2' })
   await daemon.reports('outlets-off')
-  await site.lab.act({ kind: 'strip-offline', strip: 'strip' })
+  await site.lab.applyAction({ kind: 'strip-offline', strip: 'strip' })
   return { site, daemon }
 }
 
@@ -190,7 +192,7 @@ describe.concurrent('a strip that vanishes between OFF and ON', () => {
     expect(await daemon.reports('on-overdue')).toMatchObject({ severity: 'critical', host: 'pve2' })
     expect(site.outlet(1)?.on).toBe(false)
     expect(site.breadcrumbs()).toHaveLength(1)
-    await site.lab.act({ kind: 'strip-online', strip: 'strip' })
+    await site.lab.applyAction({ kind: 'strip-online', strip: 'strip' })
     await daemon.reports('cycle-done')
     await daemon.seesAllUp()
     expect(site.lab.state().relayChanges.map(({ on, by }) => [on, by])).toEqual([
@@ -203,8 +205,8 @@ describe.concurrent('a strip that vanishes between OFF and ON', () => {
 
   test('a strip that vanishes between OFF and ON turns the outlet on by its timer, and the daemon notices that later', async (context) => {
     const { site, daemon } = await inPacedTime(context, true)
-    expect(await site.lab.until(({ strips }) => strips[0]?.outlets[1]?.on === true, PATIENCE_MS)).toBe(true)
-    await site.lab.act({ kind: 'strip-online', strip: 'strip' })
+    expect(await site.lab.waitUntil(({ strips }) => strips[0]?.outlets[1]?.on === true, PATIENCE_MS)).toBe(true)
+    await site.lab.applyAction({ kind: 'strip-online', strip: 'strip' })
     // If the test machine stalls for a second, the daemon sees the host up before it sees the outlet on.
     await daemon.reports(['cycle-done', 'cycle-cut-short'])
     await daemon.seesAllUp()

@@ -40,10 +40,10 @@ test('a watchdog that is killed at every step of a power failure still shuts eve
     await daemon.sees(() => true, `life after ${code}`)
   }
 
-  await site.lab.act({ kind: 'mains-off' })
+  await site.lab.applyAction({ kind: 'mains-off' })
   for (const code of DOWN) await killedAfter(code)
   for (const host of ['pve3', 'pve4']) await daemon.reports('power-node-off', (event) => event.host === host)
-  await site.lab.act({ kind: 'mains-on' })
+  await site.lab.applyAction({ kind: 'mains-on' })
   for (const code of BACK) await killedAfter(code)
   for (const host of ['pve3', 'pve4']) await daemon.reports('power-node-back', (event) => event.host === host)
   await daemon.reports('power-ha-armed')

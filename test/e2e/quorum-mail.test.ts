@@ -52,7 +52,7 @@ test('an isolated node triggers an e-mail about lost quorum', async (context) =>
   const about = (subject: RegExp) => () =>
     server.mails.map(({ raw }) => parseMail(raw)).find((mail) => subject.test(mail.header('subject')))
 
-  await lab.act({ kind: 'partition', host: 'pve4' })
+  await lab.applyAction({ kind: 'partition', host: 'pve4' })
   await expect.poll(about(/pve4 has lost quorum/), { interval: 100 }).toBeDefined()
   const lost = about(/has lost quorum/)()
   expect(lost?.header('subject')).toContain('CRITICAL')

@@ -53,15 +53,15 @@ async function start() {
   const followed = new Set<string>()
   const reboots = new RebootWatch({
     clock,
-    clusters: [{ watch, journals: true, findHostName: (node) => node }],
+    clusters: [{ watch, canReadJournals: true, findHostName: (node) => node }],
     tails: new MemoryJournalTails(),
     rebootCallbacks: {
-      rebooted: (one) => rebooted.push(one),
-      fence: ({ node }, _, holds, sentence) => messages.push(`${node} ${holds} ${sentence}`),
+      onReboot: (one) => rebooted.push(one),
+      onFenceWarning: ({ node }, _, holds, sentence) => messages.push(`${node} ${holds} ${sentence}`),
       onCleanShutdown: ({ node }, _, kind) => messages.push(`${node} ${kind}`),
       onShutdownEnded: ({ node }) => messages.push(`${node} is back`),
     },
-    history: () => events,
+    listEvents: () => events,
     onNewLines: ({ node }) => followed.add(node),
   })
   reboots.start()
@@ -76,7 +76,7 @@ const state = (lab: Lab, host: string) => lab.state().hosts.find(({ name }) => n
 describe('a node of the lab', () => {
   it('a node that is rebooted is seen to shut down, and its reboot is classified as clean', async () => {
     const { lab, rebooted, messages, reboots } = await start()
-    await lab.act({ kind: 'reboot', host: 'pve2' })
+    await lab.applyAction({ kind: 'reboot', host: 'pve2' })
     await expect.poll(() => rebooted.length).toBe(1)
     expect(rebooted[0]).toMatchObject({
       cluster: 'home',
@@ -91,10 +91,10 @@ describe('a node of the lab', () => {
 
   it('a node that loses its cluster counts down and is fenced, and the fence is reported afterwards', async () => {
     const { lab, rebooted, messages } = await start()
-    await lab.act({ kind: 'partition', host: 'pve2' })
+    await lab.applyAction({ kind: 'partition', host: 'pve2' })
     await expect.poll(() => messages.some((line) => line.startsWith('pve2 true'))).toBe(true)
     await expect.poll(() => state(lab, 'pve2')).toBe('booting')
-    await lab.act({ kind: 'rejoin', host: 'pve2' })
+    await lab.applyAction({ kind: 'rejoin', host: 'pve2' })
     await expect.poll(() => rebooted.length).toBe(1)
     expect(rebooted[0]).toMatchObject({ node: 'pve2', severity: 'critical', verdict: { cause: 'quorum-loss-fence' } })
   })

@@ -24,7 +24,7 @@ test('two watchdogs that run by mistake with separate state cut a dead host only
   const both = [await site.startWatching(), second]
   await second.sees(({ hosts }) => hosts.length > 0 && hosts.every(({ verdict }) => verdict === 'up'), 'every host up')
 
-  await site.lab.act({ kind: 'hang', host: 'pve2' })
+  await site.lab.applyAction({ kind: 'hang', host: 'pve2' })
   await Promise.all(both.map((daemon) => daemon.sees(({ hosts }) => hosts[1]?.verdict === 'down', 'the outage')))
   for (const daemon of both) {
     await daemon.sees(({ operations, hosts }) => operations.length === 0 && hosts[1]?.verdict === 'up', 'the recovery')

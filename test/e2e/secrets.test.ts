@@ -60,13 +60,13 @@ test('no secret appears in any output, file or response during a cycle, failures
   site.configure(change(USERNAME))
   const env = { STRIP_PASSWORD: PASSWORD }
   const daemon = await site.startWatching({ env })
-  await site.lab.act({ kind: 'hang', host: 'pve2' })
+  await site.lab.applyAction({ kind: 'hang', host: 'pve2' })
   await daemon.sees(({ operations }) => operations[0]?.barrier === 'holding', 'the hold')
   expect(site.breadcrumbs()).toHaveLength(1)
   holdsNone(await everythingOf(site, daemon))
   await daemon.reports('cycle-done')
 
-  site.lab.strip('strip').plan({ kind: 'garbage-answer', garbage: 'not-json', count: 30, of: 'any' })
+  site.lab.strip('strip').scheduleFault({ kind: 'garbage-answer', garbage: 'not-json', count: 30, appliesTo: 'any' })
   site.lab.strip('strip').setCredentials({ username: USERNAME, password: 'something else' })
   await daemon.reports('power-device-unreachable', ({ sentence }) => /credentials|password|account/i.test(sentence))
   site.configure((configuration) => ({ ...change('other@example.com')(configuration), mode: 'nonsense' }))

@@ -12,9 +12,9 @@ const HOLD_OVER_RELOAD = '15s'
 async function cutsPower(context: Parameters<typeof openSite>[0], timers: boolean, hold = HOLD) {
   const site = await openSite(context)
   site.configure(holding(hold))
-  await site.lab.act({ kind: 'set-timers', strip: 'strip', supported: timers })
+  await site.lab.applyAction({ kind: 'set-timers', strip: 'strip', supported: timers })
   const daemon = await site.startWatching()
-  await site.lab.act({ kind: 'hang', host: 'pve2' })
+  await site.lab.applyAction({ kind: 'hang', host: 'pve2' })
   await daemon.sees(({ operations }) => operations[0]?.barrier === 'holding', 'the hold')
   return { site, daemon }
 }
@@ -72,7 +72,7 @@ describe.concurrent('SIGTERM in mid-cycle', () => {
 
   test('a later SIGTERM forces an exit with an outlet off, a duplicated one does not, and the next start turns it on', async (context) => {
     const { site, daemon } = await cutsPower(context, false)
-    await site.lab.act({ kind: 'strip-offline', strip: 'strip' })
+    await site.lab.applyAction({ kind: 'strip-offline', strip: 'strip' })
     daemon.signal('SIGTERM')
     await daemon.logs('is being turned on now because the watchdog is stopping')
     daemon.signal('SIGTERM')
@@ -86,7 +86,7 @@ describe.concurrent('SIGTERM in mid-cycle', () => {
     expect(await daemon.exited).toEqual({ code: 4, signal: null })
     expect(site.outlet(1)?.on).toBe(false)
     expect(site.breadcrumbs()).toHaveLength(1)
-    await site.lab.act({ kind: 'strip-online', strip: 'strip' })
+    await site.lab.applyAction({ kind: 'strip-online', strip: 'strip' })
     const next = site.start()
     await rests(site, next)
     expect(site.outlet(1)?.on).toBe(true)
@@ -137,7 +137,7 @@ describe.concurrent('SIGHUP', () => {
     async ([, change], context) => {
       const { site, daemon } = await cutsPower(context, false, HOLD_OVER_RELOAD)
       site.configure((configuration) => change(holding(HOLD_OVER_RELOAD)(configuration) as Configuration))
-      const loaded = (await daemon.codes()).filter((code) => code === 'configuration-loaded').length
+      const loaded = (await daemon.showCodes()).filter((code) => code === 'configuration-loaded').length
       daemon.signal('SIGHUP')
       await daemon.reportsTimes('configuration-loaded', loaded + 1)
       expect(site.outlet(1)?.on).toBe(false)

@@ -101,17 +101,17 @@ test('a stop gives up on a mail server that is not responding, and names it', as
 test('a stop ends after 150 s although an outlet is still off, and the next start turns it on', async (context) => {
   const site = await openSite(context)
   site.configure((configuration) => ({ ...configuration, recovery: { ...configuration.recovery, offHold: '4s' } }))
-  await site.lab.act({ kind: 'set-timers', strip: 'strip', supported: false })
+  await site.lab.applyAction({ kind: 'set-timers', strip: 'strip', supported: false })
   const skipTheWait = preload(`
     const real = setTimeout
     globalThis.setTimeout = (run, ms, ...rest) => real(run, ms === 150_000 ? 150 : ms, ...rest)`)
   const daemon = await site.startWatching({ env: capped(skipTheWait) })
-  await site.lab.act({ kind: 'hang', host: 'pve2' })
+  await site.lab.applyAction({ kind: 'hang', host: 'pve2' })
   await daemon.sees(({ operations }) => operations[0]?.barrier === 'holding', 'the hold')
-  await site.lab.act({ kind: 'strip-offline', strip: 'strip' })
+  await site.lab.applyAction({ kind: 'strip-offline', strip: 'strip' })
   expect(await daemon.stop()).toEqual({ code: 4, signal: null })
   expect(site.outlet(1)?.on).toBe(false)
-  await site.lab.act({ kind: 'strip-online', strip: 'strip' })
+  await site.lab.applyAction({ kind: 'strip-online', strip: 'strip' })
   site.start({ env: capped() })
   await expect.poll(() => site.outlet(1)?.on).toBe(true)
 })

@@ -16,7 +16,7 @@ test('`outlets on` wakes a host that has no power device, once a reload has adde
     hosts: configuration.hosts.map((host) => (host.name === 'pve1' ? { ...host, power: [], wakeOnLan } : host)),
   }))
   expect((await daemon.ask('POST', '/api/v1/reload', {})).text).toContain('has been applied')
-  await site.lab.act({ kind: 'hold-power-button', host: 'pve1' })
+  await site.lab.applyAction({ kind: 'hold-power-button', host: 'pve1' })
 
   const ended = await run(['outlets', 'on', 'pve1', '--yes', '--state-directory', site.stateDirectory])
   expect(ended).toMatchObject({ code: 0, out: expect.stringContaining(`Sending Wake-on-LAN packets to pve1 (${mac})`) })

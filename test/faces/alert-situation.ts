@@ -109,7 +109,7 @@ export function busyAlertingStatus(over: Partial<AlertingStatus> = {}): Alerting
       },
       { name: 'attic', state: 'waiting', sentence: 'None has come yet.' },
     ],
-    hooks: { alertmanager: { accepted: 9, invalid: 1 }, heartbeats: { accepted: 120, unauthorized: 2 } },
+    hookRequestCounts: { alertmanager: { accepted: 9, invalid: 1 }, heartbeats: { accepted: 120, unauthorized: 2 } },
     ...over,
   }
 }
@@ -152,7 +152,7 @@ export function alertingWithProblems(): FakeAlerting {
     }),
   ]
   alerting.details[11] = {
-    folded: 1,
+    inhibitedCount: 1,
     timeline: [
       { incident: 11, atMs: at(5 * MINUTE), kind: 'fired', sentence: 'pve2 is dead by all its probes.' },
       { incident: 11, atMs: at(4 * MINUTE), kind: 'note', sentence: 'The power of pve2 is being cut.' },

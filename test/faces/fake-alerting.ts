@@ -32,7 +32,7 @@ export class FakeAlerting implements Alerting {
   keys: Readonly<Record<string, EventDeliveryState>> = {}
   expected: readonly string[] = ['home']
   readonly taken: InboxItem[] = []
-  readonly beats: (readonly [string, IncomingHeartbeat])[] = []
+  readonly sendHeartbeats: (readonly [string, IncomingHeartbeat])[] = []
   readonly asked: RecordedCall[] = []
   readonly counted: Record<string, Record<string, number>> = {}
 
@@ -47,7 +47,7 @@ export class FakeAlerting implements Alerting {
       firing: {},
       heartbeatsOut: [],
       heartbeatsIn: [],
-      hooks: this.counted,
+      hookRequestCounts: this.counted,
       ...this.known,
     }
   }
@@ -59,10 +59,10 @@ export class FakeAlerting implements Alerting {
       .slice(0, limit)
   }
 
-  show(id: number): IncidentDetail | undefined {
+  getIncident(id: number): IncidentDetail | undefined {
     const incident = this.incidents.find((each) => each.id === id)
     if (incident === undefined) return undefined
-    return { incident, timeline: [], deliveries: [], folded: 0, ...this.details[id] }
+    return { incident, timeline: [], deliveries: [], inhibitedCount: 0, ...this.details[id] }
   }
 
   deliveries({ states, channel, limit, beforeId }: DeliveryQuery): readonly Delivery[] {
@@ -85,7 +85,7 @@ export class FakeAlerting implements Alerting {
     return this.silenced
   }
 
-  silence(request: SilenceRequest): AlertingResponse & { readonly id?: number } {
+  createSilence(request: SilenceRequest): AlertingResponse & { readonly id?: number } {
     this.asked.push(['silence', request])
     return this.answer.ok ? { ...this.answer, id: 7 } : this.answer
   }
@@ -120,12 +120,12 @@ export class FakeAlerting implements Alerting {
     })
   }
 
-  async heartbeat(name: string, beat: IncomingHeartbeat): Promise<AlertingResponse> {
+  async receiveHeartbeat(name: string, beat: IncomingHeartbeat): Promise<AlertingResponse> {
     if (!this.commit.ok) return this.commit
     if (!this.expected.includes(name)) {
       return { ok: false, code: 'unknown', sentence: 'No heartbeat of this name is expected.' }
     }
-    this.beats.push([name, beat])
+    this.sendHeartbeats.push([name, beat])
     return { ok: true, code: 'taken', sentence: 'Taken.' }
   }
 

@@ -20,7 +20,7 @@ import { healthySiteState } from './situation.ts'
 
 /** A fake `Daemon` that returns the state a test gives it, and records the orders it receives. */
 export class FakeDaemon implements Daemon {
-  readonly about = {
+  readonly info = {
     version: '0.1.0',
     startedAt: ago(50 * HOUR),
     pid: process.pid,
@@ -31,14 +31,14 @@ export class FakeDaemon implements Daemon {
   watched: readonly ClusterWatch[] = []
   watchdogs: NodeWatchdogs | undefined
   found: readonly AuditFinding[] = []
-  proved: ReportedHealth = { well: true, reasons: [] }
+  proved: ReportedHealth = { isHealthy: true, reasons: [] }
   readonly orders: OperatorRequest[] = []
   readonly history: StoredEvent[] = []
   readonly #listeners = new Set<(event: Event) => void>()
   current: State
   answer: (order: OperatorRequest) => OrderResponse = () => ({ ok: true, code: 'claim-made', sentence: 'Recorded.' })
   nextSteps: Record<string, { sentence: string; at?: Instant }> = {}
-  wrong: Partial<DaemonHealth> = {}
+  validationError: Partial<DaemonHealth> = {}
   storeWorks = true
   clock: Instant = NOON
 
@@ -94,11 +94,11 @@ export class FakeDaemon implements Daemon {
       lastRoundAt: ago(12 * SECOND),
       rounds: 120,
       lateRounds: 0,
-      ...this.wrong,
+      ...this.validationError,
     }
   }
 
-  proof(): ReportedHealth {
+  checkHealth(): ReportedHealth {
     return this.proved
   }
 
@@ -115,15 +115,20 @@ export class FakeDaemon implements Daemon {
   }
 
   probeStats(): readonly ProbeStats[] {
-    const stat = (of: ProbeStats['of'], target: string, channel: string, says: 'life' | 'silence'): ProbeStats => ({
-      of,
+    const stat = (
+      targetKind: ProbeStats['targetKind'],
+      target: string,
+      channel: string,
+      outcome: 'life' | 'silence',
+    ): ProbeStats => ({
+      targetKind,
       target,
       channel,
       kind: channel.replace(/:.*/, ''),
-      last: { at: ago(12 * SECOND), says, durationMs: says === 'life' ? 0.4 : 5000, detail: says },
-      life: says === 'life' ? 120 : 112,
-      silence: says === 'life' ? 0 : 8,
-      broken: 0,
+      last: { at: ago(12 * SECOND), outcome, durationMs: outcome === 'life' ? 0.4 : 5000, detail: outcome },
+      replyCount: outcome === 'life' ? 120 : 112,
+      silence: outcome === 'life' ? 0 : 8,
+      errorCount: 0,
     })
     const hosts = this.current.policy.hosts.flatMap(({ name, channels }) =>
       channels.map((channel) =>

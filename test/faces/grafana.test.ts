@@ -135,7 +135,7 @@ describe.skipIf(missing !== undefined)('a real Prometheus that scrapes the lab a
     const cycle = { by: 'test', order: 'switch', target: 'pve4', goal: 'cycle', reason: 'to see it', holdMs: 500 }
     expect(await daemon.order(cycle)).toMatchObject({ ok: true })
     await daemon.reports('cycle-begun')
-    await site.lab.act({ kind: 'mains-off' })
+    await site.lab.applyAction({ kind: 'mains-off' })
     const marks = dashboards[0].annotations.list.map(({ expr, titleFormat }) => ({ expr, legend: titleFormat }))
     const alerts = dashboards.flatMap(queriesOf).filter(({ expr }) => isAboutTrouble(expr))
     expect([marks.length, alerts.length]).toEqual([2, 1])

@@ -46,7 +46,7 @@ it.skipIf(missing !== undefined)(
   async () => {
     const folder = fileURLToPath(new URL('../../deploy/prometheus/', import.meta.url))
     const checked = await promtool(['check', 'config', '--lint-fatal', join(folder, 'prometheus.yml')])
-    expect(checked.end, checked.stdout + checked.stderr).toEqual({ kind: 'exited', exitCode: 0 })
+    expect(checked.termination, checked.stdout + checked.stderr).toEqual({ kind: 'exited', exitCode: 0 })
     const ruleFiles = readdirSync(folder).filter((name) => /^rules[^.]*\.yml$/.test(name))
     expect(ruleFiles).toContain('rules.yml')
     for (const name of ruleFiles) expect(checked.stdout).toContain(`Checking ${join(folder, name)}`)
@@ -69,6 +69,6 @@ describe.skipIf(missing !== undefined)('promtool takes from docs/prometheus-setu
     const args =
       kind === 'config' ? ['check', 'config', '--syntax-only', file] : ['check', 'rules', '--lint-fatal', file]
     const checked = await promtool(args)
-    expect(checked.end, checked.stdout + checked.stderr).toEqual({ kind: 'exited', exitCode: 0 })
+    expect(checked.termination, checked.stdout + checked.stderr).toEqual({ kind: 'exited', exitCode: 0 })
   })
 })

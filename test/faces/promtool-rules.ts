@@ -20,7 +20,7 @@ export function testRulesWithPromtool(what: string, rules: string, ruleTests: st
     ])('promtool %s succeeds', async (_, args) => {
       const outcome = await runChild({ command, args, timeoutMs: 50_000 })
       const said = outcome.stdout + outcome.stderr
-      expect(outcome.end, said).toEqual({ kind: 'exited', exitCode: 0 })
+      expect(outcome.termination, said).toEqual({ kind: 'exited', exitCode: 0 })
       expect(said).toMatch(/SUCCESS/)
     })
   })

@@ -231,6 +231,6 @@ describe.skipIf(missing !== undefined)('the checks and the Prometheus rules', ()
     const found = peer('promtool')
     const command = 'path' in found ? found.path : 'promtool'
     const outcome = await runChild({ command, args: ['test', 'rules', ...files], timeoutMs: 120_000 })
-    expect(outcome.end, outcome.stdout + outcome.stderr).toEqual({ kind: 'exited', exitCode: 0 })
+    expect(outcome.termination, outcome.stdout + outcome.stderr).toEqual({ kind: 'exited', exitCode: 0 })
   }, 180_000)
 })

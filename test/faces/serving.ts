@@ -22,7 +22,7 @@ export type TestServer = {
   readonly faults: unknown[]
   readonly notices: string[]
   /** The audit messages that the real daemon would report as events. */
-  readonly recorded: string[]
+  readonly hasSamples: string[]
   /** Applies these settings on top of the defaults. */
   configure(settings: Settings): void
   close(): Promise<void>
@@ -31,7 +31,7 @@ export type TestServer = {
 /** Serves the API on a real port and a real Unix socket, backed by a fake daemon. */
 export async function startTestServer(
   daemon = new FakeDaemon(),
-  hooks?: () => WebhookAuth,
+  getWebhookAuth?: () => WebhookAuth,
   initial: Settings = {},
 ): Promise<TestServer> {
   const directory = mkdtempSync(join(tmpdir(), 'watchdog-faces-'))
@@ -54,7 +54,7 @@ export async function startTestServer(
     socketPath,
     port: 0,
     host: '127.0.0.1',
-    ...(hooks === undefined ? {} : { hooks }),
+    ...(getWebhookAuth === undefined ? {} : { getWebhookAuth }),
     onInternalError: (error) => faults.push(error),
     onNotice: (sentence) => notices.push(sentence),
   })
@@ -68,7 +68,7 @@ export async function startTestServer(
     socketPath,
     faults,
     notices,
-    recorded,
+    hasSamples: recorded,
     configure: (next) => {
       settings = next
     },

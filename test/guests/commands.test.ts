@@ -10,8 +10,8 @@ const GUARDED = { web: { watchdog: WATCHDOG } }
 const saying = (words: string) => ({ sentence: expect.stringContaining(words) })
 
 async function restartVm(site: GuestSite) {
-  await site.lab.act({ kind: 'guest-stop', guest: WEB })
-  await site.lab.act({ kind: 'guest-start', guest: WEB })
+  await site.lab.applyAction({ kind: 'guest-stop', guest: WEB })
+  await site.lab.applyAction({ kind: 'guest-start', guest: WEB })
   await site.pass(0.5)
 }
 

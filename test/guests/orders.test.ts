@@ -138,7 +138,7 @@ test('an order is judged on a fresh poll, not on the state that the page showed'
 test('a token without VM.PowerMgmt is reported with the command to run instead', async () => {
   const { orders, watch } = siteWith(STOPPED)
   Object.assign(watch, { permissions: async () => ({ ok: true, value: { '/': ['VM.Audit'] } }) })
-  expect((await orders.refusal('start', APP))?.sentence).toContain('run `qm start 102` on pve1')
+  expect((await orders.findHold('start', APP))?.sentence).toContain('run `qm start 102` on pve1')
 })
 
 test('two orders for one guest at the same time send one request', async () => {

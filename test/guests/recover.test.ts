@@ -25,7 +25,7 @@ async function hung(spec: SiteSpec = {}, before?: Happening) {
 }
 
 const resets = (site: GuestSite) => site.calls(/reset$/).length
-const lock: Happening = ({ lab }) => lab.act({ kind: 'guest-lock', guest: WEB, lock: 'snapshot' })
+const lock: Happening = ({ lab }) => lab.applyAction({ kind: 'guest-lock', guest: WEB, lock: 'snapshot' })
 const task = (type: string, id: string) => (site: GuestSite) =>
   addTask(site.lab.world, site.cluster, { node: 'pve1', type, id, forMs: 3_600_000 })
 const halt = (halted: string, id?: string) => (site: GuestSite) => Object.assign(site.system(id), { halted })
@@ -55,9 +55,13 @@ test('a hung VM is reset once after its timeout, and the budget is persisted fir
 })
 
 test.for<[string, string, Happening]>([
-  ['its storage is inactive', 'storage', ({ lab }) => lab.act({ kind: 'hang', host: 'nas' })],
+  ['its storage is inactive', 'storage', ({ lab }) => lab.applyAction({ kind: 'hang', host: 'nas' })],
   ['it is locked', 'locked', lock],
-  ['it is being backed up', 'locked', ({ lab }) => lab.act({ kind: 'backup-start', guest: WEB, forMs: 3_600_000 })],
+  [
+    'it is being backed up',
+    'locked',
+    ({ lab }) => lab.applyAction({ kind: 'backup-start', guest: WEB, forMs: 3_600_000 }),
+  ],
   ['a backup job runs on its node', 'task', task('vzdump', '')],
   ['a task runs on it', 'task', task('qmmove', '100')],
   ['another guest hangs too', 'several-hang', (site) => site.hang(DB)],
@@ -76,7 +80,7 @@ test.for<[string, string, Happening]>([
   [
     'its probes are broken',
     'probes-unknown',
-    ({ parts }) => vi.spyOn(parts, 'probe').mockResolvedValue({ responded: [], dead: [] }),
+    ({ parts }) => vi.spyOn(parts, 'probe').mockResolvedValue({ responded: [], unresponsive: [] }),
   ],
   [
     'its tasks cannot be read',
@@ -96,8 +100,8 @@ test.for<[string, SiteSpec, Happening?]>([
   ['guests.recover is off', { recovery: undefined }],
   ['it has no agent', { web: { agent: false } }],
   ['its agent has never answered', {}, (site) => Object.assign(site.system(), { agent: 'stopped' })],
-  ['it has never answered a probe', { parts: { probe: async ({ id }) => ({ responded: [], dead: [id] }) } }],
-  ['it still answers probes', { parts: { probe: async ({ id }) => ({ responded: [id], dead: [] }) } }],
+  ['it has never answered a probe', { parts: { probe: async ({ id }) => ({ responded: [], unresponsive: [id] }) } }],
+  ['it still answers probes', { parts: { probe: async ({ id }) => ({ responded: [id], unresponsive: [] }) } }],
   ['it is tagged no-recover', { web: { tags: ['no-recover'] } }],
   ['it has only just been started', {}, (site) => Object.assign(site.guest(), { sinceMs: site.lab.nowMs() })],
 ])('an inactive VM is never reset if %s', async ([, spec, before]) => {
@@ -136,7 +140,7 @@ test('an agent that died long before the VM became inactive is not a sign of a h
 test('a hung VM is never reset without quorum', async () => {
   const site = await hung({ nodes: ['pve1', 'pve2'] })
   await site.pass(1)
-  await site.lab.act({ kind: 'partition', host: 'pve2' })
+  await site.lab.applyAction({ kind: 'partition', host: 'pve2' })
   await site.pass(ENOUGH)
   expect(resets(site)).toBe(0)
 })
@@ -219,9 +223,10 @@ test('no reset is decided once the watchdog is stopping', async () => {
 test.for<[string, Happening]>([
   [
     'answers a probe',
-    ({ parts }) => vi.spyOn(parts, 'probe').mockImplementation(async ({ id }) => ({ responded: [id], dead: [] })),
+    ({ parts }) =>
+      vi.spyOn(parts, 'probe').mockImplementation(async ({ id }) => ({ responded: [id], unresponsive: [] })),
   ],
-  ['loses its storage', ({ lab }) => lab.act({ kind: 'hang', host: 'nas' })],
+  ['loses its storage', ({ lab }) => lab.applyAction({ kind: 'hang', host: 'nas' })],
 ])('a VM that %s just after the decision to reset it is not reset', async ([, happen]) => {
   const site = await hung()
   const { watch } = site.parts
@@ -272,28 +277,28 @@ test('a reset that Proxmox refuses is reported, counted against the budget, and 
   const site = await hung({ privileges: ['Sys.Audit', 'VM.Audit', 'Datastore.Audit', 'VM.GuestAgent.Audit'] })
   await site.pass(5)
   expect(site.messages('guest-recovery-failed')).toEqual([expect.stringContaining('VM.PowerMgmt')])
-  expect(site.guestStates().of(WEB).record).toMatchObject({ outageResets: 1, counts: { recovery: 0 } })
+  expect(site.guestStates().getState(WEB).record).toMatchObject({ outageResets: 1, counts: { recovery: 0 } })
 })
 
 test('a follower leaves guests alone, and as the leader it keeps to the budget that it inherits', async () => {
-  const gate = { refusal: vi.fn(), permit: async () => ({ ok: true }) as const }
+  const gate = { getRefusalReason: vi.fn(), permit: async () => ({ ok: true }) as const }
   const site = await hung({ parts: { gate } })
-  gate.refusal.mockReturnValue('b leads.')
+  gate.getRefusalReason.mockReturnValue('b leads.')
   const before = site.calls(/qemu/).length
   await site.pass(ENOUGH)
   expect(await site.commands.disable({ guest: 'web', by: 'anna' })).toMatchObject({ sentence: 'b leads.' })
   expect(site.calls(/qemu/)).toHaveLength(before)
 
-  const value = { ...site.guestStates().of(WEB).record, outageResets: 2 }
+  const value = { ...site.guestStates().getState(WEB).record, outageResets: 2 }
   site.store.write([{ collection: 'guestRecords', key: `main/${WEB}`, value }])
-  gate.refusal.mockReturnValue(undefined)
+  gate.getRefusalReason.mockReturnValue(undefined)
   site.handleRoleChange()
   await site.pass(ENOUGH)
   expect(site.messages('guest-hung')).toEqual([expect.stringContaining('outage-budget')])
 })
 
 test('a leader that etcd does not confirm sends no reset', async () => {
-  const gate = { refusal: () => undefined, permit: async () => failure('not-leader', 'b leads.') }
+  const gate = { getRefusalReason: () => undefined, permit: async () => failure('not-leader', 'b leads.') }
   const site = await hung({ parts: { gate } })
   await site.pass(ENOUGH)
   expect([resets(site), site.messages('guest-recovery-failed')]).toEqual([0, [expect.stringContaining('b leads.')]])

@@ -50,7 +50,7 @@ test('an agent that comes up hours after the journal reported the reset adds not
   await site.advance(3 * 3_600_000)
   site.system().agent = 'running'
   await site.pass(1)
-  expect(site.guestStates().of(WEB).observations.boot?.timer?.causedBoot).toBe(true)
+  expect(site.guestStates().getState(WEB).observations.boot?.timer?.causedBoot).toBe(true)
   expect(site.counts()).toEqual({ ...NONE, watchdog: 1 })
 })
 
@@ -104,7 +104,7 @@ test('a migration is not a reset, although bootstatus is still set, and the coun
   const site = await watched(true, { nodes: ['pve1', 'pve2'] })
   await site.hang()
   await site.pass(1)
-  await site.lab.act({ kind: 'migrate', guest: WEB, to: 'pve2' })
+  await site.lab.applyAction({ kind: 'migrate', guest: WEB, to: 'pve2' })
   await site.pass(4)
   expect(site.counts()).toEqual({ ...NONE, watchdog: 1 })
   await site.hang()

@@ -72,7 +72,8 @@ export async function openGuestSite(spec: SiteSpec = {}) {
     clock,
     watch,
     vms,
-    act: (purpose, { node, vmid }, work) => runner.perform({ purpose, cluster: 'main', work: { ...work, node, vmid } }),
+    runAction: (purpose, { node, vmid }, work) =>
+      runner.perform({ purpose, cluster: 'main', request: { ...work, node, vmid } }),
     model: () => buildClusterModel(watch.views(), core.now),
     intervalMs: INTERVAL_MS,
     journal: store,
@@ -85,7 +86,7 @@ export async function openGuestSite(spec: SiteSpec = {}) {
     recovery: () => spec.recovery,
     findGlobalHold: ({ node }) => findGlobalHold(core.state, { host: node }, core.now),
     probe: async ({ id }) =>
-      getGuestSystem(guest(id)).frozen ? { responded: [], dead: [id] } : { responded: [id], dead: [] },
+      getGuestSystem(guest(id)).frozen ? { responded: [], unresponsive: [id] } : { responded: [id], unresponsive: [] },
     ownAddresses: () => [],
     signal,
     ...spec.parts,
@@ -109,9 +110,9 @@ export async function openGuestSite(spec: SiteSpec = {}) {
     readJournal,
     commands: new GuestCommands(() => [monitor]),
     system: (id = WEB) => getGuestSystem(guest(id)),
-    hang: (id = WEB) => lab.act({ kind: 'guest-hang', guest: id }),
+    hang: (id = WEB) => lab.applyAction({ kind: 'guest-hang', guest: id }),
     guestStates: () => monitor.guestStates,
-    counts: () => monitor.guestStates.of(WEB).record.counts,
+    counts: () => monitor.guestStates.getState(WEB).record.counts,
     /** Returns the messages of the events with this code. */
     messages: (code: string) =>
       inputs.flatMap((each) => (each.kind === 'noted' && each.code === code ? [each.sentence] : [])),

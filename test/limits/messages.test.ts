@@ -41,8 +41,8 @@ const fullOf = (description: string) =>
   sampleMessage({ alerts: TOKENS.map((summary) => sampleAlert({ summary, description })) })
 const LONG = fullOf('Lüfter '.repeat(1_000))
 const SHORT = fullOf('')
-const RICH = { message: LONG, plain: false }
-const PLAIN = { message: LONG, plain: true }
+const RICH = { message: LONG, isPlainText: false }
+const PLAIN = { message: LONG, isPlainText: true }
 
 const SECRET = 'x'.repeat(30)
 const token = new InMemorySecret(SECRET)
@@ -70,7 +70,9 @@ test('a full message is split for Telegram', () => {
 
 test('a full message is split for Discord', () => {
   for (const message of [LONG, SHORT]) {
-    const posts = [...discord.splitIntoPosts(0, { message, plain: false, mention: [] })].map(({ body }) => body.embeds)
+    const posts = [...discord.splitIntoPosts(0, { message, isPlainText: false, mention: [] })].map(
+      ({ body }) => body.embeds,
+    )
     expectSplit(posts, 10, ({ length }) => length)
     expectSplit(posts, 6_000, (embeds) => sum(embeds.map(discord.embedLength)))
   }
@@ -78,7 +80,7 @@ test('a full message is split for Discord', () => {
 
 test('a full message is split for Slack', () => {
   for (const message of [LONG, SHORT]) {
-    const posts = [...slack.splitIntoSlackPosts(0, { message, plain: false, mention: [] })].map(
+    const posts = [...slack.splitIntoSlackPosts(0, { message, isPlainText: false, mention: [] })].map(
       ({ body }) => body.blocks ?? [],
     )
     expectSplit(posts, 15, (blocks) => tokensIn(blocks).length)

@@ -8,7 +8,7 @@ const { site, visit } = useSite({
   pace: 20,
   configure: async ({ recovery }, site) => {
     Object.assign(recovery, { offHold: '2m', maxCyclesPerOutage: 1 })
-    await site.lab.act({ kind: 'set-boot-time', host: 'pve3', bootMs: 30_000 })
+    await site.lab.applyAction({ kind: 'set-boot-time', host: 'pve3', bootMs: 30_000 })
     await site.addUser('admin')
   },
 })
@@ -33,7 +33,7 @@ test('a phone follows the tour without a reload: healthy, a hang, the power cycl
   await shows(headline(page), HEALTHY)
   const calm = await colour()
 
-  await site().lab.act({ kind: 'hang', host: 'pve3' })
+  await site().lab.applyAction({ kind: 'hang', host: 'pve3' })
   await shows(
     page.getByRole('main'),
     /^pve3 is down.*Power-cycling it \(1 of 1\), back in about \d.*c3 \(103\) is down.*Hosts 4 of 5 up pve3 down.*2 pve3 off/,
@@ -58,9 +58,9 @@ test('a phone follows the tour without a reload: healthy, a hang, the power cycl
 test('a host that hangs again with no cycle left is shown as locked out, until a person clears that', async () => {
   const page = await visit('', { as: 'admin' })
   const pve3 = row(card(page, 'Hosts'), /^pve3/)
-  await site().lab.act({ kind: 'hang', host: 'pve3' })
+  await site().lab.applyAction({ kind: 'hang', host: 'pve3' })
   await shows(pve3, /down.*locked out/)
-  await site().lab.act({ kind: 'heal', host: 'pve3' })
+  await site().lab.applyAction({ kind: 'heal', host: 'pve3' })
   await shows(pve3, /^pve3 up.*locked out/)
   await link(pve3, 'pve3').click()
   await act(card(page, 'State'), 'Clear lockout')
@@ -70,7 +70,7 @@ test('a host that hangs again with no cycle left is shown as locked out, until a
 
 test('a stopped guest that should be running is named once on the overview, and is started from there', async () => {
   const page = await visit('', { as: 'admin' })
-  await site().lab.act({ kind: 'guest-stop', guest: 'app3' })
+  await site().lab.applyAction({ kind: 'guest-stop', guest: 'app3' })
   await shows(headline(page), /^app3 \(102\).* is down/)
   expect(await act(card(page, 'Status'), 'Start')).toContain('app3 (102) on pve2 has been started')
   await shows(headline(page), HEALTHY)
@@ -81,13 +81,13 @@ test('a stopped guest that should be running is named once on the overview, and 
 test('a frozen guest cannot be resumed while its storage is full, and is resumed afterwards', async () => {
   const page = await visit('#/guests', { as: 'admin' })
   const web1 = page.getByRole('row', { name: 'web1' })
-  await site().lab.act({ kind: 'storage-full', storage: 'nas' })
-  await site().lab.act({ kind: 'guest-freeze', guest: 'web1', state: 'io-error' })
+  await site().lab.applyAction({ kind: 'storage-full', storage: 'nas' })
+  await site().lab.applyAction({ kind: 'guest-freeze', guest: 'web1', state: 'io-error' })
   await shows(page.getByRole('main'), /web1 \(100\) frozen/)
   await button(web1, 'Resume').click()
   await shows(dialog(page), /Storage nas on pve1 is \d+ % full/)
   await button(dialog(page), 'Cancel').click()
-  await site().lab.act({ kind: 'storage-freed', storage: 'nas' })
+  await site().lab.applyAction({ kind: 'storage-freed', storage: 'nas' })
   expect(await act(web1, 'Resume')).toContain('has been resumed')
   await shows(web1, 'running')
 })
@@ -100,8 +100,8 @@ test('a power failure counts down to each stage, and notification failures are s
     return parts.reduce((sum, part) => sum * 60 + Number(part), 0)
   }
   await button(page, 'Pause').waitFor()
-  site().channel.order('discord-down')
-  await site().lab.act({ kind: 'mains-off' })
+  site().channel.applyCommand('discord-down')
+  await site().lab.applyAction({ kind: 'mains-off' })
   await shows(banner, /\d+:\d\d .*stage is “secondaries”: pve2, pve3 and pve4 shut down.*Battery \d+ %/)
   const atFirst = await secondsLeft()
   await expect.poll(secondsLeft).toBeLessThan(atFirst)

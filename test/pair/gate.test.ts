@@ -24,7 +24,7 @@ import { UpdatingDaemon } from '../faces/updating-daemon.ts'
 
 // This file covers every way to act except through a power device, which test/sim/pair covers.
 
-const FOLLOWER = { refusal: () => NO_LONGER_LEADER.sentence, permit: async () => NO_LONGER_LEADER }
+const FOLLOWER = { getRefusalReason: () => NO_LONGER_LEADER.sentence, permit: async () => NO_LONGER_LEADER }
 const updating = () => new UpdatingDaemon().night.order('run').sim.state
 
 test.each([
@@ -39,7 +39,7 @@ test.each([
     clock,
     journal: new FakeJournal([]),
     breadcrumbs: new FakeBreadcrumbs([]),
-    probing: new FakeProber(clock),
+    prober: new FakeProber(clock),
     queues: new DeviceQueues([], clock),
     state: initialState(EMPTY_SNAPSHOT, POLICY, clock.now()),
     onEvents: () => {},
@@ -55,7 +55,7 @@ test.each([
         incoming: [],
         effects: kind === 'wake' ? [effect as Effect] : [],
       }),
-      refusal: () => undefined,
+      getRefusalReason: () => undefined,
       permit: () => new Promise((resolve) => asking.push(resolve)),
       permitCommand: vi.fn(),
       stop: vi.fn(),
@@ -77,9 +77,9 @@ test('a follower asks neither Proxmox nor a node to act', async () => {
   const runner = createTestRunner({ clock: new ManualClock(), gate: FOLLOWER, watches: clients, shells: clients })
   const refused = { outcome: 'failed', code: 'not-leader', sentence: NO_LONGER_LEADER.sentence }
   const start = { do: 'start-guest', guest: 'qemu/100', node: 'pve1' } as const
-  expect(await runner.perform({ purpose: 'missed-start', cluster: 'main', work: start })).toEqual(refused)
+  expect(await runner.perform({ purpose: 'missed-start', cluster: 'main', request: start })).toEqual(refused)
   const stop = { do: 'on-node', node: 'pve1', act: 'stop-mux' } as const
-  expect(await runner.perform({ purpose: 'disarm', cluster: 'main', work: stop })).toEqual(refused)
+  expect(await runner.perform({ purpose: 'disarm', cluster: 'main', request: stop })).toEqual(refused)
   expect(client.act).not.toHaveBeenCalled()
 })
 
@@ -107,7 +107,7 @@ test.each([
     updaters: none,
   })
   loop.start()
-  await clock.pass(10_000)
+  await clock.advance(10_000)
   await loop.close()
   expect(dispatch.mock.calls.some(([{ kind }]) => kind === 'update-observation')).toBe(looks)
 })
@@ -138,19 +138,19 @@ test('a follower checks no images', async () => {
   const clock = new ManualClock()
   const sleep = vi.spyOn(clock, 'sleep')
   const service = new ImageService({ clock, store: new MemoryAlertStore(), dispatch: vi.fn(), gate: FOLLOWER })
-  onTestFinished(() => service.use(undefined))
-  await service.use({ paths: [], repositories: [], registries: [], ignore: [], everyMs: 86_400_000 })
+  onTestFinished(() => service.configure(undefined))
+  await service.configure({ paths: [], repositories: [], registries: [], ignore: [], everyMs: 86_400_000 })
   await expect.poll(() => sleep).toHaveBeenCalled()
-  expect(service.last).toBeUndefined()
+  expect(service.lastCheck).toBeUndefined()
 })
 
 test('a former leader sends no reminders until it leads again', async () => {
   let leads = false
   const bench = await new AlertHarness({ shouldRemind: () => leads, policy: { remindEveryMs: 3_600_000 } }).start()
-  await bench.take(alertUpdate('HostDown', { startsMs: bench.wallMs }))
-  await bench.pass(5_400_000)
+  await bench.submitAlerts(alertUpdate('HostDown', { startsMs: bench.wallMs }))
+  await bench.advance(5_400_000)
   leads = true
-  await bench.pass(3_600_000)
+  await bench.advance(3_600_000)
   expect(bench.channel('chat').received).toEqual(['firing HostDown', 'reminder HostDown'])
   await bench.stop()
 })

@@ -56,30 +56,36 @@ receivers: [{ name: relay, webhook_configs: [{ url: 'http://127.0.0.1:${port}/ho
   it('Alertmanager sends an alert back with its original fingerprint, first firing and then resolved', async () => {
     const labels = { alertname: 'HostDown', host: 'pve3 ä"\\\n', severity: 'critical', cluster: 'Zürich 🔥', _x: ' y ' }
     const alert = sampleAlert({ labels, fingerprint: computeFingerprint(labels), startsMs: Date.now() - 60_000 })
-    const sent = await (await channel()).send({ message: sampleMessage({ alerts: [alert] }), plain: false }, never)
+    const sent = await (await channel()).send(
+      { message: sampleMessage({ alerts: [alert] }), isPlainText: false },
+      never,
+    )
     expect(sent).toMatchObject({ ok: true })
     await expect.poll(() => returned(alert.fingerprint, 'firing')?.labels).toEqual(labels)
     expect(await (await channel()).readBack(sent.ok ? (sent.ref ?? '') : '', never)).toEqual({ ok: true, found: true })
     const over = { ...alert, status: 'resolved', event: 'resolved', endsMs: Date.now() } as const
     await (await channel()).send(
-      { message: sampleMessage({ status: 'resolved', alerts: [over] }), plain: false },
+      { message: sampleMessage({ status: 'resolved', alerts: [over] }), isPlainText: false },
       never,
     )
     await expect.poll(() => returned(alert.fingerprint, 'resolved')?.labels).toEqual(labels)
   })
 
   it('Alertmanager accepts invalid label names and values after they are sanitized', async () => {
-    const labels = { alertname: 'Odd', 'pve.host': 'a', 'pve-host': 'b', '1': 'c', empty: '', lone: '\ud800' }
+    const labels = { alertname: 'Odd', 'pve.host': 'a', 'pve-host': 'b', '1': 'c', emptyAtMsByUps: '', lone: '\ud800' }
     const alert = sampleAlert({ labels, annotations: { 'a b': 'c' }, link: 'https://example.org/ä b?c=%zz' })
     const message = sampleMessage({ alerts: [alert] })
-    expect(await (await channel()).send({ message, plain: false }, never)).toEqual({
+    expect(await (await channel()).send({ message, isPlainText: false }, never)).toEqual({
       ok: true,
       ref: expect.any(String),
     })
   })
 
   it('a drill that Alertmanager sends back is recognized by its id', async () => {
-    await (await channel()).send({ message: sampleMessage({ kind: 'drill', key: 'drill-77' }), plain: false }, never)
+    await (await channel()).send(
+      { message: sampleMessage({ kind: 'drill', key: 'drill-77' }), isPlainText: false },
+      never,
+    )
     const drill = () => hooks.flatMap(({ alerts }) => alerts).find(({ labels }) => labels.drill_id === 'drill-77')
     await expect.poll(() => drill()?.labels.alertname).toBe('WatchdogDrill')
   })
@@ -87,7 +93,7 @@ receivers: [{ name: relay, webhook_configs: [{ url: 'http://127.0.0.1:${port}/ho
   /** Returns the notifications about an alert from the real Alertmanager and from the lab's. */
   const received = (name: string) => [
     hooks.flatMap(({ alerts }) => alerts.filter(({ labels }) => labels.alertname === name).map(({ status }) => status)),
-    manners.notified.flatMap(({ firing, resolved }) =>
+    manners.sentNotifications.flatMap(({ firing, resolved }) =>
       [firing, resolved].flatMap((alerts, at) =>
         alerts.filter(({ labels }) => labels.alertname === name).map(() => (at === 0 ? 'firing' : 'resolved')),
       ),

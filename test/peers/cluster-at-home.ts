@@ -18,5 +18,5 @@ const lab = await startLab({
 const discord = new DiscordEmulator()
 const server = await ChannelServer.open(discord)
 server.watch(() => console.log(JSON.stringify(discord.messages)))
-process.on('SIGUSR2', () => void lab.act({ kind: 'hang', host: values.hang }))
+process.on('SIGUSR2', () => void lab.applyAction({ kind: 'hang', host: values.hang }))
 console.log(server.url + discord.path)

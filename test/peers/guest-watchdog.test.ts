@@ -60,7 +60,8 @@ function watching(cluster: ClusterClient, qmp: QemuSocket, watchdog: string) {
     clock: cluster.clock,
     watch: { cluster: 'home', refresh: async () => {}, inspectGuest: unavailable, permissions: unavailable },
     vms,
-    act: (purpose, { node, vmid }, work) => runner.perform({ purpose, cluster: 'home', work: { ...work, node, vmid } }),
+    runAction: (purpose, { node, vmid }, work) =>
+      runner.perform({ purpose, cluster: 'home', request: { ...work, node, vmid } }),
     model: () => buildClusterModel(views, NOW),
     intervalMs: 30_000,
     journal: new MemoryServiceJournal(),

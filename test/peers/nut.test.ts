@@ -56,7 +56,7 @@ const heard = (token: string) => until(({ status }) => status.includes(token))
 async function listed(): Promise<string> {
   const opened = await NutConnection.open(unit(), 2_000)
   if (!opened.ok) throw new Error(opened.sentence)
-  const clients = await opened.value.ask('GET', 'NUMLOGINS', 'ups')
+  const clients = await opened.value.sendCommand('GET', 'NUMLOGINS', 'ups')
   opened.value.close()
   return clients.ok ? (clients.value[2] ?? '') : clients.sentence
 }
@@ -96,13 +96,13 @@ describe.skipIf(reason)('a real upsd', () => {
   test('a LOGIN that upsd refuses is reported at the next poll', async () => {
     const held = begin({ password: new InMemorySecret('wrong') })
     await heard('OL')
-    held.hold('rack', 'pve1')
+    held.holdLogin('rack', 'pve1')
     const reading = await until(({ loginRefused }) => loginRefused !== undefined)
     expect(reading).toMatchObject({
       hearing: 'heard',
       loginRefused: expect.stringContaining('rejected the user name or password'),
     })
-    expect(held.logins('rack')).toMatchObject({ pve1: { held: false } })
+    expect(held.logins('rack')).toMatchObject({ pve1: { isLoggedIn: false } })
     expect(reading.loginRefused).not.toContain('wrong')
   })
 
@@ -158,15 +158,15 @@ describe.skipIf(reason)('a real upsd', () => {
   test('a wrong upsd password goes unnoticed until a command needs it', async () => {
     const opened = await NutConnection.open(unit({ password: new InMemorySecret('wrong') }), 2_000)
     if (!opened.ok) throw new Error(opened.sentence)
-    expect(await opened.value.ask('LOGIN', 'ups')).toMatchObject({ ok: false, code: 'access-denied' })
+    expect(await opened.value.sendCommand('LOGIN', 'ups')).toMatchObject({ ok: false, code: 'access-denied' })
     opened.value.close()
   })
 
   test('upsd lists the clients that still draw power until they log out', async () => {
     const held = begin()
-    held.hold('rack', 'pve1')
-    held.hold('rack', 'pve2')
-    held.hold('rack', 'pve2')
+    held.holdLogin('rack', 'pve1')
+    held.holdLogin('rack', 'pve2')
+    held.holdLogin('rack', 'pve2')
     while ((await listed()) !== '2') await sleep(50)
     held.release('rack', 'pve1')
     while ((await listed()) !== '1') await sleep(50)
@@ -203,8 +203,8 @@ describe.skipIf(unsealed)('a real upsd with TLS', () => {
     const { fingerprint256 } = new X509Certificate(upsd.certificate)
     const held = begin({ tls: { fingerprint: fingerprint256 } })
     await heard('OL')
-    held.hold('rack', 'pve1')
-    while (held.logins('rack').pve1?.held !== true) await sleep(20)
+    held.holdLogin('rack', 'pve1')
+    while (held.logins('rack').pve1?.isLoggedIn !== true) await sleep(20)
     await held.close()
     const caFile = join(upsd.directory, 'ca.pem')
     writeFileSync(caFile, upsd.certificate)

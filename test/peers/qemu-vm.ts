@@ -117,7 +117,7 @@ export function bridge({ qmp, agent, agentRuns }: Bridged): ClusterClient {
   const [slow, real] = [new PacedClock(0.1), new SystemClock()]
   return {
     clock: { pace: 1, now: () => slow.now(), sleep: (ms, signal) => real.sleep(ms, signal) },
-    ask: (_kind, _node, use) => use({ call } as unknown as Endpoint),
+    request: (_kind, _node, use) => use({ call } as unknown as Endpoint),
     views: () => ({ cluster: 'home', views: {}, unreached: {} }),
   }
 }

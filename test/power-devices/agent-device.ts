@@ -24,9 +24,9 @@ export class AgentDevice extends SwitchServer {
 
   #answer([password, action, plug = '0']: string[]): string {
     if (this.login !== undefined && password !== this.login.password) return 'denied'
-    const outlet = this.site.strip.outlets[Number(plug)]
+    const outlet = this.environment.strip.outlets[Number(plug)]
     if (outlet === undefined) return 'unknown'
-    if (action === 'identify') return this.site.strip.deviceId
+    if (action === 'identify') return this.environment.strip.deviceId
     if (action === 'status') return outlet.on ? 'on' : 'off'
     if (action === 'on' || action === 'off') this.switchRelay(outlet, action === 'on')
     return 'done'

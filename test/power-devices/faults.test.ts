@@ -28,7 +28,7 @@ test.for([
   await rig.check()
   expect(faultsOf(rig)).toEqual([code])
   expect(alertsOf(rig)).toContain(alert)
-  expect(rig.codes.filter((each) => each === 'outlet-fault')).toHaveLength(1)
+  expect(rig.showCodes.filter((each) => each === 'outlet-fault')).toHaveLength(1)
 })
 
 test('an unknown state is a fault from the second check on', async (context) => {
@@ -82,8 +82,8 @@ test('a plug that Home Assistant lists as a light is cycled', async (context) =>
 test('a Shelly that starts to redirect to HTTPS is still cycled, and init pins its certificate', async (context) => {
   class Redirecting extends ShellyGen2Server {
     origin: string | undefined
-    protected override answer(request: SwitchRequest): SwitchResponse {
-      if (this.origin === undefined) return super.answer(request)
+    protected override handleRequest(request: SwitchRequest): SwitchResponse {
+      if (this.origin === undefined) return super.handleRequest(request)
       return { status: 307, headers: { location: this.origin + request.url.pathname }, body: '' }
     }
   }
@@ -95,7 +95,7 @@ test('a Shelly that starts to redirect to HTTPS is still cycled, and init pins i
   rig.order('cycle')
   await rig.until('cycle-done')
   expect(rig.relayChanges).toEqual(['0 off by command', '0 on by command'])
-  const section = await setup.section({ address: server.address, port: server.port, overrides: {} })
+  const section = await setup.buildConfigSection({ address: server.address, port: server.port, overrides: {} })
   const keys = section.ok && Object.fromEntries(section.value.map(({ key, value }) => [key, value]))
   expect(keys).toMatchObject({ port: secure.port, https: true, tls: { fingerprint: expect.any(String) } })
 })

@@ -18,7 +18,7 @@ describe('Home Assistant', () => {
   test('a plug that drops out before it reports its OFF is not believed to be on', async (context) => {
     class DroppingOut extends HomeAssistantServer {
       protected override switchRelay(outlet: Outlet, on: boolean): boolean {
-        this.site.strip.online = on
+        this.environment.strip.online = on
         return super.switchRelay(outlet, on)
       }
     }
@@ -41,10 +41,10 @@ describe('Home Assistant', () => {
     const ends = { 'cycle-failed': {}, 'on-failed': { powerSensor: undefined } }
     for (const [end, device] of Object.entries(ends)) {
       const { rig, server } = await rigWith(context, HomeAssistantServer, { integration: 'push' }, { device })
-      server.plan({ kind: 'ack-without-applying', count: 99 })
+      server.scheduleFault({ kind: 'ack-without-applying', count: 99 })
       rig.order('cycle')
-      await rig.until(() => rig.codes.some((code) => code in ends))
-      expect(rig.codes.filter((code) => code in ends)).toEqual([end])
+      await rig.until(() => rig.showCodes.some((code) => code in ends))
+      expect(rig.showCodes.filter((code) => code in ends)).toEqual([end])
       server.restart()
       await rig.until('cycle-failed')
     }
@@ -98,7 +98,7 @@ describe('NUT', () => {
   test('after a command, an outlet is unknown until the driver has polled it', async (context) => {
     const { rig, server } = await rigWith(context, NutPduServer, {}, { device: { verifyWithin: '5m' } })
     server.isBetweenPolls = true
-    server.plan({ kind: 'lose-answer', count: 1 })
+    server.scheduleFault({ kind: 'lose-answer', count: 1 })
     expect(await rig.device.turnOff('1', context.signal, 60_000)).toMatchObject({ error: { mayHaveTakenEffect: true } })
     expect(await rig.device.readAll(context.signal)).toMatchObject({ value: [{ state: 'unknown' }, { state: 'on' }] })
     server.isBetweenPolls = false

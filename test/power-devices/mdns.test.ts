@@ -66,7 +66,7 @@ test.concurrent.for([
   })
   await once(responder, 'listening')
   const network = { bindAddress: '127.0.0.1', broadcastAddress: '127.0.0.1', mdns: responder.address(), waitMs: 300 }
-  await context.expect.poll(() => discoverNetwork([network], driver)).toMatchObject({ devices, troubles: [] })
+  await context.expect.poll(() => discoverNetwork([network], driver)).toMatchObject({ devices, errors: [] })
 })
 
 test('a driver that cannot search says so', async () => {

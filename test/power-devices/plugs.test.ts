@@ -71,8 +71,8 @@ describe('Shelly', () => {
   test('a device that has asked for a digest never gets the password itself', async (context) => {
     class Downgrading extends ShellyGen2Server {
       heard: unknown[] | undefined
-      protected override answer(request: SwitchRequest): SwitchResponse {
-        if (this.heard === undefined || request.url.pathname === '/shelly') return super.answer(request)
+      protected override handleRequest(request: SwitchRequest): SwitchResponse {
+        if (this.heard === undefined || request.url.pathname === '/shelly') return super.handleRequest(request)
         this.heard.push(request.headers.authorization?.split(' ')[0])
         return { status: 401, headers: { 'www-authenticate': 'Basic realm="x"' }, body: '' }
       }
@@ -145,7 +145,7 @@ test.for(['shelly', 'tasmota'])(
       status = 200
       settings = (password: object) => ({ driver, address: this.address, port: this.port, password })
       override outletName = () => '1'
-      protected answer = ({ url }: SwitchRequest) => ({ status: this.status, body: `<html>${url}` })
+      protected handleRequest = ({ url }: SwitchRequest) => ({ status: this.status, body: `<html>${url}` })
     }
     const { rig, server } = await rigWith(context, Stranger)
     for (server.status of [302, 404, 503]) await rig.check()

@@ -46,7 +46,7 @@ export function createSite(pve1: Partial<HostSpec> = {}): SwitchEnvironment {
       { name: 'nas', supplies: [{ strip: 'strip', outlet: 1 }] },
     ],
   })
-  return { world, strip: world.strips[0] as Strip, catchUp: () => {}, changed: () => {} }
+  return { world, strip: world.strips[0] as Strip, catchUp: () => {}, onChange: () => {} }
 }
 
 export type RigOptions = {
@@ -122,7 +122,7 @@ export class Rig {
     return this.world.relayChanges.map(({ outlet, on, by }) => `${outlet} ${on ? 'on' : 'off'} by ${by}`)
   }
 
-  get codes(): EventCode[] {
+  get showCodes(): EventCode[] {
     return this.events.map(({ code }) => code)
   }
 
@@ -156,7 +156,7 @@ export class Rig {
   }
 
   async until(wanted: EventCode | (() => boolean)): Promise<void> {
-    const isSo = typeof wanted === 'string' ? () => this.codes.includes(wanted) : wanted
+    const isSo = typeof wanted === 'string' ? () => this.showCodes.includes(wanted) : wanted
     const endMs = this.world.nowMs + MAX_WAIT_MS
     while (!isSo()) {
       if (this.world.nowMs > endMs) {

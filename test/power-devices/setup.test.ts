@@ -48,7 +48,7 @@ function commands(driver: string, port: number, login: readonly string[]) {
       raw: to('out'),
       err: to('err'),
     }
-    const cli: Cli = { terminal, env: {}, globals: () => ({}), end: to('exit') }
+    const cli: Cli = { terminal, env: {}, globals: () => ({}), setExitStatus: to('exit') }
     await command(cli)
       .exitOverride()
       .parseAsync([...target, ...login, ...args], { from: 'user' })

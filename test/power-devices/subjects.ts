@@ -51,7 +51,7 @@ export function served(create: (site: SwitchEnvironment, login: Login) => Switch
     return {
       settings: server.settings(SECRET),
       outlet: server.outletName(0),
-      plan: (mishap) => server.plan(mishap),
+      plan: (mishap) => server.scheduleFault(mishap),
       demandLogin: (login) => {
         server.login = login
       },
@@ -75,7 +75,7 @@ function kasa(options: Omit<StripOptions, 'address' | 'ports' | 'credentials'>):
     return {
       settings: { driver: 'kasa', address, port, legacyPort, username: LOGIN.username, password: SECRET },
       outlet: '0',
-      plan: (mishap) => server.plan(mishap),
+      plan: (mishap) => server.scheduleFault(mishap),
       demandLogin: (login) => server.setCredentials(login),
       follow: () => server.follow(),
       stop: () => server.stop(),

@@ -58,6 +58,6 @@ test('a node with a certificate from ACME is reached by its name, but only if th
   const other = 'AB'.repeat(32)
   expect(await find(other)).toMatchObject({
     trust: { fingerprint: other },
-    trouble: expect.stringContaining('does not match the one reported by the cluster'),
+    connectionError: expect.stringContaining('does not match the one reported by the cluster'),
   })
 })

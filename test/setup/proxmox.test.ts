@@ -81,7 +81,7 @@ describe('connecting a cluster', () => {
 
   test('an address where nothing listens is asked for again, and a node that is down is still added', async () => {
     const site = await SetupSite.open()
-    await site.lab.act({ kind: 'wedge', host: 'pve3' })
+    await site.lab.applyAction({ kind: 'wedge', host: 'pve3' })
     const { exit, output } = await site.setup('proxmox', {}, [
       ['Address of one Proxmox node', `${site.network}.99`],
       ['Address of one Proxmox node', `https://${site.address()}:8006/#v1:0:18`],

@@ -40,7 +40,7 @@ const hostAction: fc.Arbitrary<Action> = fc.oneof(
     host: cyclable,
     rebootsAfterMs: fc.integer({ min: 1_000, max: 120_000 }),
   }),
-  fc.record({ kind: fc.constant('break-boot' as const), host: cyclable, boots: fc.integer({ min: 1, max: 4 }) }),
+  fc.record({ kind: fc.constant('break-boot' as const), host: cyclable, bootCount: fc.integer({ min: 1, max: 4 }) }),
   fc.record({
     kind: fc.constant('set-boot-time' as const),
     host: cyclable,

@@ -43,7 +43,7 @@ function healWorld(sim: Simulation, setup: Setup): void {
   sim.roundDelayMs = 300
   sim.pollDelayMs = 0
   sim.crashes.forget()
-  for (const kind of ['gateway-up', 'rejoin-watcher', 'mains-on'] as const) sim.act({ kind })
+  for (const kind of ['gateway-up', 'rejoin-watcher', 'mains-on'] as const) sim.applyAction({ kind })
   for (const spec of setup.world.strips) {
     applyLabAction(sim.world, { kind: 'swap-identity', strip: spec.name, deviceId: spec.deviceId })
     applyLabAction(sim.world, { kind: 'strip-online', strip: spec.name })

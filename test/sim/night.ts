@@ -34,7 +34,7 @@ export function liveThrough(night: Night, core: Core = realCore, flaws: EngineFl
 function plan(sim: Simulation, setup: Setup, fault: Fault): void {
   switch (fault.kind) {
     case 'world':
-      return sim.at(fault.atS * 1000, () => sim.act(fault.action))
+      return sim.at(fault.atS * 1000, () => sim.applyAction(fault.action))
     case 'order':
       return sim.at(fault.atS * 1000, () => void sim.order(fault.order))
     case 'mishap':

@@ -7,7 +7,7 @@ test('a host that is renamed while its outlet is off keeps its boot grace under 
   const sim = new Simulation({ setup })
   sim.start()
   sim.runFor(5 * MINUTE)
-  sim.act({ kind: 'hang', host: 'pve1' })
+  sim.applyAction({ kind: 'hang', host: 'pve1' })
   expect(sim.runUntilTrue(() => !sim.isOn('strip', 0), 5 * MINUTE)).toBe(true)
   sim.runFor(MINUTE)
   // The world has no node1, so that host does not respond, just like a server that is still booting.

@@ -175,7 +175,7 @@ export class Simulation extends Onlooker {
     for (const { process, run } of this.#held.splice(0)) this.#timeline.add(this.nowMs, process, run)
   }
 
-  act(action: Action): void {
+  applyAction(action: Action): void {
     applyLabAction(this.world, action)
   }
 

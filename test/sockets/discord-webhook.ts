@@ -14,7 +14,7 @@ export async function openWebhook(options: DiscordOptions = {}, settings: Record
   const clock = () => now
   const manners = new DiscordEmulator({
     token: 'hunter2-token',
-    bucket: { calls: 1000, windowMs: 1000, now: clock },
+    bucket: { maxCalls: 1000, windowMs: 1000, now: clock },
     ...options,
   })
   const server = await ChannelServer.open(manners)
@@ -23,7 +23,7 @@ export async function openWebhook(options: DiscordOptions = {}, settings: Record
   const make = () => new DiscordNotifier('ops', { ...parsed, webhook }, clock)
   const notifier = make()
   const send = (request: Partial<SendRequest> = {}, by = notifier) =>
-    by.send({ message: sampleMessage(), plain: false, ...request }, never)
+    by.send({ message: sampleMessage(), isPlainText: false, ...request }, never)
   const pass = (ms: number) => {
     now += ms
   }

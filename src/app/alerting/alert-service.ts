@@ -86,7 +86,7 @@ export class AlertService {
     this.#outgoingHeartbeats = new HeartbeatScheduler({
       clock,
       senders: senders.heartbeats,
-      prove: () => this.proof(),
+      checkHealth: () => this.checkHealth(),
       name: getSenderName(configuration),
       onFailureChange: (name, failure) => {
         if (failure === undefined) log('info', `The heartbeat ${name} is being delivered again.`)
@@ -130,7 +130,7 @@ export class AlertService {
     this.#outgoingHeartbeats.reconfigure(senders.heartbeats)
   }
 
-  gate(): WebhookAuth {
+  getWebhookAuth(): WebhookAuth {
     return this.#webhookAuth
   }
 
@@ -138,7 +138,7 @@ export class AlertService {
    * Handles the alerts that the core state machine raised. If they could not be saved to the database, they are sent
    * directly.
    */
-  take(incoming: readonly InboxItem[], committed: boolean): void {
+  handleCoreAlerts(incoming: readonly InboxItem[], committed: boolean): void {
     if (committed) this.path.wake()
     else this.path.notifyDirectly(incoming)
   }
@@ -147,7 +147,7 @@ export class AlertService {
     this.#outgoingHeartbeats.scheduleHealthCheck()
   }
 
-  proof(): HealthResult {
+  checkHealth(): HealthResult {
     const { clock, store, state, health } = this.#deps
     const now = clock.now()
     const facts = collectHealthFacts({
@@ -155,7 +155,7 @@ export class AlertService {
       now,
       ...health(),
       status: this.path.status(),
-      waiting: store.oldestPendingTimes(),
+      oldestPendingTimes: store.oldestPendingTimes(),
       drillIntervalMs: getDrillSettings(this.#configuration)?.everyMs ?? 0,
       drillsEnabledAtMs: this.#drillsEnabledAtMs,
     })
@@ -213,13 +213,13 @@ async function createHeartbeat(heartbeat: AlertingConfiguration['heartbeats'][nu
   const { name, type, everyMs, settings } = heartbeat
   const driver = lookUpDriver(REGISTRIES.heartbeats, type)
   const { heartbeatsPerPeriod = 1, maxPerMinute } = driver
-  return { sender: await driver.create(name, settings), everyMs: everyMs / heartbeatsPerPeriod, maxPerMinute }
+  return { sender: await driver.create(name, settings), intervalMs: everyMs / heartbeatsPerPeriod, maxPerMinute }
 }
 
 function listExpectedHeartbeats({ expectations }: AlertingConfiguration) {
-  return expectations.map(({ name, everyMs, graceMs, alert }) => ({
+  return expectations.map(({ name, everyMs: intervalMs, graceMs, alert }) => ({
     name,
-    everyMs,
+    intervalMs,
     graceMs,
     alertMatchers: alert,
   }))

@@ -12,7 +12,7 @@ afterEach(() => {
 })
 
 const secret = new Secret({ env: VARIABLE })
-const request = { message: {} as Message, plain: false }
+const request = { message: {} as Message, isPlainText: false }
 const NEVER = new AbortController().signal
 
 function channel(url: string | undefined) {

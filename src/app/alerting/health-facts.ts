@@ -11,7 +11,7 @@ export type HealthSources = {
   readonly missedProbeRounds: number
   readonly storeOk: boolean
   readonly status: AlertingStatus
-  readonly waiting: ReturnType<AlertStore['oldestPendingTimes']>
+  readonly oldestPendingTimes: ReturnType<AlertStore['oldestPendingTimes']>
   /** The interval between alert delivery drills, or 0 if drills are not configured. */
   readonly drillIntervalMs: number
   /** The wall-clock time at which alert delivery drills were enabled. */
@@ -20,7 +20,8 @@ export type HealthSources = {
 
 /** Collects the facts about the watchdog's own health, with all times converted to the monotonic clock. */
 export function collectHealthFacts(sources: HealthSources): HealthFacts {
-  const { state, now, missedProbeRounds, storeOk, status, waiting, drillIntervalMs, drillsEnabledAtMs } = sources
+  const { state, now, missedProbeRounds, storeOk, status, oldestPendingTimes, drillIntervalMs, drillsEnabledAtMs } =
+    sources
   const toMonoMs = (wallMs: number) => now.monoMs - Math.max(0, now.wallMs - wallMs)
   const round = state.roundNow.now
   const { drill } = status
@@ -33,13 +34,14 @@ export function collectHealthFacts(sources: HealthSources): HealthFacts {
     startedMs: round?.graceFrom.monoMs ?? now.monoMs,
     rounds: {
       intervalMs: state.policy.intervalMs,
-      lost: missedProbeRounds,
+      skippedRounds: missedProbeRounds,
       lastFinishedMs: round === undefined || round.round === 0 ? undefined : round.at.monoMs,
     },
     storeWritable: storeOk,
     outbox: {
-      oldestCriticalMs: waiting.criticalMs === undefined ? undefined : toMonoMs(waiting.criticalMs),
-      oldestInboxMs: waiting.inboxMs === undefined ? undefined : toMonoMs(waiting.inboxMs),
+      oldestCriticalMs:
+        oldestPendingTimes.criticalMs === undefined ? undefined : toMonoMs(oldestPendingTimes.criticalMs),
+      oldestInboxMs: oldestPendingTimes.inboxMs === undefined ? undefined : toMonoMs(oldestPendingTimes.inboxMs),
     },
     devices: Object.values(state.devicesNow).map(({ device, reachable, since }) => {
       return { name: device, ...(reachable === false ? { unreachableSinceMs: since.monoMs } : {}) }
@@ -47,7 +49,7 @@ export function collectHealthFacts(sources: HealthSources): HealthFacts {
     drill:
       drillIntervalMs === 0
         ? undefined
-        : { everyMs: drillIntervalMs, expectedSinceMs: toMonoMs(drillsEnabledAtMs), last },
+        : { intervalMs: drillIntervalMs, expectedSinceMs: toMonoMs(drillsEnabledAtMs), last },
     hasChannels: configuredChannels(status).length > 0,
   }
 }

@@ -18,7 +18,7 @@ export type LoadOptions = {
 export function loadConfiguration({ file, text, env }: LoadOptions): LoadResult {
   if (text !== undefined) return load({ file, text, env }, REGISTRIES)
   const located = locateConfigFile(file, env, existsSync)
-  if (located.how === 'none') {
+  if (located.kind === 'none') {
     if (definedVariableNames(env).length > 0) return load({ env }, REGISTRIES)
     const message = `no configuration found: neither ${DEFAULT_CONFIG_FILES.join(' nor ')} exists; run \`proxmox-watchdog setup\` to create one, or pass its path with --config`
     return { ok: false, problems: [{ path: '', message }] }
@@ -26,7 +26,7 @@ export function loadConfiguration({ file, text, env }: LoadOptions): LoadResult 
   addServiceEnvironment(located.file, env)
   const result = readConfigurationFile(located.file)
   if (result.ok) return load({ file: located.file, text: result.text, env }, REGISTRIES)
-  const originSuffix = located.how === 'named' && located.by !== '--config' ? ` named by ${located.by}` : ''
+  const originSuffix = located.kind === 'named' && located.source !== '--config' ? ` named by ${located.source}` : ''
   const message = `the configuration${originSuffix} cannot be read: ${result.sentence}`
   return { ok: false, problems: [{ file: located.file, path: '', message }] }
 }

@@ -13,9 +13,9 @@ export function renderJsonSchema(): string {
 /** Returns the effective configuration as YAML for `config show`. Secrets appear as references. */
 export function showConfiguration(loaded: {
   readonly configuration: Configuration
-  readonly written: RawConfiguration
+  readonly rawConfiguration: RawConfiguration
 }): string {
-  return show(loaded.configuration, loaded.written, REGISTRIES)
+  return show(loaded.configuration, loaded.rawConfiguration, REGISTRIES)
 }
 
 /** Returns the files that are generated from the schema, keyed by their path in the repository. */

@@ -33,10 +33,10 @@ export function environmentFileVersion(file: string | undefined): number | undef
 }
 
 /** Describes any part of the service's environment file that systemd would silently ignore. */
-export function checkEnvironmentFile(): { readonly file: string; readonly words: string } | undefined {
+export function checkEnvironmentFile(): { readonly file: string; readonly message: string } | undefined {
   try {
-    const words = describeIgnoredContent(readFileSync(SERVICE_ENVIRONMENT_FILE))
-    return words === undefined ? undefined : { file: SERVICE_ENVIRONMENT_FILE, words }
+    const message = describeIgnoredContent(readFileSync(SERVICE_ENVIRONMENT_FILE))
+    return message === undefined ? undefined : { file: SERVICE_ENVIRONMENT_FILE, message }
   } catch {
     return undefined
   }

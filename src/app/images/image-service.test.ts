@@ -24,19 +24,19 @@ test('after a restart, images are neither checked early nor reported again, and 
   const dispatch = vi.fn()
   const start = async () => {
     const service = new ImageService({ clock, store: opened.store.alerts, dispatch })
-    onTestFinished(() => service.use(undefined))
-    await service.use(settings)
-    await expect.poll(() => service.last?.checkedMs).toBe(wallMs)
+    onTestFinished(() => service.configure(undefined))
+    await service.configure(settings)
+    await expect.poll(() => service.lastCheck?.checkedMs).toBe(wallMs)
     return service
   }
-  await (await start()).use(undefined)
+  await (await start()).configure(undefined)
   const [asked, slept] = [registry.requests.length, sleeps]
   const restarted = await start()
   await expect.poll(() => sleeps).toBeGreaterThan(slept + 2)
   expect(registry.requests).toHaveLength(asked)
   registry.tags.delete('db:old')
   wallMs += DAY_MS
-  await expect.poll(() => restarted.last?.checkedMs).toBe(wallMs)
+  await expect.poll(() => restarted.lastCheck?.checkedMs).toBe(wallMs)
   expect(dispatch.mock.calls.map(([{ code }]) => code)).toEqual(['image-update', 'image-missing'])
 })
 

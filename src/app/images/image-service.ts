@@ -32,16 +32,16 @@ export class ImageService {
 
   constructor(deps: ImageServiceDeps) {
     this.#deps = deps
-    const result = deps.store.transact((rows) => rows.kept('images'))
+    const result = deps.store.transact((rows) => rows.listRecords('images'))
     this.#lastCheck = result.ok ? (result.value[0]?.[1] as StoredCheck | undefined) : undefined
   }
 
-  get last(): ImageCheck | undefined {
+  get lastCheck(): ImageCheck | undefined {
     return this.#checkLoop && this.#lastCheck
   }
 
   /** Applies new settings and checks immediately if they changed. Passing undefined stops the service. */
-  async use(settings: ImageCheckSettings | undefined): Promise<void> {
+  async configure(settings: ImageCheckSettings | undefined): Promise<void> {
     if (JSON.stringify(settings) === this.#checkLoop?.settings) return
     this.#checkLoop?.stop.abort()
     await this.#checkLoop?.done
@@ -54,7 +54,7 @@ export class ImageService {
     while (!signal.aborted) {
       const ageMs = Math.abs(clock.now().wallMs - (this.#lastCheck?.checkedMs ?? 0))
       const isDue = this.#lastCheck?.settings !== JSON.stringify(settings) || ageMs >= settings.everyMs
-      if (isDue && gate?.refusal() === undefined) await this.#check(settings, signal)
+      if (isDue && gate?.getRefusalReason() === undefined) await this.#check(settings, signal)
       await clock.sleep(DUE_CHECK_INTERVAL_MS, signal)
     }
   }
@@ -67,16 +67,16 @@ export class ImageService {
       signal,
     )
     if (signal.aborted) return
-    const { news, memory } = collectNewImageNotices(report, this.#lastCheck?.memory ?? EMPTY_IMAGE_CHECK_HISTORY)
-    for (const notice of news) {
+    const { notices, history } = collectNewImageNotices(report, this.#lastCheck?.memory ?? EMPTY_IMAGE_CHECK_HISTORY)
+    for (const notice of notices) {
       dispatch({ kind: 'noted', ...notice })
       // The delay gives each notification its own timestamp, because notifications with the same name are distinguished
       // only by their timestamps.
       await clock.sleep(5)
     }
     // The result is stored last, so that a crash causes a duplicate notification rather than a lost one.
-    const stored = { checkedMs: clock.now().wallMs, settings: JSON.stringify(settings), report, memory }
+    const stored = { checkedMs: clock.now().wallMs, settings: JSON.stringify(settings), report, memory: history }
     this.#lastCheck = stored
-    store.transact((rows) => rows.keep('images', 'last', stored))
+    store.transact((rows) => rows.putRecord('images', 'last', stored))
   }
 }

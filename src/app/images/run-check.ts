@@ -52,7 +52,7 @@ export async function runImageCheck(
     signal,
   })
   await Promise.allSettled(clones.map((path) => rm(path, { recursive: true, force: true })))
-  if (result.ok) return { ...result.answer, unread: [...unread, ...result.answer.unread] }
+  if (result.ok) return { ...result.response, unread: [...unread, ...result.response.unread] }
   unread.push({ place: 'all files', why: `The check ${result.sentence}. Try checking fewer directories.` })
   return { images: [], skipped: [], unread, pausedUntilMs: options.pausedUntilMs ?? {} }
 }

@@ -14,7 +14,7 @@ export const CHANNEL_COMMANDS = {
 export type ChannelCommand = keyof typeof CHANNEL_COMMANDS
 
 /** A message that was newly posted to the channel, or edited there. */
-export type ChannelUpdate = { readonly how: 'posted' | 'changed'; readonly text: string }
+export type ChannelUpdate = { readonly kind: 'posted' | 'changed'; readonly text: string }
 
 /** The lab's only notification channel: a Discord emulator on loopback that is as strict as the real service. */
 export class LabChannel {
@@ -41,7 +41,7 @@ export class LabChannel {
     return this.#server.url
   }
 
-  order(command: ChannelCommand): { readonly ok: true; readonly sentence: string } {
+  applyCommand(command: ChannelCommand): { readonly ok: true; readonly sentence: string } {
     const [mode, sentence] = CHANNEL_COMMANDS[command]
     this.#server.mode = mode
     return { ok: true, sentence }
@@ -56,7 +56,7 @@ export class LabChannel {
         // Edits that leave the headline unchanged are not worth reporting.
         if (text === previousText) continue
         this.#headlines.set(id, text)
-        report({ how: previousText === undefined ? 'posted' : 'changed', text })
+        report({ kind: previousText === undefined ? 'posted' : 'changed', text })
       }
     })
   }

@@ -23,7 +23,7 @@ const COMMAND_SCHEMA = z.discriminatedUnion('kind', [
     host: z.string(),
   }),
   z.strictObject({ kind: z.enum(['hang-card', 'stay-off', 'swap-plug']), host: z.string() }),
-  z.strictObject({ kind: z.literal('break-boot'), host: z.string(), boots: z.literal(1) }),
+  z.strictObject({ kind: z.literal('break-boot'), host: z.string(), bootCount: z.literal(1) }),
   z.strictObject({ kind: z.literal('new-updates') }),
   z.strictObject({ kind: z.literal('pbs'), fault: z.enum(PBS_FAULTS) }),
   z.strictObject({ kind: z.enum(['guest-stop', 'guest-start', 'guest-hang']), guest: z.string() }),
@@ -66,9 +66,9 @@ export function serveLabControl(lab: Lab, channel: LabChannel, nodes: SimulatedN
     if (command.kind === 'new-updates') return nodes.publishUpdates()
     if (command.kind === 'pbs') {
       const sentence = 'This lab has no Backup Server. Start it with: proxmox-watchdog lab --pbs'
-      return lab.backupServer()?.cause(command.fault) ?? { ok: false, sentence }
+      return lab.backupServer()?.injectFault(command.fault) ?? { ok: false, sentence }
     }
-    return isChannelCommand(command) ? channel.order(command.kind) : lab.act(command)
+    return isChannelCommand(command) ? channel.applyCommand(command.kind) : lab.applyAction(command)
   }
   const server = createServer((incoming, outgoing) => void handleControlRequest(execute, incoming, outgoing))
   return new Promise((resolve, reject) => {

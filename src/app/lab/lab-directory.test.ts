@@ -34,7 +34,7 @@ afterEach(async () => {
 
 const foreign = () => {
   const found = checkLabSocket(paths, socket)
-  return found.exists ? found.foreign : 'nothing'
+  return found.exists ? found.untrustedReason : 'nothing'
 }
 
 describe('the lab directory', () => {
@@ -55,7 +55,7 @@ describe('the lab directory', () => {
     const linked = labPaths(join(base, 'linked'))
     symlinkSync(paths.directory, linked.directory)
     expect(checkLabSocket(linked, join(linked.state, 'control.sock'))).toMatchObject({
-      foreign: expect.stringContaining('it is a symbolic link'),
+      untrustedReason: expect.stringContaining('it is a symbolic link'),
     })
   })
 

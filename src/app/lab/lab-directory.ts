@@ -19,7 +19,7 @@ export type RunningLabs = {
   /** The numbers of the current user's running labs, in ascending order. */
   readonly running: readonly number[]
   /** One warning for each lab directory that cannot be trusted. */
-  readonly foreign: readonly string[]
+  readonly warnings: readonly string[]
 }
 
 /**
@@ -31,15 +31,15 @@ export async function findRunningLabs(
   getSocketPath: (paths: LabPaths) => string = ({ socket }) => socket,
 ): Promise<RunningLabs> {
   const running: number[] = []
-  const foreign: string[] = []
+  const warnings: string[] = []
   for (let number = 1; number <= MAX_LABS; number++) {
     const paths = labPaths(labDirectory(env, number))
     const found = checkLabSocket(paths, getSocketPath(paths))
     if (!found.exists) continue
-    if (found.foreign !== undefined) foreign.push(found.foreign)
+    if (found.untrustedReason !== undefined) warnings.push(found.untrustedReason)
     else if (await acceptsConnections(getSocketPath(paths))) running.push(number)
   }
-  return { running, foreign }
+  return { running, warnings }
 }
 
 function acceptsConnections(socket: string): Promise<boolean> {
@@ -84,7 +84,7 @@ export function labPaths(directory: string): LabPaths {
 }
 
 /** Whether a lab's socket exists. If it cannot be trusted, `foreign` is a sentence that explains why. */
-export type LabSocketCheck = { readonly exists: false } | { readonly exists: true; readonly foreign?: string }
+export type LabSocketCheck = { readonly exists: false } | { readonly exists: true; readonly untrustedReason?: string }
 
 const GROUP_OR_OTHER_WRITE = 0o022
 const STICKY_BIT = 0o1000
@@ -104,7 +104,7 @@ export function checkLabSocket({ directory }: LabPaths, socket: string): LabSock
     if (stats === undefined) return { exists: false }
     const isLast = index === segments.length
     const reason = isParentWritable ? `any user can write to ${dirname(directory)}` : findUntrustedReason(stats, isLast)
-    if (reason !== undefined) return { exists: true, foreign: formatUntrustedWarning(directory, path, reason) }
+    if (reason !== undefined) return { exists: true, untrustedReason: formatUntrustedWarning(directory, path, reason) }
   }
   return { exists: true }
 }

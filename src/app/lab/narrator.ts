@@ -77,7 +77,7 @@ export class Narrator {
   }
 
   /** Prints a line that describes a change made to the lab, such as an injected fault. */
-  stage(atMs: number, sentence: string): void {
+  printLabChange(atMs: number, sentence: string): void {
     this.#printLine(atMs, this.#paint('cyan', '>'), 'cyan', sentence)
   }
 
@@ -98,9 +98,9 @@ export class Narrator {
   }
 
   /** Shows a message that arrived in the lab's channel. */
-  printChannelMessage(atMs: number, { how, text }: ChannelUpdate): void {
-    if (how === 'changed' && !this.showEdits) return
-    this.#printLine(atMs, this.#paint('magenta', how === 'posted' ? '✉' : '✎'), 'magenta', `discord: ${text}`)
+  printChannelMessage(atMs: number, { kind, text }: ChannelUpdate): void {
+    if (kind === 'changed' && !this.showEdits) return
+    this.#printLine(atMs, this.#paint('magenta', kind === 'posted' ? '✉' : '✎'), 'magenta', `discord: ${text}`)
   }
 
   printHeading(text: string): void {
@@ -108,7 +108,7 @@ export class Narrator {
   }
 
   /** Prints text without a timestamp. Long lines wrap and keep their indentation. */
-  plain(text: string): void {
+  printWithoutTimestamp(text: string): void {
     this.#write(`${wrap(text, this.#columns, /^ */.exec(text)?.[0] ?? '')}\n`)
   }
 

@@ -199,7 +199,7 @@ async function runWatchdogInLab(
     return {
       ok: false,
       code: 'cannot-start',
-      sentence: `The lab cannot start: ${problems}${started.sentences.join(' ')}`,
+      sentence: `The lab cannot start: ${problems}${started.messages.join(' ')}`,
     }
   }
   const control = await serveLabControl(lab, channel, nodes, paths.socket)
@@ -268,7 +268,7 @@ function printIntroduction(session: LabSession, started: StartedDaemon, narrator
   const tcp = started.http.tcp()
   narrator.groupFirstHostUp(hosts.map(({ name }) => name))
   narrator.printHeading('The real watchdog is running against a simulated lab')
-  narrator.plain(
+  narrator.printWithoutTimestamp(
     `  Nothing outside this machine is touched. One real second is ${formatDurationText(clock.pace * 1000)} in the lab.`,
   )
   narrator.printColumns([

@@ -30,8 +30,8 @@ export async function runTour(context: TourContext): Promise<TourOutcome> {
     // The watchdog does not switch any outlet until its startup grace period has passed.
     await context.clock.sleep(60_000, context.signal)
     if (context.signal.aborted) return 'interrupted'
-    await context.lab.act({ kind: 'hang', host: HUNG_HOST })
-    context.narrator.stage(
+    await context.lab.applyAction({ kind: 'hang', host: HUNG_HOST })
+    context.narrator.printLabChange(
       context.clock.now().monoMs,
       `${HUNG_HOST} hangs: it still draws power, but its kernel no longer responds.`,
     )
@@ -49,7 +49,7 @@ export async function runTour(context: TourContext): Promise<TourOutcome> {
 
 function stopTour({ signal, narrator }: TourContext): TourOutcome {
   if (signal.aborted) return 'interrupted'
-  narrator.plain(
+  narrator.printWithoutTimestamp(
     '  The tour timed out waiting for its next step. This is an internal error; please report it with the lines above.',
   )
   return 'failed'
@@ -93,24 +93,24 @@ function printTourSummary(
   const cutHosts = lab.state().cuts.map(({ host }) => host)
   const violations = lab.state().violations.length
   narrator.printHeading('Summary')
-  narrator.plain(
+  narrator.printWithoutTimestamp(
     `  ${HUNG_HOST} was declared down ${formatDurationText(eventTimeMs('host-down') - hungAt)} after it hung, having failed ${state.policy.failureThreshold} checks in a row.`,
   )
-  narrator.plain(
+  narrator.printWithoutTimestamp(
     `  Its outlet was verified off ${formatDurationText(eventTimeMs('outlets-off') - eventTimeMs('host-down'))} later, and stayed off for ${formatDurationText(state.policy.offHoldMs)}.`,
   )
-  narrator.plain(
+  narrator.printWithoutTimestamp(
     `  It responded again ${formatDurationText(eventTimeMs('host-recovered') - eventTimeMs('cycle-done'))} after its outlet was verified on.`,
   )
-  narrator.plain(
+  narrator.printWithoutTimestamp(
     `  Total time to recovery: ${formatDurationText(eventTimeMs('host-recovered') - hungAt)} of simulated time, ${formatDurationText((eventTimeMs('host-recovered') - hungAt) / clock.pace)} of real time.`,
   )
-  narrator.plain(
+  narrator.printWithoutTimestamp(
     `  Power was cut ${cutHosts.length === 1 ? 'once' : `${cutHosts.length} times`} (${[...new Set(cutHosts)].join(', ')}); no other host was affected.`,
   )
   if (violations > 0)
-    narrator.plain(`  The strip recorded ${violations} protocol violations. This is an internal error.`)
-  narrator.plain(
+    narrator.printWithoutTimestamp(`  The strip recorded ${violations} protocol violations. This is an internal error.`)
+  narrator.printWithoutTimestamp(
     `  ${HUNG_HOST} has used 1 of ${state.policy.maxCyclesPerOutage} allowed power cycles. The count will reset once it has been healthy for ${formatDurationText(state.policy.clearAfterHealthyMs)}.`,
   )
 }

@@ -43,15 +43,18 @@ export class ManagedNode {
   async plan(command: PackageCommand): Promise<Result<PackageChange, NodeFailure>> {
     const inspection = await this.#inspect()
     if (!inspection.ok) return inspection
-    const { remote, seen: installed } = inspection
+    const { remote, installed } = inspection
     if (command === 'remove') return { ok: true, diff: removalDiff(installed), apply: () => remote.remove() }
     const settings = this.#desiredSettings(installed)
     if (settings === undefined) return { ok: false, sentence: `${this.name} is not listed in \`nodes.hosts\`.` }
     if (command === 'configure' && installed.state !== 'installed') {
       return { ok: false, sentence: `The package is not installed on ${this.name}: ${this.#commandHint('install')}.` }
     }
-    if (!SUPPORTED_PVE_VERSIONS.includes(installed.pve ?? 0)) {
-      const platformText = installed.pve === undefined ? 'is not a Proxmox VE node' : `runs Proxmox VE ${installed.pve}`
+    if (!SUPPORTED_PVE_VERSIONS.includes(installed.pveMajorVersion ?? 0)) {
+      const platformText =
+        installed.pveMajorVersion === undefined
+          ? 'is not a Proxmox VE node'
+          : `runs Proxmox VE ${installed.pveMajorVersion}`
       return {
         ok: false,
         sentence: `${this.name} ${platformText}; the package supports versions 7 to 9. To skip this host, list only supported nodes in \`nodes.hosts\`.`,
@@ -68,7 +71,7 @@ export class ManagedNode {
   async status(): Promise<Result<NodeStatus, NodeFailure>> {
     const inspection = await this.#inspect()
     if (!inspection.ok) return inspection
-    const { remote, seen: installed } = inspection
+    const { remote, installed } = inspection
     if (installed.state !== 'installed') {
       const state = ['not-installed', 'config-files'].includes(installed.state) ? 'not installed' : installed.state
       return {
@@ -78,7 +81,7 @@ export class ManagedNode {
     }
     const remoteStatus = await remote.status()
     return remoteStatus.ok
-      ? { ok: true, version: installed.version, parts: [...this.#driftWarnings(installed), ...remoteStatus.parts] }
+      ? { ok: true, version: installed.version, parts: [...this.#driftWarnings(installed), ...remoteStatus.components] }
       : remoteStatus
   }
 
@@ -100,7 +103,7 @@ export class ManagedNode {
     return parts
   }
 
-  async #inspect(): Promise<Result<{ remote: RemotePackage; seen: InstalledPackage }, NodeFailure>> {
+  async #inspect(): Promise<Result<{ remote: RemotePackage; installed: InstalledPackage }, NodeFailure>> {
     const ssh = this.#configuredCluster()?.ssh
     if (ssh === undefined) {
       const sentence = `SSH is not configured for ${this.name}: add \`ssh: { keyFile: PATH }\` to its cluster under \`proxmox\`.`
@@ -108,7 +111,7 @@ export class ManagedNode {
     }
     const remote = new RemotePackage(ssh, this.name)
     const installed = await remote.inspect()
-    return installed.ok ? { ok: true, remote, seen: installed } : installed
+    return installed.ok ? { ok: true, remote, installed } : installed
   }
 
   #configuredCluster() {
@@ -116,10 +119,10 @@ export class ManagedNode {
     return configuredClusters(this.#configuration).find(({ settings }) => settings.cluster === host?.cluster)
   }
 
-  #desiredSettings({ client }: InstalledPackage): string | undefined {
+  #desiredSettings({ clientAddress }: InstalledPackage): string | undefined {
     const { nodes } = this.#configuration
     return nodes?.hosts.includes(this.name)
-      ? renderSettingsFile(this.#configuration, nodes, this.name, client)
+      ? renderSettingsFile(this.#configuration, nodes, this.name, clientAddress)
       : undefined
   }
 

@@ -33,26 +33,26 @@ const INCIDENT_PAGE_SIZE = 500
 
 /** Connects leader election to etcd, the local store and alert delivery when several instances run. */
 export class PairService {
-  readonly pair: LeadershipCoordinator
+  readonly coordinator: LeadershipCoordinator
   readonly #deps: PairServiceDeps
-  #instanceInfo: ReturnType<PairDeps['about']>
+  #instanceInfo: ReturnType<PairDeps['describeInstance']>
 
   constructor(settings: NonNullable<Configuration['pair']>, deps: PairServiceDeps) {
     const { clock, store } = deps
     this.#deps = deps
     this.#instanceInfo = this.#buildInstanceInfo(deps.configuration)
-    this.pair = new LeadershipCoordinator({
+    this.coordinator = new LeadershipCoordinator({
       ...deps,
       // etcd measures a lease in real time, regardless of the speed of the clock.
       settings: { ...settings, name: settings.name ?? hostname(), leaseMs: settings.leaseMs * clock.pace },
       store: new EtcdStore(settings),
-      troubleWith: rowValidationError,
+      validateRow: rowValidationError,
       extraRows: createSharedSilenceRows(store.alerts, clock, () => deps.alerts().handleSilencesChanged()),
       position: {
         load: () => this.#loadPosition(),
-        save: (position) => store.alerts.transact((rows) => rows.keep('pair', 'position', position)),
+        save: (position) => store.alerts.transact((rows) => rows.putRecord('pair', 'position', position)),
       },
-      about: () => this.#instanceInfo,
+      describeInstance: () => this.#instanceInfo,
       measureReachability: (host) => this.#measureReachability(host),
       onChange: (change) => (change === 'role' ? deps.onRoleChange() : this.#syncAlerts()),
     })
@@ -60,7 +60,7 @@ export class PairService {
 
   async start(stateLossMessage: string | undefined): Promise<void> {
     await this.#backUpStandaloneState()
-    this.pair.start(stateLossMessage)
+    this.coordinator.start(stateLossMessage)
   }
 
   reconfigure(configuration: Configuration): void {
@@ -89,7 +89,7 @@ export class PairService {
   }
 
   #loadPosition(): ReplicationPosition | undefined {
-    const result = this.#deps.store.alerts.transact((rows) => rows.kept('pair')[0]?.[1])
+    const result = this.#deps.store.alerts.transact((rows) => rows.listRecords('pair')[0]?.[1])
     const position = result.ok ? result.value : undefined
     if (!isRecord(position) || typeof position.count !== 'number' || !isRecord(position.anchor)) return undefined
     return typeof position.anchor.pairMs === 'number' && isInstant(position.anchor.at)
@@ -102,7 +102,7 @@ export class PairService {
     const replies = histories.replies(host, LOSS_WINDOW_ROUNDS).filter((reply) => reply !== 'unknown')
     const lostCount = replies.filter((reply) => reply === 'none').length
     return {
-      answerMs: histories.samples(host).at(-1)?.answerMs,
+      answerMs: histories.samples(host).at(-1)?.responseTimeMs,
       loss: Math.round((100 * lostCount) / (replies.length || 1)) / 100,
     }
   }
@@ -116,7 +116,7 @@ export class PairService {
       openIncidents.push(...page.filter(isIncidentOwnedByLeader))
       beforeId = page.length < INCIDENT_PAGE_SIZE ? undefined : page.at(-1)?.id
     } while (beforeId !== undefined)
-    const inherited = this.pair.term === undefined ? [] : raiseInheritedAlerts(state(), openIncidents)
+    const inherited = this.coordinator.term === undefined ? [] : raiseInheritedAlerts(state(), openIncidents)
     const updates = [...inherited, ...resolveEndedAlerts(state(), openIncidents, clock.now().wallMs)]
     if (updates.length > 0) void alerts().accept(updates)
   }

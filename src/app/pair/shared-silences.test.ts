@@ -31,7 +31,7 @@ test('shared silences replace those of a follower whose clock is a day ahead, an
   const [leader, follower] = [instance(0), instance(86_400_000)]
   leader.silence('pve1')
   follower.silence('pve2')
-  follower.store.transact((rows) => rows.keep('drill', 'last', {}))
+  follower.store.transact((rows) => rows.putRecord('drill', 'last', {}))
   const copy = (row: unknown) => decodeRow(encodeRow(row, leader.anchor, leader.now), follower.anchor, follower.now)
   const copied = new Map([...(leader.side.read() ?? [])].map(([path, row]) => [path, copy(row)]))
   follower.side.replace(copied)
@@ -41,6 +41,6 @@ test('shared silences replace those of a follower whose clock is a day ahead, an
   expect(rows.silences(follower.now.wallMs + 1)).toMatchObject([
     { matchers: ['host=pve1'], endsMs: follower.now.wallMs + 60_000 },
   ])
-  expect(rows.kept('drill')).toHaveLength(1)
+  expect(rows.listRecords('drill')).toHaveLength(1)
   expect(follower.changed).toHaveBeenCalledOnce()
 })

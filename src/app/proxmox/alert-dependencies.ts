@@ -17,7 +17,7 @@ const MEMORY_FILESYSTEMS = new Set([0x01021994, 0x858458f6])
 const DNS_TIMEOUT_MS = 3_000
 const IMAGE_ENV_VAR = 'PROXMOX_WATCHDOG_IMAGE'
 
-type UnresolvedDependency = Pick<AlertingDependency, 'what' | 'name'> & { readonly hosts: readonly string[] }
+type UnresolvedDependency = Pick<AlertingDependency, 'kind' | 'name'> & { readonly hosts: readonly string[] }
 
 /** Lists the services that alert delivery depends on, and resolves their host names. */
 export async function gatherAlertDependencies(
@@ -37,9 +37,9 @@ export async function gatherAlertDependencies(
     relied: await Promise.all(listDependencies(configuration).map(resolveDependency)),
     channels: channels.map(({ name }) => name),
     heartbeats: heartbeats.map(({ name }) => name),
-    relay: relay !== undefined,
+    hasRelay: relay !== undefined,
     drill,
-    fping: isProgramInPath('fping', process.env.PATH ?? ''),
+    hasFping: isProgramInPath('fping', process.env.PATH ?? ''),
     stateDirectory: configuration.stateDirectory,
     stateOnTmpfs: isOnMemoryFilesystem(configuration.stateDirectory),
     openApi: getApiExposure(configuration.http),
@@ -55,25 +55,25 @@ function listDependencies({ powerDevices, alerting }: Configuration): Unresolved
   const servers = getServers().map((server) => server.replace(/^\[(.*)\](?::\d+)?$/, '$1'))
   return [
     ...powerDevices.map(({ name, endpoint }) => ({
-      what: 'power-device' as const,
+      kind: 'power-device' as const,
       name,
       hosts: extractHostNames(endpoint),
     })),
-    ...servers.map((name) => ({ what: 'name-server' as const, name, hosts: [name] })),
-    ...(gateway === undefined ? [] : [{ what: 'gateway' as const, name: gateway, hosts: [gateway] }]),
-    ...channels.map(({ name, settings }) => ({ what: 'channel' as const, name, hosts: extractHostNames(settings) })),
+    ...servers.map((name) => ({ kind: 'name-server' as const, name, hosts: [name] })),
+    ...(gateway === undefined ? [] : [{ kind: 'gateway' as const, name: gateway, hosts: [gateway] }]),
+    ...channels.map(({ name, settings }) => ({ kind: 'channel' as const, name, hosts: extractHostNames(settings) })),
     ...heartbeats.map(({ name, settings }) => ({
-      what: 'heartbeat' as const,
+      kind: 'heartbeat' as const,
       name,
       hosts: extractHostNames(settings),
     })),
-    ...(relay === undefined ? [] : [{ what: 'relay' as const, name: relay.peer, hosts: extractHostNames(relay.peer) }]),
+    ...(relay === undefined ? [] : [{ kind: 'relay' as const, name: relay.peer, hosts: extractHostNames(relay.peer) }]),
   ]
 }
 
-async function resolveDependency({ what, name, hosts }: UnresolvedDependency): Promise<AlertingDependency> {
+async function resolveDependency({ kind, name, hosts }: UnresolvedDependency): Promise<AlertingDependency> {
   const found = await Promise.all(hosts.map(resolveAddresses))
-  return { what, name, addresses: [...new Set(found.flat())] }
+  return { kind, name, addresses: [...new Set(found.flat())] }
 }
 
 /**
@@ -144,6 +144,6 @@ function bracketIpv6(text: string): string {
 }
 
 function getApiExposure(http: Configuration['http']): AlertingPath['openApi'] {
-  const where = unauthenticatedApiLocation(http)
-  return where === undefined ? undefined : { where, withPage: http.read === 'everybody' }
+  const address = unauthenticatedApiLocation(http)
+  return address === undefined ? undefined : { address, withPage: http.read === 'everybody' }
 }

@@ -55,7 +55,9 @@ proxmox:
     )
     // Only a running watchdog knows about drills.
     expect(codes).not.toContain('no-drill')
-    expect(open.flatMap(({ asked }) => asked.filter(({ method }) => method !== 'GET'))).toEqual([])
+    expect(open.flatMap(({ receivedRequests }) => receivedRequests.filter(({ method }) => method !== 'GET'))).toEqual(
+      [],
+    )
     expect(open.flatMap(({ violations }) => violations)).toEqual([])
   })
 })

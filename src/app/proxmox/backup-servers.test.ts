@@ -45,7 +45,7 @@ beforeAll(async () => {
 })
 beforeEach(async () => {
   Object.assign(server, { version: '4', privileges: ['Datastore.Audit', 'Remote.Audit'] })
-  await server.cause('ok')
+  await server.injectFault('ok')
 })
 afterAll(() => server.stop())
 
@@ -95,7 +95,7 @@ test.each(['3.2', '4'] as const)(
   async (version) => {
     server.version = version
     expect((await check()).alerts).toEqual([])
-    await server.cause('sync-fail')
+    await server.injectFault('sync-fail')
     expect((await check()).alerts).toEqual(['PbsJobFailed vault/sync/s-offsite'])
   },
 )
@@ -112,7 +112,7 @@ test.each<[PbsFault, number[], string[]]>([
   ['maintenance', [0], ['PbsDatastoreUnavailable vault/tank']],
   ['off', [0], ['PbsUnwatched vault']],
 ])('the fault %s raises its alerts', async (fault, minutes, alerts) => {
-  await server.cause(fault)
+  await server.injectFault(fault)
   expect((await check({}, minutes)).alerts).toEqual(alerts)
 })
 
@@ -123,7 +123,7 @@ test('a server that is off by design raises nothing, but a wrong secret still do
   })
   expect(alerts).toEqual(['PbsUnwatched vault'])
   expect(text).toMatch(/^(?!.*hunter2).*rejected the token watchdog@pbs!lab/)
-  await server.cause('off')
+  await server.injectFault('off')
   expect((await check({ mayBeOff: true })).alerts).toEqual([])
 })
 
@@ -161,7 +161,7 @@ test('proxmox check passes a good token, and says what is wrong with a bad one o
   })
   server.privileges = ['Datastore.Audit']
   expect(await access()).toMatchObject({ ok: false, mend: expect.stringContaining('acl update /remote RemoteAudit') })
-  await server.cause('off')
+  await server.injectFault('off')
   expect(await access()).toMatchObject({ ok: false, reachable: false })
   expect(await access({ mayBeOff: true })).toMatchObject({ ok: true, reachable: false })
 })
@@ -180,9 +180,9 @@ function load(entries: string) {
 
 test('a reload keeps the client of an unchanged server', async () => {
   const clients = new BackupServerClients()
-  const [first] = await clients.use(load(ENTRY))
-  expect((await clients.use(load(ENTRY)))[0]).toBe(first)
-  expect((await clients.use(load(ENTRY.replace('pbs.lan', 'other.lan'))))[0]).not.toBe(first)
+  const [first] = await clients.configure(load(ENTRY))
+  expect((await clients.configure(load(ENTRY)))[0]).toBe(first)
+  expect((await clients.configure(load(ENTRY.replace('pbs.lan', 'other.lan'))))[0]).not.toBe(first)
 })
 
 test.each([

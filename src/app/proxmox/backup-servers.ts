@@ -9,7 +9,7 @@ import type { BackupServer } from '../../ports/check-source.ts'
 export class BackupServerClients {
   #clients = new Map<string, BackupServer>()
 
-  async use({ pbs }: Configuration): Promise<readonly BackupServer[]> {
+  async configure({ pbs }: Configuration): Promise<readonly BackupServer[]> {
     const previousClients = this.#clients
     this.#clients = new Map()
     for (const settings of pbs) {

@@ -42,7 +42,7 @@ export async function checkBackupServer(
     errors.push(sentence)
     if (code === 'unreachable' || code === 'timeout')
       return { server, ok: settings.mayBeOff, reachable: false, trouble: errors }
-    if (code === 'forbidden') missing.push(...reading.needs)
+    if (code === 'forbidden') missing.push(...reading.requiredPrivileges)
     if (FATAL_FAILURE_CODES.has(code)) break
   }
   const grantCommand = missing.length === 0 ? undefined : client.grantCommand(missing)

@@ -76,7 +76,7 @@ describe('proxmox check', () => {
     })
     await expect(await text(endpoints, ['views'], { fingerprint })).toMatchFileSnapshot(golden('proxmox-check-well'))
     expect(nodes.flatMap(({ violations }) => violations)).toEqual([])
-    expect(nodes.every(({ asked }) => asked.every(({ method }) => method === 'GET'))).toBe(true)
+    expect(nodes.every(({ receivedRequests }) => receivedRequests.every(({ method }) => method === 'GET'))).toBe(true)
   })
 
   test('proxmox check reports missing privileges, a member without an endpoint, and a node without quorum', async () => {

@@ -31,7 +31,7 @@ export class ClusterClients {
       watches: () => [...this.#watches.values()],
       shells: () => this.#shells(),
       updaters: () => this.#updaters(),
-      wake: (mac) => sendWakeOnLan(mac),
+      sendWakeOnLan: (mac) => sendWakeOnLan(mac),
     })
   }
 
@@ -52,7 +52,7 @@ export class ClusterClients {
    * Applies a new list of clusters. Clients whose settings are unchanged are kept, and obsolete ones are returned for
    * the caller to close.
    */
-  use(clusters: readonly ConfiguredCluster[]): readonly ClusterWatch[] {
+  configure(clusters: readonly ConfiguredCluster[]): readonly ClusterWatch[] {
     const previousWatches = this.#watches
     this.#clusters = clusters
     this.#watches = new Map(

@@ -77,35 +77,35 @@ export class ClusterService {
   }
 
   async start(): Promise<void> {
-    this.#clients.use(this.#clusters)
+    this.#clients.configure(this.#clusters)
     this.#monitor = this.#createMonitor()
     this.#monitor.start()
-    await this.#monitor.useBackupServers(await this.#backupServers.use(this.#configuration))
-    await this.#guests.use(this.#clients.watches())
+    await this.#monitor.useBackupServers(await this.#backupServers.configure(this.#configuration))
+    await this.#guests.configure(this.#clients.watches())
     this.#reboots = this.#createRebootWatch()
     this.#reboots.start()
     this.#nodeWatchdogs.syncWithLeadership()
-    await this.#netconsole.use(this.#configuration)
+    await this.#netconsole.configure(this.#configuration)
   }
 
   async reconfigure(configuration: Configuration): Promise<void> {
     this.#configuration = configuration
     this.#checkSettings = toCheckSettings(configuration.thresholds)
     this.#clusters = configuredClusters(configuration)
-    const obsoleteWatches = this.#clients.use(this.#clusters)
+    const obsoleteWatches = this.#clients.configure(this.#clusters)
     await this.#reboots?.stop()
     await this.#monitor?.reconfigure(this.#monitoredClusters())
-    await this.#monitor?.useBackupServers(await this.#backupServers.use(configuration))
-    await this.#guests.use(this.#clients.watches())
+    await this.#monitor?.useBackupServers(await this.#backupServers.configure(configuration))
+    await this.#guests.configure(this.#clients.watches())
     await Promise.all(obsoleteWatches.map((watch) => watch.close()))
     this.#reboots = this.#createRebootWatch()
     this.#reboots.start()
-    await this.#netconsole.use(configuration)
+    await this.#netconsole.configure(configuration)
   }
 
   async stop(): Promise<void> {
-    const { disarms } = this.#nodeWatchdogs
-    await Promise.all([this.#reboots?.stop(), this.#monitor?.close(), this.#netconsole.close(), disarms.stop()])
+    const { disarmService } = this.#nodeWatchdogs
+    await Promise.all([this.#reboots?.stop(), this.#monitor?.close(), this.#netconsole.close(), disarmService.stop()])
     await this.#guests.stop()
   }
 
@@ -120,7 +120,7 @@ export class ClusterService {
   }
 
   lastReboot(cluster: string, node: string): Reboot | undefined {
-    return this.#journalFindings.of(cluster).reboots?.[node]
+    return this.#journalFindings.getFacts(cluster).reboots?.[node]
   }
 
   reboots(node: string, boot?: number): Promise<RebootListResult> {
@@ -133,7 +133,7 @@ export class ClusterService {
   }
 
   nodeWatchdogs(): NodeWatchdogs | undefined {
-    return this.#clusters.length === 0 ? undefined : this.#nodeWatchdogs.disarms
+    return this.#clusters.length === 0 ? undefined : this.#nodeWatchdogs.disarmService
   }
 
   guestOrders(): GuestOrders | undefined {
@@ -146,7 +146,7 @@ export class ClusterService {
 
   /** Runs the audit on fresh data. */
   async audit(): Promise<readonly AuditFinding[]> {
-    const { disarms } = this.#nodeWatchdogs
+    const { disarmService } = this.#nodeWatchdogs
     return audit(
       await collectAuditInput({
         configuration: this.#configuration,
@@ -154,7 +154,7 @@ export class ClusterService {
         watches: this.#clients.watches(),
         shells: this.#clients.shells(),
         hostMatcher: this.#hostMatcher,
-        disarmed: disarms.rows(),
+        disarmed: disarmService.rows(),
         readings: (cluster) => this.#monitor?.getCheckInputs(cluster)?.readings,
         guestMonitorStates: (cluster) => this.#guests.getMonitor(cluster)?.guestStates.all,
         alerting: this.#deps.alerting(),
@@ -185,7 +185,7 @@ export class ClusterService {
           listActiveHolds(state(), 'missed-start', { node, host: this.findHostName(cluster, node) }, clock.now())
             .length > 0,
         evidence: (cluster) => ({
-          ...this.#journalFindings.of(cluster),
+          ...this.#journalFindings.getFacts(cluster),
           ownsNoout: listSettingOwners(state(), cluster, 'noout').some(({ mustUndo }) => mustUndo),
           intermittentBackupServers: this.#backupServers.listIntermittentServers(),
           ignoresJournals: this.#clusters.some(
@@ -205,7 +205,7 @@ export class ClusterService {
     return this.#clusters.flatMap(({ settings, features }) => {
       const watch = this.#clients.getWatch(settings.cluster)
       if (watch === undefined) return []
-      const isLeader = this.#deps.gate?.refusal() === undefined
+      const isLeader = this.#deps.gate?.getRefusalReason() === undefined
       return [{ watch, pollMs: settings.pollMs, startMissed: isLeader && features.includes('start-missed') }]
     })
   }
@@ -220,7 +220,7 @@ export class ClusterService {
         const watch = this.#clients.getWatch(settings.cluster)
         if (watch === undefined) return []
         const findHostName = (node: string) => this.findHostName(settings.cluster, node)
-        return [{ watch, journals: features.includes('journals'), findHostName }]
+        return [{ watch, canReadJournals: features.includes('journals'), findHostName }]
       }),
       rebootCallbacks: this.#rebootCallbacks(),
       onNewLines: (key, lines) => {
@@ -229,7 +229,7 @@ export class ClusterService {
         this.#guests.getMonitor(key.cluster)?.processJournalLines(key.node, lines)
       },
       onRecentLines: ({ cluster, node }, lines) => this.#monitor?.processJournalLines(cluster, node, lines),
-      history: (window) => this.#eventsInWindow(window),
+      listEvents: (window) => this.#eventsInWindow(window),
     })
   }
 
@@ -241,8 +241,8 @@ export class ClusterService {
 
   #rebootCallbacks(): RebootReporting {
     return {
-      rebooted: ({ cluster, node, host, verdict, severity, atMs }) => {
-        this.#journalFindings.rebooted({ cluster, node }, verdict, atMs)
+      onReboot: ({ cluster, node, host, verdict, severity, atMs }) => {
+        this.#journalFindings.recordReboot({ cluster, node }, verdict, atMs)
         const sentence = `${verdict.sentence} (${verdict.confidence})`
         this.#deps.dispatch({
           kind: 'noted',
@@ -253,11 +253,14 @@ export class ClusterService {
         })
       },
       onLastRebootLoaded: ({ cluster, node, verdict, atMs }) =>
-        this.#journalFindings.rebooted({ cluster, node }, verdict, atMs),
-      fence: ({ cluster, node }, _host, isFenced, sentence) =>
-        this.#journalFindings.fence({ cluster, node }, isFenced, sentence),
+        this.#journalFindings.recordReboot({ cluster, node }, verdict, atMs),
+      onFenceWarning: ({ cluster, node }, _host, isFenced, sentence) =>
+        this.#journalFindings.setFenceWarning({ cluster, node }, isFenced, sentence),
       onCleanShutdown: ({ cluster, node }, _host, kind, at, isGuess) =>
-        this.#journalFindings.stopped({ cluster, node }, isGuess === true ? { kind, at, isGuess } : { kind, at }),
+        this.#journalFindings.recordCleanStop(
+          { cluster, node },
+          isGuess === true ? { kind, at, isGuess } : { kind, at },
+        ),
       onShutdownEnded: ({ cluster, node }) => this.#journalFindings.onShutdownEnded({ cluster, node }),
     }
   }
@@ -293,12 +296,12 @@ class NodeJournalFindings {
     this.#clock = clock
   }
 
-  fence({ cluster, node }: NodeKey, isFenced: boolean, sentence: string): void {
+  setFenceWarning({ cluster, node }: NodeKey, isFenced: boolean, sentence: string): void {
     const { [node]: _removed, ...others } = this.#fences.get(cluster) ?? {}
     this.#fences.set(cluster, isFenced ? { ...others, [node]: { at: this.#clock.now(), sentence } } : others)
   }
 
-  rebooted({ cluster, node }: NodeKey, verdict: RebootVerdict, atMs: number): void {
+  recordReboot({ cluster, node }: NodeKey, verdict: RebootVerdict, atMs: number): void {
     const now = this.#clock.now()
     const agoMs = Math.max(0, now.wallMs - atMs)
     const at: Instant = { wallMs: atMs, bootId: now.bootId, monoMs: now.monoMs - agoMs }
@@ -312,11 +315,11 @@ class NodeJournalFindings {
     this.#cleanStopsByCluster.set(cluster, others)
   }
 
-  stopped({ cluster, node }: NodeKey, stop: CleanStop): void {
+  recordCleanStop({ cluster, node }: NodeKey, stop: CleanStop): void {
     this.#cleanStopsByCluster.set(cluster, { ...this.#cleanStopsByCluster.get(cluster), [node]: stop })
   }
 
-  of(cluster: string): Omit<ExternalFacts, 'nodesExpectedDown' | 'powerFailure'> {
+  getFacts(cluster: string): Omit<ExternalFacts, 'nodesExpectedDown' | 'powerFailure'> {
     return { imminentFences: this.#fences.get(cluster) ?? {}, reboots: this.#reboots.get(cluster) ?? {} }
   }
 

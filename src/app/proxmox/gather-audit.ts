@@ -90,6 +90,6 @@ function listShutdownStages({ ups }: Configuration, { nodes, ha }: PowerPlanClus
   const stoppedNodes: string[] = []
   return ups?.policy.stages.map(({ name, hosts }) => {
     stoppedNodes.push(...nodes.flatMap(({ node, host }) => (host !== undefined && hosts.includes(host) ? [node] : [])))
-    return { name, stops: [...stoppedNodes], disarmsHa: ha.way !== 'none', why: ha.why }
+    return { name, stoppedNodes: [...stoppedNodes], disarmsHa: ha.way !== 'none', why: ha.why }
   })
 }

@@ -54,7 +54,7 @@ export class GuestService {
     })
   }
 
-  async use(watches: readonly ClusterWatch[]): Promise<void> {
+  async configure(watches: readonly ClusterWatch[]): Promise<void> {
     for (const [watch, { stop }] of this.#runningMonitors) {
       if (watches.includes(watch)) continue
       await stop()
@@ -78,7 +78,7 @@ export class GuestService {
   }
 
   getMonitor(cluster: string): GuestMonitor | undefined {
-    return this.#monitors().find(({ parts: deps }) => deps.watch.cluster === cluster)
+    return this.#monitors().find(({ deps }) => deps.watch.cluster === cluster)
   }
 
   async stop(): Promise<void> {
@@ -104,7 +104,7 @@ export class GuestService {
       guestHost: findHostForGuest(
         configuration().hosts,
         guest,
-        monitor.guestStates.of(guest.id).record.run.answeredAt ?? [],
+        monitor.guestStates.getState(guest.id).record.run.answeredAt ?? [],
       )?.name,
       patching: isPossiblyBeingPatched(patchRuns(), guest, model()),
     })
@@ -121,9 +121,9 @@ export class GuestService {
       recovery: () => configuration().proxmox.find((entry) => entry.cluster === cluster && entry.recover)?.recovery,
       probe: (guest, knownAddresses) => this.#probes.probe(guest, knownAddresses, signal),
       findGlobalHold: (guest) => findGlobalHold(state(), toHoldTarget(guest), clock.now()),
-      act(purpose, guest, change) {
-        const work = { ...change, node: guest.node, vmid: guest.vmid }
-        return clients.actions.perform({ purpose, cluster, work, target: toHoldTarget(guest) }, signal)
+      runAction(purpose, guest, change) {
+        const request = { ...change, node: guest.node, vmid: guest.vmid }
+        return clients.actions.perform({ purpose, cluster, request, target: toHoldTarget(guest) }, signal)
       },
     })
     const runPromise = monitor.run()

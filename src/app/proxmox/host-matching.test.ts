@@ -24,7 +24,7 @@ it('hosts are matched by resolved address, which is kept while DNS is down and u
   for (const expected of ['attic', 'attic', undefined]) {
     await matching.resolve()
     expect(matching.findHostName('home', 'pve2', buildClusterViews())).toBe(expected)
-    await clock.pass(60_000)
+    await clock.advance(60_000)
   }
 })
 
@@ -35,9 +35,9 @@ it('an SSH action for a node goes to its matched host, not to another host with 
     async () => [],
   )
   const inspect = vi.fn<NodeShell['inspect']>()
-  const inner: WritableShell = { cluster: 'home', reaches: (name) => name === 'pve1', inspect, act: vi.fn() }
+  const inner: WritableShell = { cluster: 'home', hasAccess: (name) => name === 'pve1', inspect, runCommand: vi.fn() }
   const shell = withNodeNameLookup(inner, (node) => matching.findHostName('home', node, buildClusterViews()))
-  expect(['pve1', 'pve3'].map((node) => shell.reaches(node))).toEqual([false, true])
+  expect(['pve1', 'pve3'].map((node) => shell.hasAccess(node))).toEqual([false, true])
   void shell.inspect('pve3')
   expect(inspect).toHaveBeenCalledWith('pve1', undefined)
 })

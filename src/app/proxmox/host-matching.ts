@@ -18,7 +18,7 @@ export class HostNodeMatcher {
   readonly #getConfiguration: () => HostsAndClusters
   readonly #lookup: AddressLookup
   readonly #addressesByName = new Map<string, readonly string[]>()
-  #lastResolution: { readonly site: HostsAndClusters; readonly at: Instant } | undefined
+  #lastResolution: { readonly hostsAndClusters: HostsAndClusters; readonly resolvedAt: Instant } | undefined
   #pendingResolution: Promise<void> | undefined
 
   constructor(clock: Pick<Clock, 'now'>, configuration: () => HostsAndClusters, lookup = systemLookup) {
@@ -58,11 +58,12 @@ export class HostNodeMatcher {
 
   /** Resolves the host names unless that was done recently. It never rejects. */
   resolve(): Promise<void> {
-    const [configuration, at] = [this.#getConfiguration(), this.#clock.now()]
+    const [configuration, resolvedAt] = [this.#getConfiguration(), this.#clock.now()]
     const isDue =
-      this.#lastResolution?.site !== configuration || elapsedMs(this.#lastResolution.at, at) >= RESOLVE_INTERVAL_MS
+      this.#lastResolution?.hostsAndClusters !== configuration ||
+      elapsedMs(this.#lastResolution.resolvedAt, resolvedAt) >= RESOLVE_INTERVAL_MS
     if (isDue && this.#pendingResolution === undefined) {
-      this.#lastResolution = { site: configuration, at }
+      this.#lastResolution = { hostsAndClusters: configuration, resolvedAt }
       this.#pendingResolution = this.#resolveHostNames(configuration).finally(() => {
         this.#pendingResolution = undefined
       })

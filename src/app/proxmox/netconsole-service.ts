@@ -22,7 +22,7 @@ export class NetconsoleService {
     this.#deps = deps
   }
 
-  async use({ netconsole, hosts }: Configuration): Promise<void> {
+  async configure({ netconsole, hosts }: Configuration): Promise<void> {
     const hostAddresses = hosts.map(({ name, address }) => ({ name, address }))
     const settingsKey = netconsole === undefined ? '' : JSON.stringify({ ...netconsole, hosts: hostAddresses })
     if (settingsKey === this.#settingsKey) return

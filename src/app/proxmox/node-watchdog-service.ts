@@ -30,12 +30,12 @@ const DISARM_EVENT_CODES = {
 
 /** Disarms and arms the watchdogs of the nodes in the configured clusters, and reports the results. */
 export class NodeWatchdogService {
-  readonly disarms: DisarmService
+  readonly disarmService: DisarmService
   readonly #deps: NodeWatchdogServiceDeps
 
   constructor(deps: NodeWatchdogServiceDeps) {
     this.#deps = deps
-    this.disarms = new DisarmService({
+    this.disarmService = new DisarmService({
       clock: deps.clock,
       store: createDisarmStore(deps),
       watches: deps.watches,
@@ -43,7 +43,7 @@ export class NodeWatchdogService {
       actions: deps.actions,
       state: deps.state,
       report: (_row, sentence, kind) => deps.dispatch({ kind: 'noted', code: DISARM_EVENT_CODES[kind], sentence }),
-      late: (row, sentence) => this.#reportLeftDisarmed(row, sentence),
+      reportRearmOverdue: (row, sentence) => this.#reportLeftDisarmed(row, sentence),
     })
   }
 
@@ -52,8 +52,8 @@ export class NodeWatchdogService {
    * watchdog.
    */
   syncWithLeadership(): void {
-    if (this.#deps.gate?.refusal() === undefined) this.disarms.start()
-    else void this.disarms.stop()
+    if (this.#deps.gate?.getRefusalReason() === undefined) this.disarmService.start()
+    else void this.disarmService.stop()
   }
 
   #reportLeftDisarmed(row: DisarmRow, sentence: string | undefined): void {

@@ -6,13 +6,14 @@ export function createReadingStore(store: Pick<AlertStore, 'transact'>, cluster:
   const lastWrittenJson = new Map<string, string>()
   return {
     load(key) {
-      const result = store.transact((rows) => rows.kept('reading'))
+      const result = store.transact((rows) => rows.listRecords('reading'))
       return result.ok ? result.value.find(([storedKey]) => storedKey === `${cluster}/${key}`)?.[1] : undefined
     },
     save(key, value) {
       const json = JSON.stringify(value)
       if (lastWrittenJson.get(key) === json) return
-      if (store.transact((rows) => rows.keep('reading', `${cluster}/${key}`, value)).ok) lastWrittenJson.set(key, json)
+      if (store.transact((rows) => rows.putRecord('reading', `${cluster}/${key}`, value)).ok)
+        lastWrittenJson.set(key, json)
     },
   }
 }

@@ -117,7 +117,7 @@ export type NodeEndpoint = {
   /** How the certificate is verified: with the cluster's CA, with a public CA, or by a pinned fingerprint. */
   readonly trust: 'ca' | 'public' | { readonly fingerprint: string }
   /** Set if the node could not be reached, in which case `url` and `trust` are untested. */
-  readonly trouble?: string
+  readonly connectionError?: string
 }
 
 /**
@@ -170,7 +170,7 @@ export async function findNodeEndpoint(
   return {
     url: first.url,
     trust: servedCertificate?.isCustom ? { fingerprint: servedCertificate.fingerprint } : 'ca',
-    trouble: error,
+    connectionError: error,
   }
 }
 

@@ -33,7 +33,7 @@ export class Draft {
   readonly #baselineText: string
   readonly #layout: ToStringOptions
   #document: Document
-  #renderCache: { readonly plain: string; readonly text: string } | undefined
+  #renderCache: { readonly rawText: string; readonly text: string } | undefined
 
   constructor(text: string) {
     this.#original = text
@@ -107,8 +107,8 @@ export class Draft {
   text(): string {
     const rendered = this.#document.toString(this.#layout)
     if (rendered === this.#baselineText) return this.#original
-    if (this.#renderCache?.plain !== rendered)
-      this.#renderCache = { plain: rendered, text: this.#withOriginalSpacing(rendered) }
+    if (this.#renderCache?.rawText !== rendered)
+      this.#renderCache = { rawText: rendered, text: this.#withOriginalSpacing(rendered) }
     return this.#renderCache.text
   }
 

@@ -35,14 +35,18 @@ export type InstallationKind = 'service' | 'container' | 'manual'
 
 /** Runs `systemctl VERB` on the service, and reports whether it succeeded. */
 export async function systemctl(verb: 'enable' | 'restart'): Promise<boolean> {
-  const { end } = await runChild({ command: 'systemctl', args: [verb, SYSTEMD_UNIT], timeoutMs: SYSTEMCTL_TIMEOUT_MS })
-  return end.kind === 'exited' && end.exitCode === 0
+  const { termination } = await runChild({
+    command: 'systemctl',
+    args: [verb, SYSTEMD_UNIT],
+    timeoutMs: SYSTEMCTL_TIMEOUT_MS,
+  })
+  return termination.kind === 'exited' && termination.exitCode === 0
 }
 
 /** Determines which configuration file `setup` edits, and checks that editing it is allowed. */
 export function findInstallation(explicitFile: string | undefined, env: NodeJS.ProcessEnv) {
   const located = locateConfigFile(explicitFile, env, existsSync)
-  const found = located.how === 'none' ? undefined : resolve(located.file)
+  const found = located.kind === 'none' ? undefined : resolve(located.file)
   const kind = found === undefined || found === SERVICE_CONFIG_FILE ? detectInstallationKind() : 'manual'
   const file = found ?? (kind === 'manual' ? resolve(DEFAULT_CONFIG_FILES[0]) : SERVICE_CONFIG_FILE)
   if (kind === 'service' && process.geteuid?.() !== 0) {

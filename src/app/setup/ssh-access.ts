@@ -41,9 +41,10 @@ export async function ensureSshKey(
 }
 
 async function sshKeygen(...args: readonly string[]): Promise<Result<{ output: string }>> {
-  const { end, stdout, stderr } = await runChild({ command: 'ssh-keygen', args, timeoutMs: TIMEOUT_MS })
-  if (end.kind === 'exited' && end.exitCode === 0) return { ok: true, output: stdout.trim() }
-  if (end.kind === 'not-started') return { ok: false, sentence: 'ssh-keygen is missing. Install openssh-client.' }
+  const { termination, stdout, stderr } = await runChild({ command: 'ssh-keygen', args, timeoutMs: TIMEOUT_MS })
+  if (termination.kind === 'exited' && termination.exitCode === 0) return { ok: true, output: stdout.trim() }
+  if (termination.kind === 'not-started')
+    return { ok: false, sentence: 'ssh-keygen is missing. Install openssh-client.' }
   return { ok: false, sentence: `ssh-keygen failed: ${stderr.trim()}` }
 }
 

@@ -31,8 +31,8 @@ export function listUpsUnits(host: string, port: number): Promise<NutOutcome<rea
 /** Logs in as a secondary and logs out again, because upsd only checks the password on login. */
 export function testUpsLogin(unit: NutUpsSettings): Promise<NutOutcome<unknown>> {
   return withNutConnection(unit, async (connection) => {
-    const login = await connection.ask('LOGIN', unit.upsName)
-    if (login.ok) await connection.ask('LOGOUT')
+    const login = await connection.sendCommand('LOGIN', unit.upsName)
+    if (login.ok) await connection.sendCommand('LOGOUT')
     return login
   })
 }

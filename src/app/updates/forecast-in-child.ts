@@ -17,6 +17,6 @@ export async function forecastInChildProcess(
 ): Promise<UpdatePlanResult> {
   const limits = { timeoutMs: PLANNING_TIMEOUT_MS, heapMib: MAX_HEAP_MIB, signal }
   const result = await runInSubprocess<UpdateForecast>(CHILD_SCRIPT, input, limits)
-  if (result.ok) return { ok: true, forecast: result.answer }
+  if (result.ok) return { ok: true, forecast: result.response }
   return failure('plan-failed', `Computing the plan ${result.sentence}. Try fewer hosts with --only.`)
 }

@@ -12,16 +12,16 @@ export type UpdateServiceDeps = Pick<
 > & {
   /** Returns the current configuration. */
   readonly configuration: () => Configuration
-  readonly firing: () => readonly Incident[]
+  readonly firingIncidents: () => readonly Incident[]
 }
 
 /** Creates the rolling update loop, and connects it to the firing alerts and the local time. */
-export function createUpdateService({ configuration, firing, ...deps }: UpdateServiceDeps): UpdateLoop {
+export function createUpdateService({ configuration, firingIncidents, ...deps }: UpdateServiceDeps): UpdateLoop {
   return new UpdateLoop({
     forecast: forecastInChildProcess,
     ...deps,
     ownAddresses: listLocalAddresses,
-    blockingAlerts: () => blockingAlerts(configuration().updates?.blockingAlerts ?? [], firing()),
+    blockingAlerts: () => blockingAlerts(configuration().updates?.blockingAlerts ?? [], firingIncidents()),
     minuteOfWeek() {
       const { windows = [], timeZone } = configuration().updates ?? {}
       return minuteOfWeek(deps.clock.now().wallMs, windows.length === 0 ? undefined : (timeZone ?? localTimeZone()))

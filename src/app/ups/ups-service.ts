@@ -53,7 +53,7 @@ export class UpsService {
   }
 
   /** Starts polling, or restarts it if the UPS settings have changed. */
-  async use(ups: UpsConfiguration | undefined): Promise<void> {
+  async configure(ups: UpsConfiguration | undefined): Promise<void> {
     // The key contains references to secrets rather than their values, so rotating a secret does not restart polling.
     const settingsKey = ups === undefined ? '' : JSON.stringify({ units: ups.units, pollMs: ups.pollMs })
     if (settingsKey === this.#settingsKey) return
@@ -87,7 +87,7 @@ export class UpsService {
       command: (name, command) => ups.command(name, command),
       set: (name, variable, value) => ups.set(name, variable, value),
       forceShutdown: (name) => ups.forceShutdown(name),
-      rehearse: () => checkPowerFailurePlan({ clock, state, watches, shells, ups: () => this.#watch, refresh }),
+      checkPlan: () => checkPowerFailurePlan({ clock, state, watches, shells, ups: () => this.#watch, refresh }),
     }
   }
 
@@ -112,7 +112,7 @@ export class UpsService {
       const isOff = outage?.hosts[host]?.step === 'off'
       for (const unit of units) {
         if (isOff) this.#watch?.release(unit, host)
-        else this.#watch?.hold(unit, host)
+        else this.#watch?.holdLogin(unit, host)
       }
     }
   }

@@ -18,13 +18,13 @@ export function usersCommand(cli: Cli): Command {
     .argument('<name>')
     .addOption(roleOption('operator'))
     .action(async (name: string, { role }: { role: Role }) =>
-      cli.end(await (await loadAccountActions()).addUser(cli, name, role)),
+      cli.setExitStatus(await (await loadAccountActions()).addUser(cli, name, role)),
     )
   users
     .command('password')
     .description('set a new password, and log the user out everywhere')
     .argument('<name>')
-    .action(async (name: string) => cli.end(await (await loadAccountActions()).setPassword(cli, name)))
+    .action(async (name: string) => cli.setExitStatus(await (await loadAccountActions()).setPassword(cli, name)))
   return addRemoveAndListCommands(users, cli, 'user')
 }
 
@@ -37,7 +37,7 @@ export function tokensCommand(cli: Cli): Command {
     .addOption(roleOption('viewer'))
     .option('--expires <duration>', 'how long the token is valid, such as 90d; by default it never expires')
     .action(async (name: string, { role, expires }: { role: Role; expires?: string }) =>
-      cli.end(await (await loadAccountActions()).addToken(cli, name, role, expires)),
+      cli.setExitStatus(await (await loadAccountActions()).addToken(cli, name, role, expires)),
     )
   return addRemoveAndListCommands(tokens, cli, 'token')
 }
@@ -47,13 +47,15 @@ function addRemoveAndListCommands(group: Command, cli: Cli, kind: AccountKind): 
     .command('remove')
     .description(`remove a ${kind}, with immediate effect`)
     .argument('<name>')
-    .action(async (name: string) => cli.end(await (await loadAccountActions()).removeAccountByName(cli, kind, name)))
+    .action(async (name: string) =>
+      cli.setExitStatus(await (await loadAccountActions()).removeAccountByName(cli, kind, name)),
+    )
   group
     .command('list')
     .description(`list the ${kind}s and their roles`)
     .option('--json', 'print JSON')
     .action(async ({ json = false }: { json?: boolean }) =>
-      cli.end(await (await loadAccountActions()).printAccounts(cli, kind, json)),
+      cli.setExitStatus(await (await loadAccountActions()).printAccounts(cli, kind, json)),
     )
   return group
 }

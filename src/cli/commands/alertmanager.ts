@@ -29,7 +29,7 @@ export function alertmanagerCommand(cli: Cli): Command {
       'after',
       '\nExamples:\n  proxmox-watchdog alertmanager check /etc/prometheus/alertmanager.yml --probe\n  proxmox-watchdog alertmanager check alertmanager.yml --relay-a http://10.0.0.7:8000 --relay-b http://192.0.2.9:8000',
     )
-    .action(async (file: string, options: Options) => cli.end(await runAlertmanagerCheck(cli, file, options)))
+    .action(async (file: string, options: Options) => cli.setExitStatus(await runAlertmanagerCheck(cli, file, options)))
   return alertmanager
 }
 

@@ -36,7 +36,7 @@ function addListCommands(cli: Cli, alerts: Command): void {
     .option('--json', 'print JSON')
     .action(async (options) => {
       const { listAlerts } = await import('../alerts.ts')
-      cli.end(await listAlerts(cli, options))
+      cli.setExitStatus(await listAlerts(cli, options))
     })
   alerts
     .command('show')
@@ -45,7 +45,7 @@ function addListCommands(cli: Cli, alerts: Command): void {
     .option('--json', 'print JSON')
     .action(async (id: number, options) => {
       const { showAlert } = await import('../alerts.ts')
-      cli.end(await showAlert(cli, id, options))
+      cli.setExitStatus(await showAlert(cli, id, options))
     })
 }
 
@@ -57,7 +57,7 @@ function addAckAndSilenceCommands(cli: Cli, alerts: Command): void {
     .option('--comment <text>', 'a note shown with the alert')
     .action(async (id: number, options) => {
       const { acknowledgeAlert } = await import('../alerts.ts')
-      cli.end(await acknowledgeAlert(cli, id, options))
+      cli.setExitStatus(await acknowledgeAlert(cli, id, options))
     })
   alerts
     .command('silence')
@@ -67,7 +67,7 @@ function addAckAndSilenceCommands(cli: Cli, alerts: Command): void {
     .option('--comment <text>', 'the reason for the silence')
     .action(async (matchers: string[], options) => {
       const { createSilence } = await import('../alerts.ts')
-      cli.end(await createSilence(cli, matchers, options))
+      cli.setExitStatus(await createSilence(cli, matchers, options))
     })
   alerts
     .command('silences')
@@ -75,7 +75,7 @@ function addAckAndSilenceCommands(cli: Cli, alerts: Command): void {
     .option('--json', 'print JSON')
     .action(async (options) => {
       const { listSilences } = await import('../alerts.ts')
-      cli.end(await listSilences(cli, options))
+      cli.setExitStatus(await listSilences(cli, options))
     })
   alerts
     .command('unsilence')
@@ -83,7 +83,7 @@ function addAckAndSilenceCommands(cli: Cli, alerts: Command): void {
     .argument('<id>', 'the ID of the silence', parseId)
     .action(async (id: number) => {
       const { removeSilence } = await import('../alerts.ts')
-      cli.end(await removeSilence(cli, id))
+      cli.setExitStatus(await removeSilence(cli, id))
     })
 }
 
@@ -96,7 +96,7 @@ function addDeadLetterCommands(cli: Cli, alerts: Command): void {
     .option('--json', 'print JSON')
     .action(async (options) => {
       const { listDeadLetters } = await import('../alerts.ts')
-      cli.end(await listDeadLetters(cli, options))
+      cli.setExitStatus(await listDeadLetters(cli, options))
     })
   alerts
     .command('replay')
@@ -106,7 +106,7 @@ function addDeadLetterCommands(cli: Cli, alerts: Command): void {
     .option('--all', 'all dead letters')
     .action(async (ids: readonly number[], options) => {
       const { replayDeadLetters } = await import('../alerts.ts')
-      cli.end(await replayDeadLetters(cli, ids, options))
+      cli.setExitStatus(await replayDeadLetters(cli, ids, options))
     })
 }
 
@@ -118,7 +118,7 @@ function addTestCommands(cli: Cli, alerts: Command): void {
     .option('--json', 'print JSON')
     .action(async (options) => {
       const { testChannels } = await import('../alerts.ts')
-      cli.end(await testChannels(cli, options))
+      cli.setExitStatus(await testChannels(cli, options))
     })
   alerts
     .command('drill')
@@ -127,6 +127,6 @@ function addTestCommands(cli: Cli, alerts: Command): void {
     .option('--json', 'print JSON')
     .action(async (options) => {
       const { runAlertDrill } = await import('../alerts.ts')
-      cli.end(await runAlertDrill(cli, options))
+      cli.setExitStatus(await runAlertDrill(cli, options))
     })
 }

@@ -22,7 +22,7 @@ export function auditCommand(cli: Cli): Command {
     .option('--json', 'print JSON')
     .option('--offline', 'do not contact a running watchdog; audit directly from the configuration')
     .addHelpText('after', EPILOGUE)
-    .action(async (options: Options) => cli.end(await runAudit(cli, options)))
+    .action(async (options: Options) => cli.setExitStatus(await runAudit(cli, options)))
 }
 
 async function runAudit(cli: Cli, options: Options): Promise<Exit> {

@@ -9,7 +9,7 @@ export function backupsCommand(cli: Cli): Command {
     .description('show the last backup of each guest, the backup jobs, and the Backup Servers')
     .option('--json', 'print JSON')
     .addHelpText('after', '\nExamples:\n  proxmox-watchdog backups\n  proxmox-watchdog backups --json')
-    .action(async (options: Options) => cli.end(await showBackups(cli, options)))
+    .action(async (options: Options) => cli.setExitStatus(await showBackups(cli, options)))
 }
 
 async function showBackups(cli: Cli, { json }: Options): Promise<Exit> {

@@ -14,7 +14,9 @@ export function clusterCommand(cli: Cli): Command {
     .option('-w, --watch', 'refresh every second, until Ctrl-C')
     .option('--json', 'print JSON; with --watch, one line per refresh')
     .addHelpText('after', '\nExamples:\n  proxmox-watchdog cluster\n  proxmox-watchdog cluster home --watch')
-    .action(async (name: string | undefined, options: Options) => cli.end(await showClusters(cli, name, options)))
+    .action(async (name: string | undefined, options: Options) =>
+      cli.setExitStatus(await showClusters(cli, name, options)),
+    )
 }
 
 async function showClusters(cli: Cli, name: string | undefined, options: Options): Promise<Exit> {

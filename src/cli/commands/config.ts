@@ -14,21 +14,23 @@ export function configCommand(cli: Cli): Command {
     .argument('[file]', 'the file to check; defaults to --config, or the file that the watchdog would load')
     .option('--strict', 'treat risks and warnings as errors')
     .option('--devices', 'query the power devices for outlet names, states and faults; nothing is switched')
-    .action(async (file: string | undefined, options: CheckOptions) => cli.end(await checkConfig(cli, file, options)))
+    .action(async (file: string | undefined, options: CheckOptions) =>
+      cli.setExitStatus(await checkConfig(cli, file, options)),
+    )
   config
     .command('show')
     .description(
       'print the effective configuration, including the environment and defaults; secret values are not shown',
     )
     .argument('[file]')
-    .action(async (file: string | undefined) => cli.end(await showConfig(cli, file)))
+    .action(async (file: string | undefined) => cli.setExitStatus(await showConfig(cli, file)))
   config
     .command('schema')
     .description('print the JSON Schema of the configuration file, for editors')
     .action(async () => {
       const { renderJsonSchema } = await import('../../app/configuration/render.ts')
       cli.terminal.raw(renderJsonSchema())
-      cli.end('ok')
+      cli.setExitStatus('ok')
     })
   config.addCommand(reloadCommand(cli).description('the same as `proxmox-watchdog reload`'))
   return config
@@ -51,7 +53,7 @@ async function checkConfig(cli: Cli, file: string | undefined, options: CheckOpt
   const { inspectMachine } = await import('../../app/configuration/machine-facts.ts')
   const { configuration, warnings } = loaded
   const { compareOutlets } = await import('../compare-outlets.ts')
-  const { doubts, comparisonErrors } = await compareOutlets(configuration, options.devices === true)
+  const { warnings: doubts, comparisonErrors } = await compareOutlets(configuration, options.devices === true)
   const allRisks = [...doubts, ...findConfigurationRisks(configuration, inspectMachine())]
   const { hosts, powerDevices, references, alerting, mode } = configuration
   const counts = [

@@ -10,7 +10,9 @@ export function devicesCommand(cli: Cli): Command {
     .description('trust a replacement device in place of the original')
     .argument('<device>')
     .option('-y, --yes', 'do not ask for confirmation')
-    .action(async (device: string, options: { yes?: boolean }) => cli.end(await acceptDevice(cli, device, options)))
+    .action(async (device: string, options: { yes?: boolean }) =>
+      cli.setExitStatus(await acceptDevice(cli, device, options)),
+    )
   return devices
 }
 

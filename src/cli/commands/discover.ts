@@ -39,7 +39,7 @@ export function discoverCommand(cli: Cli): Command {
       '\nExamples:\n  proxmox-watchdog discover\n  proxmox-watchdog discover 192.168.1.205\n  proxmox-watchdog discover 192.168.1.206 --driver shelly',
     )
   return addDeviceOptions(discover).action(async (address: string | undefined, options: Options) =>
-    cli.end(await (address === undefined ? searchNetwork(cli, options) : showDevice(cli, address, options))),
+    cli.setExitStatus(await (address === undefined ? searchNetwork(cli, options) : showDevice(cli, address, options))),
   )
 }
 
@@ -64,11 +64,11 @@ async function showDevice(cli: Cli, address: string, options: Options): Promise<
     ),
   )
   const columns = [
-    { title: 'OUTLET', right: identity.outlets.every(({ outlet }) => /^\d+$/.test(outlet)) },
+    { title: 'OUTLET', alignRight: identity.outlets.every(({ outlet }) => /^\d+$/.test(outlet)) },
     ...(setup.label === undefined ? [] : [{ title: 'LABEL' }]),
     { title: 'ALIAS' },
     { title: 'STATE' },
-    { title: 'POWER', right: true },
+    { title: 'POWER', alignRight: true },
   ]
   const rows = identity.outlets.map(({ outlet, alias, state, watts }) => [
     outlet,
@@ -94,7 +94,7 @@ async function searchNetwork(cli: Cli, options: Options): Promise<Exit> {
     terminal.out(JSON.stringify(found.devices, null, 2))
     return 'ok'
   }
-  for (const error of found.troubles) terminal.err(error)
+  for (const error of found.errors) terminal.err(error)
   if (found.devices.length === 0) {
     terminal.out(
       'No power device was found on the local network. Some do not announce themselves: try again with an address and --driver.',
@@ -107,9 +107,9 @@ async function searchNetwork(cli: Cli, options: Options): Promise<Exit> {
     { title: 'ADDRESS' },
     { title: 'DRIVER' },
     { title: 'MODEL' },
-    { title: 'PROTOCOL', spare: 1 },
+    { title: 'PROTOCOL', dropPriority: 1 },
     { title: 'ALIAS' },
-    { title: 'DEVICE ID', spare: 1 },
+    { title: 'DEVICE ID', dropPriority: 1 },
   ]
   const rows = found.devices.map(({ address, driver, model, protocol, alias, deviceId }) => [
     address,

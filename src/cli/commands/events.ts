@@ -33,7 +33,7 @@ export function eventsCommand(cli: Cli): Command {
       'after',
       '\nExamples:\n  proxmox-watchdog events --host pve2 --since 2h\n  proxmox-watchdog events --follow',
     )
-    .action(async (options: Options) => cli.end(await showEvents(cli, options)))
+    .action(async (options: Options) => cli.setExitStatus(await showEvents(cli, options)))
 }
 
 async function showEvents(cli: Cli, options: Options): Promise<Exit> {
@@ -78,10 +78,10 @@ async function followEvents(
   let after = lastEventId ?? (await fetchNewestEventId(client))
   let warned = false
   const handlers = {
-    opened: () => {
+    onOpen: () => {
       warned = false
     },
-    event: (event: Event) => {
+    onEvent: (event: Event) => {
       after = event.id ?? after
       printEvent(event)
     },

@@ -10,7 +10,7 @@ export function explainCommand(cli: Cli): Command {
     .argument('<host>')
     .option('--all', 'list every guard, including those that are not blocking')
     .option('--json', 'print JSON')
-    .action(async (host: string, options: Options) => cli.end(await explainHost(cli, host, options)))
+    .action(async (host: string, options: Options) => cli.setExitStatus(await explainHost(cli, host, options)))
 }
 
 async function explainHost(cli: Cli, host: string, options: Options): Promise<Exit> {

@@ -16,7 +16,7 @@ export function guestWatchdogCommand(cli: Cli): Command {
         const { runGuestWatchdog } = await import('../guest-watchdog.ts')
         // The parent command `guests` also defines --cluster and --json and parses them first, so its options must be
         // included.
-        cli.end(await runGuestWatchdog(cli, verb, guest, self.optsWithGlobals()))
+        cli.setExitStatus(await runGuestWatchdog(cli, verb, guest, self.optsWithGlobals()))
       })
   const osOption = () =>
     new Option('--os <system>', 'print the setup commands for this guest operating system').choices(GUEST_SYSTEMS)

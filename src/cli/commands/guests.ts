@@ -28,7 +28,7 @@ export function guestsCommand(cli: Cli): Command {
       '\nExamples:\n  proxmox-watchdog guests --down\n  proxmox-watchdog guests --node pve2 --tag prod',
     )
     .addCommand(guestWatchdogCommand(cli))
-    .action(async (options: Options) => cli.end(await listGuests(cli, options)))
+    .action(async (options: Options) => cli.setExitStatus(await listGuests(cli, options)))
 }
 
 async function listGuests(cli: Cli, options: Options): Promise<Exit> {
@@ -48,7 +48,7 @@ async function listGuests(cli: Cli, options: Options): Promise<Exit> {
   return 'ok'
 }
 
-type GuestsWithSummary = GuestsResponse & { readonly brief: GuestCountSummary }
+type GuestsWithSummary = GuestsResponse & { readonly guestCounts: GuestCountSummary }
 
 async function fetchGuests(
   client: Client,
@@ -66,8 +66,8 @@ async function fetchGuests(
     failed ?? {
       ok: true,
       value: replies.flatMap((reply, index) => {
-        const brief = selectedClusters[index]?.guests
-        return reply.ok && brief !== undefined ? [{ ...reply.value, brief }] : []
+        const guestCounts = selectedClusters[index]?.guests
+        return reply.ok && guestCounts !== undefined ? [{ ...reply.value, guestCounts }] : []
       }),
     }
   )
@@ -85,7 +85,7 @@ function matchesFilters(guest: Guest, { all, node, tag, down, json }: Options): 
 
 async function printGuests({ terminal }: Cli, clusters: readonly GuestsWithSummary[], options: Options): Promise<void> {
   const { json, node, tag, down } = options
-  const withoutSummaries = clusters.map(({ brief: _, ...cluster }) => cluster)
+  const withoutSummaries = clusters.map(({ guestCounts: _, ...cluster }) => cluster)
   if (json === true) {
     terminal.out(JSON.stringify({ clusters: withoutSummaries }, null, 2))
     return

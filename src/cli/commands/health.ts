@@ -7,7 +7,7 @@ export function healthCommand(cli: Cli): Command {
     .description('check whether the watchdog itself is healthy; exits with 0 only if it is')
     .option('--json', 'print JSON')
     .option('--answers', 'exit with 0 as long as the watchdog responds, since a restart would not fix other problems')
-    .action(async (options: Options) => cli.end(await showHealth(cli, options)))
+    .action(async (options: Options) => cli.setExitStatus(await showHealth(cli, options)))
 }
 
 type Options = { readonly json?: boolean; readonly answers?: boolean }

@@ -42,7 +42,9 @@ export function historyCommand(cli: Cli): Command {
     .addOption(new Option('--ascii', 'draw with plain characters'))
     .addHelpText('after', EXAMPLES)
     .action(async (metric: string | undefined, target: string | undefined, options: Options) =>
-      cli.end(metric === undefined ? listMetrics(cli, options) : await showMetricHistory(cli, metric, target, options)),
+      cli.setExitStatus(
+        metric === undefined ? listMetrics(cli, options) : await showMetricHistory(cli, metric, target, options),
+      ),
     )
 }
 
@@ -96,7 +98,7 @@ async function showMetricHistory(
   }
   const { renderHistory } = await import('../render/history.ts')
   const { createCanvas } = await import('../text/canvas.ts')
-  const plain = options.ascii === true || !(await import('../text/canvas.ts')).supportsBlockCharacters(cli.env)
-  terminal.out(renderHistory(reply.value, { ...createCanvas(terminal), plain, atMs }))
+  const isAscii = options.ascii === true || !(await import('../text/canvas.ts')).supportsBlockCharacters(cli.env)
+  terminal.out(renderHistory(reply.value, { ...createCanvas(terminal), isAscii, atMs }))
   return 'ok'
 }

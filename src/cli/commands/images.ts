@@ -38,7 +38,7 @@ export function imagesCommand(cli: Cli): Command {
       'after',
       "\nExamples:\n  proxmox-watchdog images check kubernetes/ compose.yaml\n  proxmox-watchdog images check --updates --ignore 'registry.lan/*'",
     )
-    .action(async (paths: string[], options: Options) => cli.end(await runImageCheck(cli, paths, options)))
+    .action(async (paths: string[], options: Options) => cli.setExitStatus(await runImageCheck(cli, paths, options)))
   return images
 }
 

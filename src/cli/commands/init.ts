@@ -35,7 +35,7 @@ export function initCommand(cli: Cli): Command {
       '\nFor interactive setup that also covers other features, use `setup` instead.\n\nExamples:\n  proxmox-watchdog init 192.168.1.205 --host pve1=192.168.1.105 --host pve2=192.168.1.106\n  proxmox-watchdog init 192.168.1.206 --driver shelly --host pve1=192.168.1.105@0',
     )
   return addDeviceOptions(init).action(async (address: string, options: Options) =>
-    cli.end(await writeInitialConfiguration(cli, address, options)),
+    cli.setExitStatus(await writeInitialConfiguration(cli, address, options)),
   )
 }
 

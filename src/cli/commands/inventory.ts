@@ -10,7 +10,7 @@ export function inventoryCommand(cli: Cli): Command {
     .description('print the guests as a dynamic inventory for Ansible, grouped by node, tag and kind')
     .option('--list', 'all groups and hosts (the default)')
     .addOption(new Option('--host <name>', 'print the variables for one host').conflicts('list'))
-    .action(async ({ host }: { host?: string }) => cli.end(await printInventory(cli, host)))
+    .action(async ({ host }: { host?: string }) => cli.setExitStatus(await printInventory(cli, host)))
 }
 
 /** Prints the inventory for ansible-core's `script` plugin. `_meta` saves Ansible from making one call per host. */

@@ -50,7 +50,7 @@ export function labCommand(cli: Cli): Command {
     )
     .action(async (options: LabRunOptions) => {
       const stay = options.stay ?? (!options.tour || cli.terminal.canPrompt)
-      cli.end(await startLabRun(cli, { ...options, stay }))
+      cli.setExitStatus(await startLabRun(cli, { ...options, stay }))
     })
   for (const [kind, description] of Object.entries(HOST_FAULT_DESCRIPTIONS)) {
     lab.addCommand(
@@ -58,7 +58,7 @@ export function labCommand(cli: Cli): Command {
         .description(description)
         .argument('<host>', '', lowerCaseName)
         .action(async (host: string) =>
-          cli.end(await sendToLab(cli, { kind: kind as keyof typeof HOST_FAULT_DESCRIPTIONS, host })),
+          cli.setExitStatus(await sendToLab(cli, { kind: kind as keyof typeof HOST_FAULT_DESCRIPTIONS, host })),
         ),
     )
   }
@@ -93,7 +93,7 @@ function stripCommand(cli: Cli): Command {
     .description('disconnect or reconnect the power strip; its outlets keep their state')
     .addArgument(new Argument('<how>').choices(['offline', 'online']))
     .action(async (action: 'offline' | 'online') =>
-      cli.end(await sendToLab(cli, { kind: `strip-${action}`, strip: 'strip' })),
+      cli.setExitStatus(await sendToLab(cli, { kind: `strip-${action}`, strip: 'strip' })),
     )
 }
 
@@ -101,21 +101,23 @@ function gatewayCommand(cli: Cli): Command {
   return new Command('gateway')
     .description('take the network gateway down, or bring it back up')
     .addArgument(new Argument('<how>').choices(['down', 'up']))
-    .action(async (action: 'down' | 'up') => cli.end(await sendToLab(cli, { kind: `gateway-${action}` })))
+    .action(async (action: 'down' | 'up') => cli.setExitStatus(await sendToLab(cli, { kind: `gateway-${action}` })))
 }
 
 function mainsCommand(cli: Cli): Command {
   return new Command('mains')
     .description('cut or restore mains power; the UPS lasts about half an hour')
     .addArgument(new Argument('<how>').choices(['off', 'on']))
-    .action(async (action: 'off' | 'on') => cli.end(await sendToLab(cli, { kind: `mains-${action}` })))
+    .action(async (action: 'off' | 'on') => cli.setExitStatus(await sendToLab(cli, { kind: `mains-${action}` })))
 }
 
 function batteryCommand(cli: Cli): Command {
   return new Command('battery')
     .description('set the battery charge of the UPS')
     .addArgument(new Argument('<percent>').argParser(createIntegerParser(0, 100)))
-    .action(async (percent: number) => cli.end(await sendToLab(cli, { kind: 'set-battery', ups: 'ups', percent })))
+    .action(async (percent: number) =>
+      cli.setExitStatus(await sendToLab(cli, { kind: 'set-battery', ups: 'ups', percent })),
+    )
 }
 
 const UPS_FAULTS = ['no-reply', 'stale', 'driver-gone', 'fsd', 'heard', 'silent'] as const
@@ -125,7 +127,7 @@ function upsCommand(cli: Cli): Command {
     .description('make upsd stop responding, serve stale data, lose its driver, force a shutdown, or recover')
     .addArgument(new Argument('<how>', '`silent` is the former name of `no-reply`').choices(UPS_FAULTS))
     .action(async (action: (typeof UPS_FAULTS)[number]) =>
-      cli.end(await sendToLab(cli, { kind: `ups-${action === 'no-reply' ? 'silent' : action}`, ups: 'ups' })),
+      cli.setExitStatus(await sendToLab(cli, { kind: `ups-${action === 'no-reply' ? 'silent' : action}`, ups: 'ups' })),
     )
 }
 
@@ -133,14 +135,16 @@ function discordCommand(cli: Cli): Command {
   return new Command('discord')
     .description('take the notification channel down, rate-limit it, or bring it back up')
     .addArgument(new Argument('<how>').choices(['down', 'ratelimit', 'up']))
-    .action(async (action: 'down' | 'ratelimit' | 'up') => cli.end(await sendToLab(cli, { kind: `discord-${action}` })))
+    .action(async (action: 'down' | 'ratelimit' | 'up') =>
+      cli.setExitStatus(await sendToLab(cli, { kind: `discord-${action}` })),
+    )
 }
 
 function qdeviceCommand(cli: Cli): Command {
   return new Command('qdevice')
     .description('take the cluster’s QDevice down, or bring it back up')
     .addArgument(new Argument('<how>').choices(['down', 'up']))
-    .action(async (action: 'down' | 'up') => cli.end(await sendToLab(cli, { kind: `qdevice-${action}` })))
+    .action(async (action: 'down' | 'up') => cli.setExitStatus(await sendToLab(cli, { kind: `qdevice-${action}` })))
 }
 
 function storageCommand(cli: Cli): Command {
@@ -149,7 +153,7 @@ function storageCommand(cli: Cli): Command {
     .argument('<storage>', 'local or nas', lowerCaseName)
     .addArgument(new Argument('<how>').choices(['full', 'freed']))
     .action(async (storage: string, action: 'full' | 'freed') =>
-      cli.end(await sendToLab(cli, { kind: `storage-${action}`, storage })),
+      cli.setExitStatus(await sendToLab(cli, { kind: `storage-${action}`, storage })),
     )
 }
 
@@ -162,7 +166,7 @@ function diskCommand(cli: Cli): Command {
     .addArgument(nodeArgument())
     .argument('[disk]', 'sda, sdb or nvme0n1 (default: sdb, or nvme0n1 for wear)', lowerCaseName)
     .action(async (action: 'fail' | 'errors' | 'wear' | 'replace', host: string, disk?: string) =>
-      cli.end(
+      cli.setExitStatus(
         await sendToLab(cli, { kind: `disk-${action}`, host, disk: disk ?? (action === 'wear' ? 'nvme0n1' : 'sdb') }),
       ),
     )
@@ -177,7 +181,7 @@ function poolCommand(cli: Cli): Command {
     .addArgument(nodeArgument())
     .argument('[pool]', 'tank (ZFS) or data (LVM-thin) (default: tank, or data for metadata-full)', lowerCaseName)
     .action(async (action: (typeof POOL_FAULTS)[number], host: string, pool?: string) =>
-      cli.end(
+      cli.setExitStatus(
         await sendToLab(cli, {
           kind: `pool-${action}`,
           host,
@@ -192,7 +196,7 @@ function cephCommand(cli: Cli): Command {
     .description('make Ceph report a warning or an error, mute that check, or make Ceph healthy')
     .addArgument(new Argument('<how>').choices(['warn', 'error', 'mute', 'ok']))
     .action(async (action: 'warn' | 'error' | 'mute' | 'ok') =>
-      cli.end(await sendToLab(cli, { kind: `ceph-${action}` })),
+      cli.setExitStatus(await sendToLab(cli, { kind: `ceph-${action}` })),
     )
 }
 
@@ -203,7 +207,7 @@ function serviceCommand(cli: Cli): Command {
     .addArgument(nodeArgument())
     .argument('[service]', '', lowerCaseName, 'pvescheduler')
     .action(async (action: 'stop' | 'start', host: string, service: string) =>
-      cli.end(await sendToLab(cli, { kind: `service-${action}`, host, service })),
+      cli.setExitStatus(await sendToLab(cli, { kind: `service-${action}`, host, service })),
     )
 }
 
@@ -213,7 +217,7 @@ function memoryCommand(cli: Cli): Command {
     .addArgument(new Argument('<how>').choices(['full', 'freed']))
     .addArgument(nodeArgument())
     .action(async (action: 'full' | 'freed', host: string) =>
-      cli.end(await sendToLab(cli, { kind: `memory-${action}`, host })),
+      cli.setExitStatus(await sendToLab(cli, { kind: `memory-${action}`, host })),
     )
 }
 
@@ -223,7 +227,7 @@ function rootDiskCommand(cli: Cli): Command {
     .addArgument(new Argument('<how>').choices(['full', 'freed']))
     .addArgument(nodeArgument())
     .action(async (action: 'full' | 'freed', host: string) =>
-      cli.end(await sendToLab(cli, { kind: `root-${action}`, host })),
+      cli.setExitStatus(await sendToLab(cli, { kind: `root-${action}`, host })),
     )
 }
 
@@ -233,7 +237,7 @@ function linkCommand(cli: Cli): Command {
     .addArgument(new Argument('<how>').choices(['down', 'flap', 'up']))
     .addArgument(nodeArgument())
     .action(async (action: 'down' | 'flap' | 'up', host: string) =>
-      cli.end(await sendToLab(cli, { kind: `link-${action}`, host })),
+      cli.setExitStatus(await sendToLab(cli, { kind: `link-${action}`, host })),
     )
 }
 
@@ -246,8 +250,10 @@ function guestCommand(cli: Cli): Command {
     .addArgument(new Argument('<how>', '`freeze` simulates an I/O error').choices(GUEST_FAULTS))
     .action(async (guest: string, action: (typeof GUEST_FAULTS)[number]) => {
       if (action !== 'freeze' && action !== 'pause')
-        return cli.end(await sendToLab(cli, { kind: `guest-${action}`, guest }))
-      cli.end(await sendToLab(cli, { kind: 'guest-freeze', guest, state: action === 'pause' ? 'paused' : 'io-error' }))
+        return cli.setExitStatus(await sendToLab(cli, { kind: `guest-${action}`, guest }))
+      cli.setExitStatus(
+        await sendToLab(cli, { kind: 'guest-freeze', guest, state: action === 'pause' ? 'paused' : 'io-error' }),
+      )
     })
 }
 
@@ -258,7 +264,7 @@ function backupCommand(cli: Cli): Command {
     .description('make backups fail, hang, run every five minutes, miss their schedule, omit a guest, or succeed')
     .addArgument(new Argument('<how>').choices(BACKUP_FAULTS))
     .action(async (action: (typeof BACKUP_FAULTS)[number]) =>
-      cli.end(await sendToLab(cli, { kind: `backup-${action}` })),
+      cli.setExitStatus(await sendToLab(cli, { kind: `backup-${action}` })),
     )
 }
 
@@ -268,20 +274,22 @@ function pbsCommand(cli: Cli): Command {
   return new Command('pbs')
     .description('inject a fault into the Backup Server (requires `lab --pbs`), or clear all its faults')
     .addArgument(new Argument('<how>').choices(PBS_FAULTS))
-    .action(async (fault: (typeof PBS_FAULTS)[number]) => cli.end(await sendToLab(cli, { kind: 'pbs', fault })))
+    .action(async (fault: (typeof PBS_FAULTS)[number]) =>
+      cli.setExitStatus(await sendToLab(cli, { kind: 'pbs', fault })),
+    )
 }
 
 function updatesCommand(cli: Cli): Command {
   return new Command('new-updates')
     .description('release a new kernel and a security update for the hosts to install')
-    .action(async () => cli.end(await sendToLab(cli, { kind: 'new-updates' })))
+    .action(async () => cli.setExitStatus(await sendToLab(cli, { kind: 'new-updates' })))
 }
 
 function hangRebootCommand(cli: Cli): Command {
   return new Command('hang-reboot')
     .description('make the next reboot of a host hang until the watchdog power-cycles it')
     .argument('<host>', '', lowerCaseName)
-    .action(async (host: string) => cli.end(await sendToLab(cli, { kind: 'break-boot', host, boots: 1 })))
+    .action(async (host: string) => cli.setExitStatus(await sendToLab(cli, { kind: 'break-boot', host, bootCount: 1 })))
 }
 
 export async function startLabRun(cli: Cli, options: LabRunOptions): Promise<Exit> {

@@ -8,6 +8,6 @@ export function lockoutCommand(cli: Cli): Command {
     .command('clear')
     .description('let the watchdog try again; resets the power cycle count for this outage')
     .argument('<host>')
-    .action(async (host: string) => cli.end(await sendOrder(cli, { order: 'clear-lockout', host })))
+    .action(async (host: string) => cli.setExitStatus(await sendOrder(cli, { order: 'clear-lockout', host })))
   return lockout
 }

@@ -17,7 +17,7 @@ export function maintenanceCommand(cli: Cli): Command {
       'after',
       '\nExamples:\n  proxmox-watchdog maintenance pve3 --for 2h --reason "new disk"\n  proxmox-watchdog maintenance pve3 --end',
     )
-    .action(async (host: string, options: Options) => cli.end(await setMaintenance(cli, host, options)))
+    .action(async (host: string, options: Options) => cli.setExitStatus(await setMaintenance(cli, host, options)))
 }
 
 async function setMaintenance(cli: Cli, host: string, options: Options): Promise<Exit> {

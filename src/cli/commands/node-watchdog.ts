@@ -28,7 +28,9 @@ export function nodeWatchdogCommand(cli: Cli): Command {
     .argument('<node>')
     .option('--cluster <name>', 'the cluster to use, if several have a node with this name')
     .option('--json', 'print JSON')
-    .action(async (node: string, options: StatusOptions) => cli.end(await showWatchdogStatus(cli, node, options)))
+    .action(async (node: string, options: StatusOptions) =>
+      cli.setExitStatus(await showWatchdogStatus(cli, node, options)),
+    )
   command
     .command('disarm')
     .description('temporarily disarm HA in the node’s cluster, or permanently stop the node’s watchdog')
@@ -41,14 +43,14 @@ export function nodeWatchdogCommand(cli: Cli): Command {
     .option('--cluster <name>', 'the cluster to use, if several have a node with this name')
     .option('-y, --yes', 'do not ask for confirmation')
     .addHelpText('after', '\nExample:\n  proxmox-watchdog node-watchdog disarm pve1 --for 2h --reason "new switch"')
-    .action(async (node: string, options: DisarmOptions) => cli.end(await disarmWatchdog(cli, node, options)))
+    .action(async (node: string, options: DisarmOptions) => cli.setExitStatus(await disarmWatchdog(cli, node, options)))
   command
     .command('arm')
     .description('re-arm the node’s watchdog and verify the result')
     .argument('<node>')
     .option('--cluster <name>', 'the cluster to use, if several have a node with this name')
     .action(async (node: string, options: { cluster?: string }) =>
-      cli.end(await armWatchdog(cli, node, options.cluster)),
+      cli.setExitStatus(await armWatchdog(cli, node, options.cluster)),
     )
   return command
 }

@@ -23,7 +23,7 @@ export function nodesCommand(cli: Cli): Command {
       .option('-y, --yes', 'do not ask for confirmation')
       .action(async (names: string[], options: NodesOptions) => {
         const { changeNodes } = await import('../node-package.ts')
-        cli.end(await changeNodes(cli, verb, names, options))
+        cli.setExitStatus(await changeNodes(cli, verb, names, options))
       })
   }
   addSubcommand(
@@ -33,7 +33,7 @@ export function nodesCommand(cli: Cli): Command {
     .option('--json', 'print JSON')
     .action(async (names: string[], options: NodesOptions) => {
       const { showNodes } = await import('../node-package.ts')
-      cli.end(await showNodes(cli, names, options))
+      cli.setExitStatus(await showNodes(cli, names, options))
     })
   return nodes
 }

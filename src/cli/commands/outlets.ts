@@ -26,7 +26,7 @@ export function outletsCommand(cli: Cli): Command {
     .option('--json', 'print JSON')
     .action(async (options: { json?: boolean }) => {
       const { listOutlets } = await import('../outlets/outlets.ts')
-      cli.end(await listOutlets(cli, options))
+      cli.setExitStatus(await listOutlets(cli, options))
     })
   addSwitchCommand(cli, outlets, 'on', 'turn an outlet on, and cancel any request to keep it off')
   addSwitchCommand(cli, outlets, 'off', 'turn an outlet off for a set time or until it is turned on again')
@@ -59,9 +59,9 @@ function addSwitchCommand(cli: Cli, outlets: Command, action: SwitchAction, desc
     .action(async (target: string, options: SwitchOptions & OutletVerifyOptions) => {
       if (options.drain || options.byLoad || options.acceptRisk || options.plan || options.wait === false) {
         const { runOutletVerification } = await import('../outlets/verify.ts')
-        return cli.end(await runOutletVerification(cli, target, options))
+        return cli.setExitStatus(await runOutletVerification(cli, target, options))
       }
       const { switchOutlet } = await import('../outlets/outlets.ts')
-      cli.end(await switchOutlet(cli, action, target, options))
+      cli.setExitStatus(await switchOutlet(cli, action, target, options))
     })
 }

@@ -10,18 +10,18 @@ export function patchingCommand(cli: Cli): Command {
     .command('status', { isDefault: true })
     .description('show the current or last run, guest by guest')
     .option('--json', 'print JSON')
-    .action(async (options: Options) => cli.end(await showPatchRuns(cli, 'status', options)))
+    .action(async (options: Options) => cli.setExitStatus(await showPatchRuns(cli, 'status', options)))
   command
     .command('history')
     .description('list recent runs')
     .option('--json', 'print JSON')
-    .action(async (options: Options) => cli.end(await showPatchRuns(cli, 'history', options)))
+    .action(async (options: Options) => cli.setExitStatus(await showPatchRuns(cli, 'history', options)))
   command
     .command('failed')
     .description('mark an unfinished run as failed; patch-guests calls this if Ansible exits unexpectedly')
     .argument('<run>', 'the ID of the run')
     .argument('<reason>', 'a one-sentence reason to show in the summary')
-    .action(async (run: string, reason: string) => cli.end(await markRunFailed(cli, run, reason)))
+    .action(async (run: string, reason: string) => cli.setExitStatus(await markRunFailed(cli, run, reason)))
   return command
 }
 

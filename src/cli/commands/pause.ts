@@ -16,7 +16,9 @@ export function pauseCommand(cli: Cli): Command {
       'after',
       '\nHosts will still be shut down in a power failure. To delay that shutdown, use `ups postpone`.\n\nExamples:\n  proxmox-watchdog pause --for 2h --reason "moving the rack"\n  proxmox-watchdog pause pve2',
     )
-    .action(async (host: string | undefined, options: Options) => cli.end(await pausePowerCycles(cli, host, options)))
+    .action(async (host: string | undefined, options: Options) =>
+      cli.setExitStatus(await pausePowerCycles(cli, host, options)),
+    )
 }
 
 async function pausePowerCycles(cli: Cli, host: string | undefined, options: Options): Promise<Exit> {

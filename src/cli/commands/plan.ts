@@ -11,7 +11,9 @@ export function planCommand(cli: Cli): Command {
       'after',
       '\nExamples:\n  proxmox-watchdog state export night.json && proxmox-watchdog plan night.json\n  proxmox-watchdog state export | proxmox-watchdog plan -',
     )
-    .action(async (file: string, options: { readonly json?: boolean }) => cli.end(await showPlan(cli, file, options)))
+    .action(async (file: string, options: { readonly json?: boolean }) =>
+      cli.setExitStatus(await showPlan(cli, file, options)),
+    )
 }
 
 async function showPlan(cli: Cli, file: string, { json }: { readonly json?: boolean }): Promise<Exit> {
@@ -21,7 +23,7 @@ async function showPlan(cli: Cli, file: string, { json }: { readonly json?: bool
   if ('sentence' in input) return fail(cli, { exit: 'no', sentence: input.sentence })
   const parsed = parseStateSnapshot(input.value)
   if (!parsed.ok) {
-    const sentence = `${file} is not a state export from this version of the watchdog:\n  ${parsed.sentences.join('\n  ')}`
+    const sentence = `${file} is not a state export from this version of the watchdog:\n  ${parsed.messages.join('\n  ')}`
     return fail(cli, { exit: 'no', sentence })
   }
   const result = previewNextDecision(parsed.snapshot)

@@ -29,14 +29,14 @@ export function proxmoxCommand(cli: Cli): Command {
       'after',
       '\nBy default it grants the features that the configuration needs, or else views, agent and journals.\n\nExamples:\n  proxmox-watchdog proxmox role\n  proxmox-watchdog proxmox role --features views,journals,node-watchdog | ssh root@pve1 sh',
     )
-    .action(async (options: RoleOptions) => cli.end(await printRoleCommands(cli, options)))
+    .action(async (options: RoleOptions) => cli.setExitStatus(await printRoleCommands(cli, options)))
   proxmox
     .command('check')
     .description(
       'check each endpoint of each cluster and each Backup Server, and list missing privileges; exits with 0 if all checks pass',
     )
     .option('--json', 'print JSON')
-    .action(async (options: { json?: boolean }) => cli.end(await checkProxmoxAccess(cli, options)))
+    .action(async (options: { json?: boolean }) => cli.setExitStatus(await checkProxmoxAccess(cli, options)))
   return proxmox
 }
 

@@ -7,7 +7,7 @@ export function reloadCommand(cli: Cli): Command {
     .description(
       'make the running watchdog reload its configuration, and show what took effect and what needs a restart',
     )
-    .action(async () => cli.end(await reload(cli)))
+    .action(async () => cli.setExitStatus(await reload(cli)))
 }
 
 async function reload(cli: Cli): Promise<Exit> {

@@ -6,5 +6,7 @@ export function resumeCommand(cli: Cli): Command {
   return new Command('resume')
     .description('end a pause; without a host, also leave dry-run mode if the watchdog switched to it automatically')
     .argument('[host]', 'a host that was paused individually; omit it to end the global pause')
-    .action(async (host: string | undefined) => cli.end(await sendOrder(cli, { order: 'resume', target: host ?? '*' })))
+    .action(async (host: string | undefined) =>
+      cli.setExitStatus(await sendOrder(cli, { order: 'resume', target: host ?? '*' })),
+    )
 }

@@ -17,7 +17,7 @@ export function runCommand(cli: Cli): Command {
       'after',
       '\nExamples:\n  proxmox-watchdog run --config /etc/proxmox-watchdog/config.yaml\n  proxmox-watchdog run --state-directory ./state     # try it as an ordinary user\n  KASA_IP=192.168.1.205 KASA_USERNAME=me@example.com KASA_PASSWORD=... HOSTS=pve1=192.168.1.105@0 proxmox-watchdog run',
     )
-    .action(async () => cli.end(await run(cli)))
+    .action(async () => cli.setExitStatus(await run(cli)))
 }
 
 export async function run(cli: Cli): Promise<Exit> {

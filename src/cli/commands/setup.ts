@@ -85,6 +85,6 @@ export function setupCommand(cli: Cli): Command {
     const prompts = cli.terminal.canPrompt
       ? (await import('../setup/terminal-prompts.ts')).createTerminalPrompts()
       : undefined
-    cli.end(await runSetup(cli, step, options, prompts))
+    cli.setExitStatus(await runSetup(cli, step, options, prompts))
   })
 }

@@ -15,7 +15,7 @@ export function startCommand(cli: Cli): Command {
       '--strip <kind>',
       'ignore the configuration and start the lab with this kind of power device, such as shelly',
     )
-    .action(async ({ strip }: { strip?: string }) => cli.end(await startWatchdogOrLab(cli, strip)))
+    .action(async ({ strip }: { strip?: string }) => cli.setExitStatus(await startWatchdogOrLab(cli, strip)))
 }
 
 async function startWatchdogOrLab(cli: Cli, strip: string | undefined): Promise<Exit> {

@@ -11,12 +11,12 @@ export function stateCommand(cli: Cli): Command {
     .command('backup')
     .description('save a consistent copy of the running watchdog’s state; the file is written by the watchdog’s user')
     .argument('<file>', 'the file to create')
-    .action(async (file: string) => cli.end(await backUpState(cli, file)))
+    .action(async (file: string) => cli.setExitStatus(await backUpState(cli, file)))
   state
     .command('export')
     .description('write the current state as JSON for `plan FILE`; it contains no secrets')
     .argument('[file]', 'the file to create; by default standard output')
-    .action(async (file: string | undefined) => cli.end(await exportState(cli, file)))
+    .action(async (file: string | undefined) => cli.setExitStatus(await exportState(cli, file)))
   return state
 }
 

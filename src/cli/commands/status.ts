@@ -13,7 +13,7 @@ export function statusCommand(cli: Cli): Command {
       'after',
       '\nExamples:\n  proxmox-watchdog status --watch\n  proxmox-watchdog status --json | jq .hosts[].verdict',
     )
-    .action(async (options: Options) => cli.end(await showStatus(cli, options)))
+    .action(async (options: Options) => cli.setExitStatus(await showStatus(cli, options)))
 }
 
 async function showStatus(cli: Cli, options: Options): Promise<Exit> {

@@ -11,7 +11,7 @@ export function uninstallCheckCommand(cli: Cli): Command {
       'after',
       '\nIf the watchdog is not running, this command checks the saved state and the records of outlets that were turned off.',
     )
-    .action(async () => cli.end(await runUninstallCheck(cli)))
+    .action(async () => cli.setExitStatus(await runUninstallCheck(cli)))
 }
 
 async function runUninstallCheck(cli: Cli): Promise<Exit> {

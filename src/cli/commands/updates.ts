@@ -25,10 +25,10 @@ export function updatesCommand(cli: Cli): Command {
         const only = flags.only?.flatMap((value) => value.split(/[\s,]+/)).filter(Boolean)
         // Reject an empty `--only`, so that an unset variable in a script cannot select every host.
         if (only?.length === 0)
-          return cli.end(fail(cli, { exit: 'usage', sentence: '--only needs at least one host.' }))
+          return cli.setExitStatus(fail(cli, { exit: 'usage', sentence: '--only needs at least one host.' }))
         const [{ resolveClient }, commands] = await Promise.all([import('../client.ts'), import('../updates.ts')])
         const found = await resolveClient(cli)
-        cli.end(found.ok ? await commands[name](cli, found.client, { ...flags, only }) : fail(cli, found))
+        cli.setExitStatus(found.ok ? await commands[name](cli, found.client, { ...flags, only }) : fail(cli, found))
       })
   const addSelectionOptions = (command: Command) =>
     command

@@ -20,12 +20,12 @@ export function upsCommand(cli: Cli): Command {
   rejectUnknownSubcommands(ups, ups.command('status', { isDefault: true }))
     .description('show each UPS and any power failure in progress')
     .option('--json', 'print JSON')
-    .action(async (options: Options) => cli.end(await showUps(cli, options, 'renderUps')))
+    .action(async (options: Options) => cli.setExitStatus(await showUps(cli, options, 'renderUps')))
   ups
     .command('history')
     .description('show the reports of past power failures')
     .option('--json', 'print JSON')
-    .action(async (options: Options) => cli.end(await showUps(cli, options, 'renderUpsHistory')))
+    .action(async (options: Options) => cli.setExitStatus(await showUps(cli, options, 'renderUpsHistory')))
   addPlanCommand(ups, cli)
   addPostponeCommand(ups, cli)
   addRehearseCommand(ups, cli)
@@ -36,7 +36,7 @@ export function upsCommand(cli: Cli): Command {
     .description('poll each UPS now; use this as NOTIFYCMD in upsmon.conf')
     .argument('[message...]', 'the message from upsmon, which is ignored')
     .addHelpText('after', NOTIFY_EPILOGUE)
-    .action(async () => cli.end(await triggerUpsPoll(cli)))
+    .action(async () => cli.setExitStatus(await triggerUpsPoll(cli)))
   return ups
 }
 
@@ -65,7 +65,7 @@ function addPlanCommand(ups: Command, cli: Cli): void {
     .addHelpText('after', PLAN_EPILOGUE)
     .action(async (file: string | undefined, options: PlanOptions) => {
       const { planPowerFailure } = await import('../ups/plan.ts')
-      cli.end(await planPowerFailure(cli, file, options))
+      cli.setExitStatus(await planPowerFailure(cli, file, options))
     })
 }
 
@@ -84,7 +84,7 @@ function addPostponeCommand(ups: Command, cli: Cli): void {
     .addHelpText('after', POSTPONE_EPILOGUE)
     .action(async (text: string) => {
       const delay = await parseDurationOption('ups postpone', text)
-      cli.end(delay.ok ? await sendOrder(cli, { order: 'postpone', forMs: delay.ms }) : fail(cli, delay))
+      cli.setExitStatus(delay.ok ? await sendOrder(cli, { order: 'postpone', forMs: delay.ms }) : fail(cli, delay))
     })
 }
 
@@ -94,7 +94,7 @@ function addRehearseCommand(ups: Command, cli: Cli): void {
     .addHelpText('after', '\nExits with 1 if a check fails.')
     .action(async (options: PlanOptions) => {
       const { rehearsePowerFailure } = await import('../ups/plan.ts')
-      cli.end(await rehearsePowerFailure(cli, options))
+      cli.setExitStatus(await rehearsePowerFailure(cli, options))
     })
 }
 
@@ -108,7 +108,7 @@ function addTestCommand(ups: Command, cli: Cli): void {
     .option('--yes', 'do not ask for confirmation')
     .action(async (name: string | undefined, options: BatteryTestOptions) => {
       const { testBattery } = await import('../ups/control.ts')
-      cli.end(await testBattery(cli, await resolveUpsName(cli, name), options))
+      cli.setExitStatus(await testBattery(cli, await resolveUpsName(cli, name), options))
     })
 }
 
@@ -123,7 +123,7 @@ function addControlCommands(ups: Command, cli: Cli): void {
     .action(async (variable: string, value: string, options: { readonly ups?: string }) => {
       const { setUpsVariable } = await import('../ups/control.ts')
       const ups = await resolveUpsName(cli, options.ups)
-      cli.end(await setUpsVariable(cli, variable, value, { ups }))
+      cli.setExitStatus(await setUpsVariable(cli, variable, value, { ups }))
     })
   ups
     .command('fsd')
@@ -133,7 +133,7 @@ function addControlCommands(ups: Command, cli: Cli): void {
     .addHelpText('after', '\nThe login needs `upsmon primary` or `actions = FSD` in upsd.users.')
     .action(async (name: string | undefined, options: { readonly yes?: boolean }) => {
       const { forceUpsShutdown } = await import('../ups/control.ts')
-      cli.end(await forceUpsShutdown(cli, await resolveUpsName(cli, name), options))
+      cli.setExitStatus(await forceUpsShutdown(cli, await resolveUpsName(cli, name), options))
     })
 }
 

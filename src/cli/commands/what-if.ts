@@ -20,7 +20,9 @@ export function whatIfCommand(cli: Cli): Command {
     .argument('[host]', 'the host to simulate (default: a summary of every host, worst first)')
     .option('--json', 'print JSON')
     .addHelpText('after', EPILOGUE)
-    .action(async (host: string | undefined, options: Options) => cli.end(await showPrediction(cli, host, options)))
+    .action(async (host: string | undefined, options: Options) =>
+      cli.setExitStatus(await showPrediction(cli, host, options)),
+    )
 }
 
 async function showPrediction(cli: Cli, hostName: string | undefined, { json }: Options): Promise<Exit> {

@@ -39,7 +39,9 @@ export function whyCommand(cli: Cli): Command {
     .option('--netconsole <file>', 'with --journal: kernel messages received by netconsole')
     .option('--json', 'print JSON')
     .addHelpText('after', EPILOGUE)
-    .action(async (node: string | undefined, options: Options) => cli.end(await explainReboot(cli, node, options)))
+    .action(async (node: string | undefined, options: Options) =>
+      cli.setExitStatus(await explainReboot(cli, node, options)),
+    )
 }
 
 function parseBootOption(text: string): number {

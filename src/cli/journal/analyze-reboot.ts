@@ -60,8 +60,8 @@ export async function analyzeRebootFiles(
   const verdict = classifyReboot({
     node: name,
     previous: toBootRecord(previous, isKernelOnly || (isLast && journal.isTruncated)),
-    current: nextBootLines && toBootRecord(nextBootLines, true),
-    also: netconsole === undefined ? {} : { netconsole: netconsole.lines },
+    currentBoot: nextBootLines && toBootRecord(nextBootLines, true),
+    external: netconsole === undefined ? {} : { netconsole: netconsole.lines },
   })
   if (next === undefined && verdict.confidence !== 'certain' && isLiveJournal(previous, now)) {
     const sentence = `${displayFileName(files.journal)} contains no reboot: its only boot is still running, and its last line is less than a minute old. Export more of the journal (-S), or the previous boot (journalctl -b -1).`
@@ -128,21 +128,21 @@ async function readJournalFile(file: string, maxBoots = 2): Promise<Result<Journ
     if (line.trim() === '') return
     first ??= line
     last = line
-    collector.take(
+    collector.addLine(
       line.startsWith('lines ') || line.startsWith('(END)') ? line.replace(PAGER_STATUS_PATTERN, '') : line,
     )
   }
   const result = await forEachLine(file, (line) => {
-    for (const text of decoder.take(line)) addLine(text)
+    for (const text of decoder.decodeLine(line)) addLine(text)
   })
   if (!result.ok) return result
   for (const text of decoder.end()) addLine(text)
   const boots = collector.boots.map(parseBoot)
   const lines = boots.flatMap((boot) => (boot.lines.length === 0 ? [] : [boot.lines]))
   const problem =
-    boots.find(({ why }) => why !== undefined)?.why ?? (isChronological(lines) ? undefined : OUT_OF_ORDER_MESSAGE)
+    boots.find(({ error }) => error !== undefined)?.error ?? (isChronological(lines) ? undefined : OUT_OF_ORDER_MESSAGE)
   if (problem === undefined && lines.length > 0) {
-    return { ok: true, boots: lines, isTruncated: result.cut !== '' || MID_FILE_PAGER_PROMPT.test(last.trim()) }
+    return { ok: true, boots: lines, isTruncated: result.partialLine !== '' || MID_FILE_PAGER_PROMPT.test(last.trim()) }
   }
   const contentHint = first === undefined ? 'it is empty' : `it begins with “${truncateForMessage(first)}”`
   return {
@@ -155,10 +155,10 @@ async function readJournalFile(file: string, maxBoots = 2): Promise<Result<Journ
 const STARTS_WITH_TIME = /^.{0,40}?\d\d?[:.h]\d\d[:.m]\d\d/
 
 /**
- * Parses the log lines of one boot, skipping login banners and shell prompts. If the lines are unusable, the `why`
+ * Parses the log lines of one boot, skipping login banners and shell prompts. If the lines are unusable, the `error`
  * field of the result gives the reason.
  */
-function parseBoot(texts: readonly string[]): { readonly lines: readonly JournalLine[]; readonly why?: string } {
+function parseBoot(texts: readonly string[]): { readonly lines: readonly JournalLine[]; readonly error?: string } {
   const lines: JournalLine[] = []
   let unparsedLine: string | undefined
   let unparsedCount = 0
@@ -176,12 +176,12 @@ function parseBoot(texts: readonly string[]): { readonly lines: readonly Journal
     }
   }
   if (unparsedLine !== undefined && unparsedCount > lines.length / 10) {
-    return { lines, why: `lines in an unknown format, such as “${truncateForMessage(unparsedLine)}”` }
+    return { lines, error: `lines in an unknown format, such as “${truncateForMessage(unparsedLine)}”` }
   }
   if (isTruncatedByPager(lines)) {
-    return { lines, why: 'lines that a pager cut off at the right edge (use --no-pager)' }
+    return { lines, error: 'lines that a pager cut off at the right edge (use --no-pager)' }
   }
-  if (netBackwardSteps > 2) return { lines, why: 'lines in reverse order (journalctl -r)' }
+  if (netBackwardSteps > 2) return { lines, error: 'lines in reverse order (journalctl -r)' }
   return { lines }
 }
 
@@ -226,15 +226,15 @@ async function readLastLines(file: string): Promise<Result<{ lines: readonly str
   return result.ok ? { ok: true, lines } : result
 }
 
-/** Calls `take` for each line of a file, and returns any text after the last newline as `cut`. */
-async function forEachLine(file: string, onLine: (line: string) => void): Promise<Result<{ cut: string }>> {
-  let cut = ''
+/** Calls `take` for each line of a file, and returns any text after the last newline as `partialLine`. */
+async function forEachLine(file: string, onLine: (line: string) => void): Promise<Result<{ partialLine: string }>> {
+  let partialLine = ''
   try {
     const onEnd = (rest: string) => {
-      cut = rest
+      partialLine = rest
     }
     for await (const lines of readRawLines(file, onEnd)) for (const line of lines) onLine(line)
-    return { ok: true, cut }
+    return { ok: true, partialLine }
   } catch (error) {
     if (error instanceof BinaryFileError) return { ok: false, sentence: `${displayFileName(file)} ${error.message}` }
     const code = (error as NodeJS.ErrnoException).code ?? 'unknown'

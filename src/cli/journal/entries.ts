@@ -35,7 +35,7 @@ export class JournalEntryDecoder {
   #pendingBinaryField: { readonly name: string; text: string } | undefined
   #bootId: string | undefined
 
-  take(line: string): readonly string[] {
+  decodeLine(line: string): readonly string[] {
     if (this.#pendingBinaryField !== undefined) return this.#readBinaryField(line, this.#pendingBinaryField)
     const text = line.endsWith('\r') ? line.slice(0, -1) : line
     if (this.#pendingJsonLines !== undefined) return this.#readJsonLine(text, this.#pendingJsonLines)

@@ -19,7 +19,7 @@ const MAX_IDLE_POLLS = 20
 
 export type TrackedSwitchRequest = {
   readonly subject: SwitchTarget
-  readonly wanted: SwitchAction
+  readonly action: SwitchAction
   readonly operation: string | undefined
   /** The ID of the last event before the power request. Only later events can belong to the request. */
   readonly afterId: number
@@ -32,7 +32,7 @@ export type TrackedSwitchRequest = {
 export async function followSwitchRequest(cli: Cli, client: Client, request: TrackedSwitchRequest): Promise<Exit> {
   const signal = interruptSignal()
   const view = new ProgressView(cli)
-  const progress = new SwitchProgress(request.subject, request.wanted, request.operation)
+  const progress = new SwitchProgress(request.subject, request.action, request.operation)
   let afterId = request.afterId
   let idlePolls = 0
   while (!signal.aborted) {
@@ -43,7 +43,7 @@ export async function followSwitchRequest(cli: Cli, client: Client, request: Tra
       view.markReachable()
       for (const event of history) {
         afterId = Math.max(afterId, event.id ?? 0)
-        if (progress.take(event)) view.report(event.at, event.severity, event.sentence)
+        if (progress.handleEvent(event)) view.report(event.at, event.severity, event.sentence)
       }
       const operation = status.operations.find((candidate) => affectsTarget(candidate, request.subject))
       if (operation !== undefined) progress.trackOperation(operation.id)
@@ -52,7 +52,7 @@ export async function followSwitchRequest(cli: Cli, client: Client, request: Tra
       idlePolls = operation === undefined && !verifying ? idlePolls + 1 : 0
       if (idlePolls > IDLE_POLLS_UNTIL_DONE && isInRequestedState(status, request)) return view.end('ok')
       if (idlePolls > MAX_IDLE_POLLS)
-        return fail(cli, { exit: 'unknownOutcome', sentence: view.lost(request.subject.target) })
+        return fail(cli, { exit: 'unknownOutcome', sentence: view.formatMissingResult(request.subject.target) })
       view.wait(
         operation === undefined
           ? verifying
@@ -81,16 +81,16 @@ async function pollStatusAndEvents(client: Client, after: number) {
   return [status.value, history.ok ? history.value.events : undefined] as const
 }
 
-function isVerifying(status: Status, { wanted, subject }: TrackedSwitchRequest): boolean {
-  if (wanted !== 'verify') return false
+function isVerifying(status: Status, { action, subject }: TrackedSwitchRequest): boolean {
+  if (action !== 'verify') return false
   return status.hosts.find(({ name }) => name === subject.host)?.mapping.verifying !== undefined
 }
 
 /** Reports whether the outlets are already in the requested state, in which case no power operation is started. */
-function isInRequestedState(status: Status, { wanted, subject }: TrackedSwitchRequest): boolean {
-  if (wanted !== 'on' && wanted !== 'off') return false
+function isInRequestedState(status: Status, { action, subject }: TrackedSwitchRequest): boolean {
+  if (action !== 'on' && action !== 'off') return false
   const outlets = (findSwitchTarget(status, subject.target)?.outlets ?? []).filter(({ level }) => (level ?? 0) === 0)
-  return outlets.length > 0 && outlets.every(({ state }) => state === wanted)
+  return outlets.length > 0 && outlets.every(({ state }) => state === action)
 }
 
 /**
@@ -139,7 +139,7 @@ class ProgressView {
     return exit
   }
 
-  lost(target: string): string {
+  formatMissingResult(target: string): string {
     this.clear()
     return `No power operation is running for ${target}, and no result was reported. Check \`proxmox-watchdog status\`.`
   }

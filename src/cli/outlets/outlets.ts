@@ -75,7 +75,7 @@ export async function switchOutlet(
   cli.terminal.out(reply.value.sentence)
   return followSwitchRequest(cli, client, {
     subject: switchTarget,
-    wanted: action,
+    action,
     operation: reply.value.operation,
     afterId: afterId.value,
   })

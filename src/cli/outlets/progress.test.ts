@@ -19,7 +19,7 @@ function exitAfter(
   operation: string | undefined = 'plan-1',
 ) {
   const progress = new SwitchProgress(subject, wanted, operation)
-  for (const code of codes) progress.take(event(code))
+  for (const code of codes) progress.handleEvent(event(code))
   return progress.exit
 }
 
@@ -48,8 +48,8 @@ describe('Progress', () => {
 
   it('Progress ignores the events of other hosts and operations', () => {
     const progress = new SwitchProgress(subject, 'cycle', 'plan-1')
-    expect(progress.take(event('cycle-done', { host: 'pve2', operation: 'plan-2' }))).toBe(false)
-    expect(progress.take(event('storm', { host: undefined, operation: undefined }))).toBe(false)
+    expect(progress.handleEvent(event('cycle-done', { host: 'pve2', operation: 'plan-2' }))).toBe(false)
+    expect(progress.handleEvent(event('storm', { host: undefined, operation: undefined }))).toBe(false)
     expect(progress.exit).toBeUndefined()
   })
 })

@@ -89,7 +89,7 @@ export class SwitchProgress {
   }
 
   /** Processes an event, and returns true if it belongs to the request and should be printed. */
-  take(event: Event): boolean {
+  handleEvent(event: Event): boolean {
     if (
       event.code === 'cycle-planned' &&
       matchesTarget(event.host, this.#switchTarget) &&

@@ -44,7 +44,7 @@ export function renderAlertmanagerReport(report: AlertmanagerReport, deadMan: st
 }
 
 function findingLines(finding: FindingWithPosition, file: string, { paint, columns }: Canvas): string[] {
-  const { severity, code, line, column, sentence, why, remedy } = finding
+  const { severity, code, line, column, sentence, impact, remedy } = finding
   const location = line === undefined ? sanitizeLine(file) : `${sanitizeLine(file)}:${line}:${column}`
   return [
     wrap(
@@ -52,7 +52,7 @@ function findingLines(finding: FindingWithPosition, file: string, { paint, colum
       columns,
       '  ',
     ),
-    wrap(`  Why: ${sanitizeLine(why)}`, columns, '       '),
+    wrap(`  Why: ${sanitizeLine(impact)}`, columns, '       '),
     wrap(`  Do:  ${sanitizeLine(remedy)}`, columns, '       '),
   ]
 }
@@ -81,14 +81,14 @@ export function alertmanagerReportToJson({ file, findings, deadMan, critical, re
   return withBothNames('alertmanager check --json', {
     file,
     ok: findings.every(({ severity }) => severity !== 'error'),
-    findings: findings.map(({ code, severity, line, column, path, sentence, why, remedy }) => ({
+    findings: findings.map(({ code, severity, line, column, path, sentence, impact, remedy }) => ({
       code,
       severity,
       line,
       column,
       path: formatPath(path),
       sentence,
-      why,
+      why: impact,
       remedy,
     })),
     routes: { deadMan, critical },

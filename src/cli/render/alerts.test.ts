@@ -34,7 +34,8 @@ afterAll(() => {
 const paint = createPainter(false)
 const golden = (name: string) => new URL(`../../../test/golden/cli/${name}.txt`, import.meta.url).pathname
 const alerting = alertingWithProblems()
-const report = (id: number) => (on: Canvas) => renderAlert(toAlertReport(alerting.show(id) as IncidentDetail, NOON), on)
+const report = (id: number) => (on: Canvas) =>
+  renderAlert(toAlertReport(alerting.getIncident(id) as IncidentDetail, NOON), on)
 const canvas = { paint, columns: 0 }
 const lines = (all: readonly string[]) => all.join('\n')
 
@@ -123,7 +124,7 @@ describe('rendering of alerts', () => {
       incident: hostile,
       timeline: [{ incident: 1, atMs: NOON.wallMs, kind: 'fired' as const, sentence: evil }],
       deliveries: [sent],
-      folded: 0,
+      inhibitedCount: 0,
     }
     const silence = { id: 1, matchers: [evil], startsMs: 0, endsMs: NOON.wallMs, by: evil, comment: evil }
     const texts = [

@@ -25,10 +25,10 @@ const ALERT_STYLE: Readonly<Record<Alert['severity'], Style | undefined>> = {
 const MAX_SUMMARY_LENGTH = 100
 
 const COLUMNS = [
-  { title: 'ID', right: true },
+  { title: 'ID', alignRight: true },
   { title: 'SEVERITY' },
-  { title: 'STATE', spare: 1 },
-  { title: 'AGE', right: true },
+  { title: 'STATE', dropPriority: 1 },
+  { title: 'AGE', alignRight: true },
   { title: 'ALERT' },
   { title: 'SUMMARY', isFreeText: true },
   { title: 'REMARKS', isFreeText: true },
@@ -123,11 +123,11 @@ const DELIVERY_STATE_STYLE: Readonly<Record<Delivery['state'], Style | undefined
 export function deliveriesTable(deliveries: readonly Delivery[], canvas: Canvas): string[] {
   const columns = [
     { title: 'CHANNEL' },
-    { title: 'RECEIVER', spare: 3 },
-    { title: 'STEP', right: true, spare: 4 },
+    { title: 'RECEIVER', dropPriority: 3 },
+    { title: 'STEP', alignRight: true, dropPriority: 4 },
     { title: 'STATE' },
-    { title: 'AGE', right: true },
-    { title: 'TRIES', right: true, spare: 2 },
+    { title: 'AGE', alignRight: true },
+    { title: 'TRIES', alignRight: true, dropPriority: 2 },
     { title: 'REMARKS', isFreeText: true },
   ]
   const rows = deliveries.map((delivery): Cell[] => [
@@ -145,12 +145,12 @@ export function deliveriesTable(deliveries: readonly Delivery[], canvas: Canvas)
 /** Renders the dead letters with the IDs that `alerts replay` accepts. */
 export function deadLettersTable(deliveries: readonly Delivery[], canvas: Canvas): string[] {
   const columns = [
-    { title: 'ID', right: true },
+    { title: 'ID', alignRight: true },
     { title: 'CHANNEL' },
-    { title: 'RECEIVER', spare: 3 },
+    { title: 'RECEIVER', dropPriority: 3 },
     { title: 'SEVERITY' },
-    { title: 'AGE', right: true },
-    { title: 'TRIES', right: true, spare: 2 },
+    { title: 'AGE', alignRight: true },
+    { title: 'TRIES', alignRight: true, dropPriority: 2 },
     { title: 'REASON', isFreeText: true },
   ]
   const rows = deliveries.map((delivery): Cell[] => [
@@ -170,10 +170,10 @@ const MAX_MATCHERS_LENGTH = 80
 /** Renders the silences with the IDs that `alerts unsilence` accepts. */
 export function silencesTable(silences: readonly Silence[], canvas: Canvas): string[] {
   const columns = [
-    { title: 'ID', right: true },
+    { title: 'ID', alignRight: true },
     { title: 'MATCHES' },
     { title: 'ENDS' },
-    { title: 'BY', spare: 1 },
+    { title: 'BY', dropPriority: 1 },
     { title: 'COMMENT', isFreeText: true },
   ]
   const rows = silences.map(({ id, matchers, ends, by, comment }): Cell[] => [
@@ -194,7 +194,7 @@ export function drillResultsTable(results: readonly DrillChannelResult[], canvas
   const columns = [
     { title: 'CHANNEL' },
     { title: 'RESULT' },
-    { title: 'LATENCY', right: true },
+    { title: 'LATENCY', alignRight: true },
     { title: 'PROOF' },
     { title: 'REMARKS', isFreeText: true },
   ]

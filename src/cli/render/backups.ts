@@ -9,24 +9,24 @@ import { type Cell, renderTable } from '../text/table.ts'
 
 const GUEST_COLUMNS = [
   { title: 'GUEST' },
-  { title: 'CLUSTER', spare: 2 },
-  { title: 'NODE', spare: 1 },
+  { title: 'CLUSTER', dropPriority: 2 },
+  { title: 'NODE', dropPriority: 1 },
   { title: 'STATE' },
-  { title: 'LAST GOOD', right: true },
-  { title: 'NEXT', right: true, spare: 3 },
-  { title: 'STORAGE', spare: 4 },
+  { title: 'LAST GOOD', alignRight: true },
+  { title: 'NEXT', alignRight: true, dropPriority: 3 },
+  { title: 'STORAGE', dropPriority: 4 },
   { title: 'REMARKS', isFreeText: true },
 ] as const
 
 const JOB_COLUMNS = [
   { title: 'JOB' },
-  { title: 'CLUSTER', spare: 2 },
+  { title: 'CLUSTER', dropPriority: 2 },
   { title: 'SCHEDULE' },
-  { title: 'STORAGE', spare: 1 },
-  { title: 'GUESTS', right: true, spare: 4 },
+  { title: 'STORAGE', dropPriority: 1 },
+  { title: 'GUESTS', alignRight: true, dropPriority: 4 },
   { title: 'STATE' },
-  { title: 'LAST RUN', right: true },
-  { title: 'NEXT', right: true, spare: 3 },
+  { title: 'LAST RUN', alignRight: true },
+  { title: 'NEXT', alignRight: true, dropPriority: 3 },
 ] as const
 
 const TONE_STYLES = { ok: 'green', warning: 'yellow', dim: 'dim' } as const
@@ -99,7 +99,7 @@ function serverSection(check: CheckResult, canvas: Canvas): string[] {
   const labels = [...new Set(rows.flatMap(({ values }) => values.map(({ label }) => label)))]
   const columns = ['NAME', 'STATE', ...labels].map((label, index) => ({
     title: label.toUpperCase(),
-    ...(index > 2 && { spare: index }),
+    ...(index > 2 && { dropPriority: index }),
   }))
   const cells = rows.map((row): Cell[] => [
     row.name,

@@ -27,7 +27,10 @@ const screen = (views: ClusterViews) => (canvas: Canvas) =>
   renderCluster(clusterSchema.parse(toClusterView(buildClusterModel(views, NOON))), canvas)
 const guestList = (views: ClusterViews) => (canvas: Canvas) => {
   const model = buildClusterModel(views, NOON)
-  return renderGuests([{ ...guestsSchema.parse(toGuestsView(model)), brief: summarizeGuestCounts(model) }], canvas)
+  return renderGuests(
+    [{ ...guestsSchema.parse(toGuestsView(model)), guestCounts: summarizeGuestCounts(model) }],
+    canvas,
+  )
 }
 
 /** Only pve3 responds, and it has no quorum. */

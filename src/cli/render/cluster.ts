@@ -92,14 +92,14 @@ function titledSection(title: string, lines: readonly string[], paint: Paint): s
 const COLUMNS = [
   { title: 'NODE' },
   { title: 'STATE' },
-  { title: 'SEEN BY', spare: 8 },
-  { title: 'OWN VIEW', spare: 7 },
-  { title: 'UPTIME', right: true, spare: 3 },
-  { title: 'VERSION', spare: 5 },
-  { title: 'CPU', right: true, spare: 1 },
-  { title: 'MEMORY', right: true, spare: 2 },
-  { title: 'ROOT', right: true, spare: 4 },
-  { title: 'LRM', spare: 6 },
+  { title: 'SEEN BY', dropPriority: 8 },
+  { title: 'OWN VIEW', dropPriority: 7 },
+  { title: 'UPTIME', alignRight: true, dropPriority: 3 },
+  { title: 'VERSION', dropPriority: 5 },
+  { title: 'CPU', alignRight: true, dropPriority: 1 },
+  { title: 'MEMORY', alignRight: true, dropPriority: 2 },
+  { title: 'ROOT', alignRight: true, dropPriority: 4 },
+  { title: 'LRM', dropPriority: 6 },
   { title: 'REMARKS', isFreeText: true },
 ] as const
 
@@ -186,10 +186,10 @@ function storageTable({ storages }: Cluster, canvas: Canvas): string[] {
   const columns = [
     { title: 'STORAGE' },
     { title: 'NODE' },
-    { title: 'TYPE', spare: 2 },
+    { title: 'TYPE', dropPriority: 2 },
     { title: 'STATE' },
-    { title: 'USED', right: true, spare: 1 },
-    { title: '', right: true },
+    { title: 'USED', alignRight: true, dropPriority: 1 },
+    { title: '', alignRight: true },
   ]
   const groups = Map.groupBy(storages, ({ storage, node, shared }) => (shared ? storage : `${storage}\n${node}`))
   const hasInactiveNode = (group: readonly ClusterStorage[]) => group.some(({ active }) => active !== true)
@@ -266,8 +266,8 @@ function taskTable({ tasks }: Cluster, canvas: Canvas): string[] {
     { title: 'NODE' },
     { title: 'TASK' },
     { title: 'ABOUT' },
-    { title: 'BY', spare: 1 },
-    { title: 'FOR', right: true },
+    { title: 'BY', dropPriority: 1 },
+    { title: 'FOR', alignRight: true },
   ]
   const rows = tasks.map(({ node, type, id, user, started }) => [
     node,

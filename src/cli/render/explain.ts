@@ -69,8 +69,8 @@ function probeResultLines({ host }: HostReport, canvas: Canvas): string[] {
   const columns = [
     { title: 'PROBE' },
     { title: 'RESULT' },
-    { title: 'PROVES', spare: 2 },
-    { title: 'CHECKED', right: true, spare: 1 },
+    { title: 'PROVES', dropPriority: 2 },
+    { title: 'CHECKED', alignRight: true, dropPriority: 1 },
     { title: 'DETAIL', isFreeText: true },
   ]
   const rows = host.probes.map(({ name, says, detail, proves, asked }) => [

@@ -11,11 +11,11 @@ const COLUMNS = [
   { title: 'NAME' },
   { title: 'NODE' },
   { title: 'STATE' },
-  { title: 'UPTIME', right: true, spare: 3 },
-  { title: 'CPU', right: true, spare: 1 },
-  { title: 'MEMORY', right: true, spare: 2 },
-  { title: 'HA', spare: 4 },
-  { title: 'TAGS', spare: 5 },
+  { title: 'UPTIME', alignRight: true, dropPriority: 3 },
+  { title: 'CPU', alignRight: true, dropPriority: 1 },
+  { title: 'MEMORY', alignRight: true, dropPriority: 2 },
+  { title: 'HA', dropPriority: 4 },
+  { title: 'TAGS', dropPriority: 5 },
   { title: 'REMARKS', isFreeText: true },
 ] as const
 
@@ -76,11 +76,11 @@ function guestNotes(guest: Guest): string[] {
 
 /** Renders each cluster's guests with the same counts as the `cluster` command, and warns if the data is stale. */
 export function renderGuests(
-  clusters: readonly (GuestsResponse & { readonly brief?: GuestCountSummary | undefined })[],
+  clusters: readonly (GuestsResponse & { readonly guestCounts?: GuestCountSummary | undefined })[],
   canvas: Canvas,
 ): string {
   const { paint, columns } = canvas
-  const sections = clusters.map(({ cluster, trusted, guests, brief }) => [
+  const sections = clusters.map(({ cluster, trusted, guests, guestCounts }) => [
     ...(trusted
       ? []
       : [
@@ -89,13 +89,13 @@ export function renderGuests(
             wrap(`No node of cluster ${cluster} reports quorum. This is the last known state.`, columns, '  '),
           ),
         ]),
-    ...(brief === undefined
+    ...(guestCounts === undefined
       ? clusters.length > 1
         ? [paint('bold', sanitizeLine(`Cluster ${cluster}`))]
         : []
       : [
           wrap(
-            `${paint('bold', sanitizeLine(`Cluster ${cluster}`))}: ${formatGuestCounts(brief, paint)}`,
+            `${paint('bold', sanitizeLine(`Cluster ${cluster}`))}: ${formatGuestCounts(guestCounts, paint)}`,
             columns,
             '  ',
           ),

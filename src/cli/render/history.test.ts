@@ -18,7 +18,7 @@ const paint = createPainter(false)
 const golden = (name: string) => new URL(`../../../test/golden/cli/${name}.txt`, import.meta.url).pathname
 const NOW_S = NOON.wallMs / 1000
 const draw = (history: History, over: Partial<HistoryCanvas> = {}) =>
-  renderHistory(historySchema.parse(history), { paint, columns: 0, plain: false, ...over })
+  renderHistory(historySchema.parse(history), { paint, columns: 0, isAscii: false, ...over })
 
 type Wave = (index: number) => number | null
 
@@ -76,7 +76,10 @@ describe('history charts', () => {
   it.each([
     ['history-cpu', () => draw(history())],
     ['history-cpu-at', () => draw(history(), { atMs: NOON.wallMs - 25 * 60_000 })],
-    ['history-cpu-plain-narrow', () => draw(history(), { plain: true, columns: 40, atMs: NOON.wallMs - 25 * 60_000 })],
+    [
+      'history-cpu-plain-narrow',
+      () => draw(history(), { isAscii: true, columns: 40, atMs: NOON.wallMs - 25 * 60_000 }),
+    ],
     ['history-net', () => draw(network(), { columns: 100 })],
     ['history-load-week', () => draw(week())],
   ])('the chart %s matches its golden file', async (name, text) => {
@@ -102,7 +105,7 @@ describe('history charts', () => {
   })
 
   it('a plain chart contains only ASCII', () => {
-    const text = draw(network(), { plain: true, atMs: NOON.wallMs - 60_000 })
+    const text = draw(network(), { isAscii: true, atMs: NOON.wallMs - 60_000 })
     // biome-ignore lint/suspicious/noControlCharactersInRegex: the range is that of ASCII
     expect(text).toMatch(/^[\x00-\x7f]*$/)
   })

@@ -14,7 +14,7 @@ import { sanitizeLine } from '../text/paint.ts'
 
 export type HistoryCanvas = Canvas & {
   /** If true, the chart is drawn in ASCII instead of block characters. */
-  readonly plain: boolean
+  readonly isAscii: boolean
   /** The time given with `--at`. */
   readonly atMs?: number
 }
@@ -112,7 +112,7 @@ const DAY_MS = 86_400_000
  * Draws the chart of one series, with the scale on the left, the time axis below and a marker at the requested time.
  */
 function drawSeriesChart(history: History, line: HistorySeriesResponse, canvas: HistoryCanvas): string[] {
-  const { paint, plain, columns, atMs } = canvas
+  const { paint, isAscii, columns, atMs } = canvas
   if (line.max === undefined || history.resolutionS === null) return []
   const axisMaximum = niceAxisMaximum(line.max, line.unit)
   const axisLabels = [
@@ -127,8 +127,8 @@ function drawSeriesChart(history: History, line: HistorySeriesResponse, canvas: 
   const samples = line.points.map(({ timeS, value }) => (value === null ? { timeS } : { timeS, value }))
   const values = chartColumnValues(samples, { fromS, toS, stepS: history.resolutionS }, width)
   const height = history.lines.length > 1 ? COMPACT_CHART_HEIGHT : CHART_HEIGHT
-  const rows = renderChartRows(values, axisMaximum, height, plain ? ASCII_CHARACTERS : BLOCK_CHARACTERS)
-  const [tick, corner, floor] = plain ? ['|', '+', '-'] : ['┤', '└', '─']
+  const rows = renderChartRows(values, axisMaximum, height, isAscii ? ASCII_CHARACTERS : BLOCK_CHARACTERS)
+  const [tick, corner, floor] = isAscii ? ['|', '+', '-'] : ['┤', '└', '─']
   const plotLines = rows.map((row, index) => {
     const label = index === 0 ? axisLabels[0] : index === Math.floor(height / 2) ? axisLabels[1] : ''
     return `${paint('dim', `${(label ?? '').padStart(margin)} ${tick}`)}${paint('cyan', row.trimEnd())}`
@@ -137,7 +137,7 @@ function drawSeriesChart(history: History, line: HistorySeriesResponse, canvas: 
   return [
     ...plotLines,
     paint('dim', `${(axisLabels[2] ?? '').padStart(margin)} ${corner}${floor.repeat(width)}`),
-    ...(atMs === undefined ? [] : [`${indent}${timeMarkerLine(atMs / 1000, fromS, toS, width, plain)}`]),
+    ...(atMs === undefined ? [] : [`${indent}${timeMarkerLine(atMs / 1000, fromS, toS, width, isAscii)}`]),
     paint('dim', `${indent}${timeAxis(fromS * 1000, toS * 1000, width)}`.trimEnd()),
   ]
 }

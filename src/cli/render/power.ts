@@ -16,12 +16,12 @@ export function renderOutletTable(outlets: readonly Outlet[], canvas: Canvas): s
   const columns = [
     { title: 'OUTLET' },
     { title: 'HOST' },
-    { title: 'LABEL', spare: 1 },
-    { title: 'ALIAS', spare: 3 },
+    { title: 'LABEL', dropPriority: 1 },
+    { title: 'ALIAS', dropPriority: 3 },
     { title: 'STATE' },
-    { title: 'POWER', right: true, spare: 2 },
-    { title: 'LIMIT', right: true, spare: 4 },
-    { title: 'READ', right: true, spare: 5 },
+    { title: 'POWER', alignRight: true, dropPriority: 2 },
+    { title: 'LIMIT', alignRight: true, dropPriority: 4 },
+    { title: 'READ', alignRight: true, dropPriority: 5 },
     { title: 'REMARKS', isFreeText: true },
   ]
   const rows = outlets.map((outlet): Cell[] => [

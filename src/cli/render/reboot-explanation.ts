@@ -81,10 +81,10 @@ function evidenceLines({ lines }: RebootVerdictReport): string[] {
 function earlierRebootsSection(reboots: readonly Reboot[], canvas: Canvas): string[] {
   if (reboots.length === 0) return []
   const columns = [
-    { title: 'BOOT', right: true },
+    { title: 'BOOT', alignRight: true },
     { title: 'STARTED' },
     { title: 'CAUSE' },
-    { title: 'CONFIDENCE', spare: 1 },
+    { title: 'CONFIDENCE', dropPriority: 1 },
   ]
   const rows = reboots.map(({ boot, began, cause, confidence }) => [
     String(boot),

@@ -154,7 +154,7 @@ const NODE: NodeWatchdogStatusResponse = {
 function plan(canvas: Canvas): string {
   const file = new URL('../../../test/golden/plans/storm-of-two.json', import.meta.url)
   const parsed = parseStateSnapshot(JSON.parse(readFileSync(file, 'utf8')))
-  return parsed.ok ? renderPlan(previewNextDecision(parsed.snapshot), canvas) : parsed.sentences.join('\n')
+  return parsed.ok ? renderPlan(previewNextDecision(parsed.snapshot), canvas) : parsed.messages.join('\n')
 }
 
 const way = (receiver: string) => ({ receiver, tellsSomebody: true, everyMs: 4 * HOUR })

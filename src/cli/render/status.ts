@@ -144,15 +144,15 @@ function instanceStatusLines({ pair }: Status, paint: Paint): string[] {
 
 const HOST_COLUMNS = [
   { title: 'HOST' },
-  { title: 'CLUSTER', spare: 4 },
-  { title: 'ADDRESS', spare: 5 },
+  { title: 'CLUSTER', dropPriority: 4 },
+  { title: 'ADDRESS', dropPriority: 5 },
   { title: 'VERDICT' },
-  { title: 'SINCE', right: true },
-  { title: 'FAILS', right: true, spare: 3 },
-  { title: 'CYCLES', right: true, spare: 2 },
-  { title: 'OUTLETS', spare: 1 },
-  { title: 'POWER', right: true, spare: 3 },
-  { title: 'PROVED', right: true, spare: 3 },
+  { title: 'SINCE', alignRight: true },
+  { title: 'FAILS', alignRight: true, dropPriority: 3 },
+  { title: 'CYCLES', alignRight: true, dropPriority: 2 },
+  { title: 'OUTLETS', dropPriority: 1 },
+  { title: 'POWER', alignRight: true, dropPriority: 3 },
+  { title: 'PROVED', alignRight: true, dropPriority: 3 },
 ] as const
 
 function renderHostTable(status: Status, canvas: Canvas): string[] {

@@ -49,7 +49,7 @@ export function renderUpdateRun(run: UpdateRunResponse, canvas: Canvas): string 
   const columns = [
     { title: 'HOST' },
     { title: 'STATE' },
-    { title: 'TIME', right: true },
+    { title: 'TIME', alignRight: true },
     { title: 'DETAILS', isFreeText: true },
   ] as const
   const footerLines = [
@@ -69,9 +69,9 @@ export function renderUpdateHistory(runs: readonly UpdateRunResponse[], canvas: 
   if (runs.length === 0) return NO_RUNS_MESSAGE
   const columns = [
     { title: 'STARTED' },
-    { title: 'BY', spare: 1 },
+    { title: 'BY', dropPriority: 1 },
     { title: 'STATE' },
-    { title: 'TOOK', right: true, spare: 2 },
+    { title: 'TOOK', alignRight: true, dropPriority: 2 },
     { title: 'REPORT', isFreeText: true },
   ] as const
   const rows = runs.map(({ started, ended, by, state, sentence }) => [

@@ -81,7 +81,12 @@ function finalChargeCell({ leftPercent, emptyAfterMs }: UpsForecast) {
 
 function hostLines({ hosts, mainsBackAfterMs: mainsMs }: Forecast, canvas: Canvas): string[] {
   const titles = [
-    ...[{ title: 'HOST' }, { title: 'STAGE' }, { title: 'GUESTS', spare: 1 }, { title: 'NODE', spare: 2 }],
+    ...[
+      { title: 'HOST' },
+      { title: 'STAGE' },
+      { title: 'GUESTS', dropPriority: 1 },
+      { title: 'NODE', dropPriority: 2 },
+    ],
     ...[{ title: 'OFF AFTER' }, { title: 'BACK AFTER MAINS' }],
   ]
   const rows = hosts.map((host) => [

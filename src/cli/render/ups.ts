@@ -29,8 +29,8 @@ function upsTableLines(units: readonly UpsUnit[], canvas: Canvas): string[] {
   const titles = [
     ...['UPS', 'ON', 'FOR', 'CHARGE', 'LEFT'].map((title) => ({ title })),
     ...[
-      { title: 'LOAD', spare: 1 },
-      { title: 'STATUS', spare: 2 },
+      { title: 'LOAD', dropPriority: 1 },
+      { title: 'STATUS', dropPriority: 2 },
     ],
   ]
   const rows = units.map((unit) => [

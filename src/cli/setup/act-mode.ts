@@ -21,11 +21,14 @@ export async function setUpActMode(session: SetupSession): Promise<{ readonly is
     return args === undefined ? command : session.command(args)
   }
   const lines = gaps.map(({ sentence, command }) => `${sentence}\n    ${adaptCommand(command)}`)
-  if (gaps.length > 0) dialogue.say('warning', ['Not yet verified or protected:', ...lines].join('\n'))
-  else dialogue.say('good', 'Every outlet is verified, and you will be notified.')
-  if (session.configuration().mode === 'act') dialogue.say('plain', 'The watchdog is already in act mode.')
+  if (gaps.length > 0) dialogue.print('warning', ['Not yet verified or protected:', ...lines].join('\n'))
+  else dialogue.print('good', 'Every outlet is verified, and you will be notified.')
+  if (session.configuration().mode === 'act') dialogue.print('plain', 'The watchdog is already in act mode.')
   else
-    dialogue.say('plain', 'In act mode, the watchdog power-cycles dead hosts and shuts hosts down in a power failure.')
+    dialogue.print(
+      'plain',
+      'In act mode, the watchdog power-cycles dead hosts and shuts hosts down in a power failure.',
+    )
   draft.set(['mode'], 'act')
   return { isProven: gaps.length === 0 }
 }

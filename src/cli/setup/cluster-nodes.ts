@@ -27,7 +27,7 @@ export type ConnectedCluster = {
   readonly name: string
   readonly survey: DiscoveredCluster
   /** The trusted connection over which `call` reads the cluster. */
-  readonly via: TrustedEndpoint
+  readonly endpoint: TrustedEndpoint
   readonly call: ApiCaller
   /** The `token` section of a cluster that is not in the configuration yet. */
   readonly token?: object
@@ -66,7 +66,7 @@ export async function synchronizeNodes(session: SetupSession, cluster: Connected
     const previousUrl = configuredEndpoints.find((entry) => entry.node === node.name)?.url
     const url = endpoint?.url ?? previousUrl
     // If a host had the same address as its endpoint and the endpoint has a new IP address, update the host as well.
-    const [from, to = ''] = [previousUrl, endpoint?.trouble === undefined ? url : previousUrl].map(
+    const [from, to = ''] = [previousUrl, endpoint?.connectionError === undefined ? url : previousUrl].map(
       (entry) => entry && parseHostAndPort(entry).host,
     )
     if (index >= 0 && before.hosts[index]?.address === from && isIP(to) !== 0)
@@ -88,7 +88,7 @@ export async function synchronizeNodes(session: SetupSession, cluster: Connected
   )
   for (const endpoint of departedEndpoints) await offerRemoval(session, path, name, endpoint, new Set(hosts.values()))
   if (nodesWithoutEndpoint.length + addedNodes.length + departedEndpoints.length === 0)
-    dialogue.say('plain', 'No node has joined or left.')
+    dialogue.print('plain', 'No node has joined or left.')
   return hosts
 }
 
@@ -108,7 +108,7 @@ function identifyEndpoints(settings: ProxmoxSettings, survey: DiscoveredCluster)
   )
 }
 
-async function findEndpoints({ call, via, survey }: ConnectedCluster, nodes: readonly DiscoveredNode[]) {
+async function findEndpoints({ call, endpoint, survey }: ConnectedCluster, nodes: readonly DiscoveredNode[]) {
   const localNode = survey.nodes.find((node) => node.local)
   const localCertificates =
     nodes.length === 0 || localNode === undefined ? {} : await readNodeCertificates(call, localNode.name)
@@ -119,7 +119,10 @@ async function findEndpoints({ call, via, survey }: ConnectedCluster, nodes: rea
         : node.online
           ? await readNodeCertificates(call, node.name)
           : { servedCertificate: undefined }
-      return [node.name, await findNodeEndpoint(node, { ca: localCertificates.ca, servedCertificate }, via)] as const
+      return [
+        node.name,
+        await findNodeEndpoint(node, { ca: localCertificates.ca, servedCertificate }, endpoint),
+      ] as const
     }),
   )
   return {
@@ -192,12 +195,12 @@ function writeEndpoints(session: SetupSession, path: readonly (string | number)[
     draft.set([...path, 'tls'], caTls)
     clusterTls = caTls
   }
-  for (const [node, { url, trust, trouble }] of found) {
+  for (const [node, { url, trust, connectionError }] of found) {
     const endpointTls = trust === 'ca' ? caTls : trust === 'public' ? undefined : trust
     const endpoint = { node, url, tls: isDeepStrictEqual(endpointTls, clusterTls) ? undefined : endpointTls }
     const index = configured.findIndex((existing) => existing.node === node)
     if (index < 0) draft.append([...path, 'endpoints'], endpoint)
-    else if (trouble === undefined) draft.set([...path, 'endpoints', index], endpoint)
+    else if (connectionError === undefined) draft.set([...path, 'endpoints', index], endpoint)
   }
 }
 
@@ -252,24 +255,24 @@ function reportEndpoint(
   const addressHint =
     ' If this machine reaches it at another address, run `setup proxmox --address ADDRESS` afterwards.'
   if (endpoint === undefined) {
-    dialogue.say(
+    dialogue.print(
       'warning',
       `${name} was skipped because the cluster does not know its address. When it is online, ${rerunHint}.`,
     )
-  } else if (endpoint.trouble !== undefined) {
-    dialogue.say(
+  } else if (endpoint.connectionError !== undefined) {
+    dialogue.print(
       'warning',
-      `${name}: ${endpoint.trouble} It will be monitored anyway, and will count as down until it responds.${online ? addressHint : ''}`,
+      `${name}: ${endpoint.connectionError} It will be monitored anyway, and will count as down until it responds.${online ? addressHint : ''}`,
     )
   } else if (typeof endpoint.trust === 'object') {
     const reason = 'Its certificate was pinned because no trusted CA can verify it for this address.'
-    dialogue.say(
+    dialogue.print(
       'warning',
       `${name} responds at ${endpoint.url}. ${reason} After the certificate is renewed, ${rerunHint}.`,
     )
   } else {
     const signer = endpoint.trust === 'ca' ? 'the cluster’s CA' : 'a public CA'
-    dialogue.say('good', `${name} responds at ${endpoint.url}, verified by ${signer}.`)
+    dialogue.print('good', `${name} responds at ${endpoint.url}, verified by ${signer}.`)
   }
 }
 
@@ -285,10 +288,10 @@ async function offerRemoval(
   if (
     !(
       options.removeNodes ??
-      (await dialogue.confirm(`${departureNotice} Stop monitoring it?`, false, { unattended: false }))
+      (await dialogue.confirm(`${departureNotice} Stop monitoring it?`, false, { unattendedDefault: false }))
     )
   ) {
-    if (!dialogue.canPrompt) dialogue.say('warning', `${departureNotice} Pass --remove-nodes to remove it.`)
+    if (!dialogue.canPrompt) dialogue.print('warning', `${departureNotice} Pass --remove-nodes to remove it.`)
     return
   }
   const candidates = session
@@ -297,7 +300,7 @@ async function offerRemoval(
   const host = matchNodesToHosts([{ name: node, ip: parseHostAndPort(url).host }], candidates).get(node)
   draft.removeFrom([...path, 'endpoints'], (entry) => isRecord(entry) && entry.url === url)
   if (host !== undefined) removeHost(draft, host)
-  dialogue.say('good', `Removed ${node}.`)
+  dialogue.print('good', `Removed ${node}.`)
 }
 
 /** Removes a host and every mention of it. */

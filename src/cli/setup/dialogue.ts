@@ -49,7 +49,7 @@ type Question<Option, Value> = {
    */
   readonly option?: Option
   /** The answer to use if the option is not given and there is no terminal. If unset, a missing answer is an error. */
-  readonly unattended?: Value
+  readonly unattendedDefault?: Value
 }
 
 /**
@@ -80,14 +80,14 @@ export class Dialogue {
     return options.some((option) => this.has(option))
   }
 
-  take<Option extends keyof SetupOptions>(option: Option | undefined): SetupOptions[Option] | undefined {
+  consumeOption<Option extends keyof SetupOptions>(option: Option | undefined): SetupOptions[Option] | undefined {
     if (option === undefined) return undefined
     const value = this.#unusedOptions[option] as SetupOptions[Option]
     this.#unusedOptions[option] = undefined
     return value
   }
 
-  say(tone: MessageStyle, text: string): void {
+  print(tone: MessageStyle, text: string): void {
     if (this.#prompts !== undefined) this.#prompts.print(tone, text)
     else if (tone === 'warning' || tone === 'error') this.#terminal.err(text)
     else if (tone === 'copy') this.#terminal.raw(`${text}\n`)
@@ -96,7 +96,7 @@ export class Dialogue {
 
   async text(message: string, question: Question<OptionsOfType<string>, string> & { initial?: string } = {}) {
     const answer =
-      this.take(question.option) ??
+      this.consumeOption(question.option) ??
       (await this.#prompt(message, question, (prompts) => prompts.text(message, question.initial)))
     return answer.trim()
   }
@@ -105,14 +105,17 @@ export class Dialogue {
    * Asks for a secret. The option takes a file path, so that the secret does not appear in `ps` or the shell history.
    */
   async secret(message: string, question: Question<OptionsOfType<string>, string> = {}): Promise<string> {
-    const file = this.take(question.option)
+    const file = this.consumeOption(question.option)
     if (file === undefined || question.option === undefined)
       return this.#prompt(message, question, (prompts) => prompts.secret(message))
     return this.#readSecret(formatFlag(question.option), file)
   }
 
   async confirm(message: string, initial: boolean, question: Question<OptionsOfType<boolean>, boolean> = {}) {
-    return this.take(question.option) ?? this.#prompt(message, question, (prompts) => prompts.confirm(message, initial))
+    return (
+      this.consumeOption(question.option) ??
+      this.#prompt(message, question, (prompts) => prompts.confirm(message, initial))
+    )
   }
 
   async select<const Value extends string>(
@@ -120,7 +123,7 @@ export class Dialogue {
     choices: readonly Choice<Value>[],
     question: Question<OptionsOfType<string>, Value> & { initial?: Value } = {},
   ): Promise<Value> {
-    const flagValue = this.take(question.option)
+    const flagValue = this.consumeOption(question.option)
     if (flagValue !== undefined) return this.#validateChoice(choices, flagValue, question.option)
     return (await this.#prompt<string>(message, question, (prompts) =>
       prompts.select(message, choices, question.initial),
@@ -132,7 +135,7 @@ export class Dialogue {
     choices: readonly Choice<Value>[],
     question: Question<OptionsOfType<string>, readonly Value[]> & { initial: readonly Value[] },
   ): Promise<readonly Value[]> {
-    const flagValue = this.take(question.option)
+    const flagValue = this.consumeOption(question.option)
     if (flagValue !== undefined)
       return splitList(flagValue).map((item) => this.#validateChoice(choices, item, question.option))
     return (await this.#prompt<readonly string[]>(message, question, (prompts) =>
@@ -142,7 +145,7 @@ export class Dialogue {
 
   async #prompt<Value>(
     message: string,
-    { option, unattended }: Question<keyof SetupOptions, Value>,
+    { option, unattendedDefault }: Question<keyof SetupOptions, Value>,
     showPrompt: (prompts: Prompts) => Promise<Value | undefined>,
   ): Promise<Value> {
     if (this.#prompts !== undefined) {
@@ -150,7 +153,7 @@ export class Dialogue {
       if (answer === undefined) throw new SetupAbortedError('interrupted', 'Cancelled.')
       return answer
     }
-    if (unattended !== undefined) return unattended
+    if (unattendedDefault !== undefined) return unattendedDefault
     const question = message.replace(/ \([^()]*\)$/, '')
     const remedy = option === undefined ? 'Run setup in a terminal.' : `Answer it with ${formatFlag(option)}.`
     throw new SetupAbortedError('usage', `Cannot ask "${question}" without a terminal. ${remedy}`)

@@ -25,7 +25,7 @@ const EXPLAINED_RISKS: readonly RiskCode[] = [
 ]
 
 export type FinishOptions = {
-  readonly before: Configuration
+  readonly previousConfiguration: Configuration
   /** Overrides the default confirmation prompt for writing the changes. */
   readonly question?: string
   /** Whether pressing Enter writes the changes. */
@@ -44,8 +44,8 @@ export async function finishSetup(session: SetupSession, finishOptions: FinishOp
   const wasRunning = (await createSessionClient(session).call('health')).ok
   // A service may have been stopped on purpose, so starting it needs consent even if nothing is written.
   const willStart = installation.kind === 'service' && options.start !== false && !wasRunning
-  if (isChanged || session.login !== undefined) showChanges(session, finishOptions.before)
-  else dialogue.say('plain', 'The configuration is unchanged.')
+  if (isChanged || session.login !== undefined) showChanges(session, finishOptions.previousConfiguration)
+  else dialogue.print('plain', 'The configuration is unchanged.')
   if (isChanged || session.login !== undefined || willStart) {
     const startPhrase = `start the watchdog in ${session.configuration().mode} mode`
     const question =
@@ -58,7 +58,7 @@ export async function finishSetup(session: SetupSession, finishOptions: FinishOp
     if (!(await dialogue.confirm(question, finishOptions.confirmByDefault, { option: 'yes' })))
       throw new SetupAbortedError('no', 'Nothing was written.')
   }
-  const revocations = await reconcilePrivileges(session, finishOptions.before)
+  const revocations = await reconcilePrivileges(session, finishOptions.previousConfiguration)
   if (installation.hasChanged()) {
     throw new SetupAbortedError(
       'cannotCreate',
@@ -74,17 +74,18 @@ export async function finishSetup(session: SetupSession, finishOptions: FinishOp
 
   const configuration = session.configuration()
   if (isChanged && configuration.pair !== undefined) {
-    dialogue.say('warning', 'Apply the same changes and secrets to the other watchdog instances.')
+    dialogue.print('warning', 'Apply the same changes and secrets to the other watchdog instances.')
   }
   const next = [...session.nextCommands].map(([args, purpose]) => `${session.command(args)}\n    ${purpose}`)
-  if (next.length > 0) dialogue.say('plain', ['Next:', ...next].join('\n'))
-  dialogue.say(
+  if (next.length > 0) dialogue.print('plain', ['Next:', ...next].join('\n'))
+  dialogue.print(
     'end',
     finishOptions.showPageUrl
       ? `Done. The web page ${writeResult.isRunning ? 'is' : 'will be'} at ${buildWebUiUrl(configuration)}`
       : 'Done.',
   )
-  const hasNewUps = JSON.stringify(configuration.ups?.policy) !== JSON.stringify(finishOptions.before.ups?.policy)
+  const hasNewUps =
+    JSON.stringify(configuration.ups?.policy) !== JSON.stringify(finishOptions.previousConfiguration.ups?.policy)
   if (finishOptions.showStatus && writeResult.isRunning && options.start !== false)
     await showFirstStatus(session, hasNewUps)
   return 'ok'
@@ -95,8 +96,8 @@ function showChanges(session: SetupSession, before: Configuration): void {
   const text = session.draft.text()
   const lines = diffLines(installation.original ?? '', text)
   if (lines.length > 0) {
-    dialogue.say('plain', `${installation.original === undefined ? 'New file' : 'Changes to'} ${installation.file}:`)
-    dialogue.say(
+    dialogue.print('plain', `${installation.original === undefined ? 'New file' : 'Changes to'} ${installation.file}:`)
+    dialogue.print(
       'copy',
       (installation.original === undefined ? text.trimEnd() : lines.join('\n')).replaceAll(/^(?=.)/gm, '    '),
     )
@@ -109,7 +110,7 @@ function showChanges(session: SetupSession, before: Configuration): void {
         ]),
     ...(login === undefined ? [] : [`${login.name} will be able to log in to the web page with the new password.`]),
   ]
-  if (note.length > 0) dialogue.say('plain', note.join('\n'))
+  if (note.length > 0) dialogue.print('plain', note.join('\n'))
   const machine = session.environment.machine
   const existingRisks = new Set(findConfigurationRisks(before, machine).map(({ sentence }) => sentence))
   const newRisks = findConfigurationRisks(session.configuration(), machine).filter(
@@ -117,7 +118,7 @@ function showChanges(session: SetupSession, before: Configuration): void {
   )
   for (const [first, ...similarRisks] of Map.groupBy(newRisks, ({ code }) => code).values()) {
     const note = similarRisks.length === 0 ? '' : ` \`config check\` lists ${similarRisks.length} more like this.`
-    dialogue.say('warning', `${first?.sentence} ${first?.remedy}${note}`)
+    dialogue.print('warning', `${first?.sentence} ${first?.remedy}${note}`)
   }
 }
 
@@ -130,7 +131,7 @@ async function writeAndApply(
   const { dialogue, installation, options } = session
   const backup = text === undefined ? undefined : installation.commit(text)
   if (text !== undefined) {
-    dialogue.say(
+    dialogue.print(
       'good',
       `Wrote ${installation.file}.${backup === undefined ? '' : ` The previous version was saved as ${backup}.`}`,
     )
@@ -140,11 +141,11 @@ async function writeAndApply(
   if (!applyResult.ok && backup !== undefined) {
     installation.restore(backup)
     await reloadAfterRollback(session, wasRunning)
-    dialogue.say('error', `${applyResult.sentence} The previous configuration was restored.`)
+    dialogue.print('error', `${applyResult.sentence} The previous configuration was restored.`)
     return { exit: 'configuration' }
   }
   const hasLogin = await createLogin(session)
-  if (!applyResult.ok) dialogue.say('error', applyResult.sentence)
+  if (!applyResult.ok) dialogue.print('error', applyResult.sentence)
   return applyResult.ok
     ? { exit: hasLogin ? 'ok' : 'state', isRunning: applyResult.isRunning }
     : { exit: 'unavailable' }
@@ -161,6 +162,6 @@ async function createLogin(session: SetupSession): Promise<boolean> {
       ? await setPassword(stateDirectory, login.name, login.password)
       : addResult
   if (!result.ok)
-    dialogue.say('error', `The login was not created. ${result.sentence} Run: ${session.command('setup page')}`)
+    dialogue.print('error', `The login was not created. ${result.sentence} Run: ${session.command('setup page')}`)
   return result.ok
 }

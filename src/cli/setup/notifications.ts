@@ -20,12 +20,12 @@ export async function setUpNotifications(session: SetupSession): Promise<void> {
   const { channels, heartbeats } = session.configuration().alerting
   const names = [...channels, ...heartbeats].map(({ name }) => name)
   if (names.length > 0)
-    dialogue.say('plain', `Already set up: ${formatList(names)}. Anything you enter now will be added.`)
+    dialogue.print('plain', `Already set up: ${formatList(names)}. Anything you enter now will be added.`)
   // A script that wants no channel at all must skip this step explicitly.
   const isOptional = channels.length > 0 || dialogue.has('heartbeatFile')
   await session.attempt(() => addChannel(session, isOptional))
   if (dialogue.canPrompt && !dialogue.has('heartbeatFile')) {
-    dialogue.say(
+    dialogue.print(
       'plain',
       'If the watchdog loses power or its network connection, only an external heartbeat monitor can alert you. Healthchecks.io has a free plan, and Uptime Kuma works too.',
     )
@@ -36,7 +36,10 @@ export async function setUpNotifications(session: SetupSession): Promise<void> {
 async function addChannel(session: SetupSession, isOptional: boolean): Promise<SetupResult> {
   const { dialogue } = session
   const message = 'Discord webhook, Slack webhook or ntfy topic URL (Enter for other channels)'
-  const input = await dialogue.secret(message, { option: 'channelFile', unattended: isOptional ? '' : undefined })
+  const input = await dialogue.secret(message, {
+    option: 'channelFile',
+    unattendedDefault: isOptional ? '' : undefined,
+  })
   const address = input.trim() || (dialogue.canPrompt ? await askForOtherChannel(dialogue) : '')
   if (address === '') return { ok: true }
   const channel = await buildChannelEntry(session, address)
@@ -50,7 +53,10 @@ async function addChannel(session: SetupSession, isOptional: boolean): Promise<S
   const sender = { sender: alerting.alerts.sender ?? hostname() }
   const testMessage = composeTestMessage('test', randomBytes(8).toString('hex'), sender, Date.now())
   for (const notifier of notifiers) {
-    const result = await notifier.send({ message: testMessage, plain: false }, AbortSignal.timeout(SEND_TIMEOUT_MS))
+    const result = await notifier.send(
+      { message: testMessage, isPlainText: false },
+      AbortSignal.timeout(SEND_TIMEOUT_MS),
+    )
     await notifier.close()
     if (!result.ok)
       return attemptFailure(
@@ -58,8 +64,10 @@ async function addChannel(session: SetupSession, isOptional: boolean): Promise<S
         'unavailable',
       )
   }
-  if (!dialogue.canPrompt) dialogue.say('good', `${name} accepted a test message.`)
-  const hasArrived = await dialogue.confirm('A test message was sent. Did it arrive?', true, { unattended: true })
+  if (!dialogue.canPrompt) dialogue.print('good', `${name} accepted a test message.`)
+  const hasArrived = await dialogue.confirm('A test message was sent. Did it arrive?', true, {
+    unattendedDefault: true,
+  })
   return hasArrived
     ? { ok: true }
     : attemptFailure('The message may have gone to a different channel. Check it, or try another channel.')
@@ -167,7 +175,7 @@ export function guessHeartbeatType({ hostname, pathname }: URL): 'healthchecks' 
 async function addHeartbeat(session: SetupSession): Promise<SetupResult> {
   const { dialogue } = session
   const message = 'Heartbeat ping URL (Enter to skip)'
-  const address = (await dialogue.secret(message, { option: 'heartbeatFile', unattended: '' })).trim()
+  const address = (await dialogue.secret(message, { option: 'heartbeatFile', unattendedDefault: '' })).trim()
   if (address === '') return { ok: true }
   const url = URL.parse(address)
   if (url === null || !/^https?:$/.test(url.protocol))
@@ -180,14 +188,14 @@ async function addHeartbeat(session: SetupSession): Promise<SetupResult> {
     name,
     heartbeats.find((heartbeat) => heartbeat.name === name)?.settings,
   )
-  const report = { well: true, reasons: [], sender: alerts.sender ?? hostname() }
-  const result = await sender.beat(report, AbortSignal.timeout(SEND_TIMEOUT_MS))
+  const report = { isHealthy: true, reasons: [], sender: alerts.sender ?? hostname() }
+  const result = await sender.send(report, AbortSignal.timeout(SEND_TIMEOUT_MS))
   if (!result.ok)
     return attemptFailure(
       `The heartbeat was not accepted: ${stripTrailingPeriod(asClause(result.sentence))}. Check the address.`,
       'unavailable',
     )
-  dialogue.say('good', 'The first heartbeat was accepted. Set the service to expect one every minute.')
+  dialogue.print('good', 'The first heartbeat was accepted. Set the service to expect one every minute.')
   return { ok: true }
 }
 

@@ -145,7 +145,7 @@ async function askForMapping(
 
 function parseOutletOption({ dialogue }: SetupSession, { identity }: FoundDevice, hosts: readonly string[]) {
   const ids = identity.outlets.map(({ outlet }) => outlet)
-  const flagAssignments = dialogue.take('outlet')?.map((pair) => {
+  const flagAssignments = dialogue.consumeOption('outlet')?.map((pair) => {
     const [name = '', ...rest] = pair.split('=')
     return { name, outlet: rest.join('=') }
   })
@@ -164,12 +164,12 @@ function parseOutletOption({ dialogue }: SetupSession, { identity }: FoundDevice
 function showOutlets({ dialogue }: SetupSession, { setup }: FoundDevice, outlets: readonly MappedOutlet[]): void {
   const columns = ['OUTLET', 'LABEL', 'NAME', 'STATE', 'POWER', 'HOST'].map((title) => ({
     title,
-    right: title === 'POWER',
+    alignRight: title === 'POWER',
   }))
   const rows = outlets.map(({ outlet, alias = '', state, watts, host = '' }) =>
     [outlet, setup.label?.(outlet) ?? '', alias, state, formatWatts(watts), host].map(sanitizeLine),
   )
-  dialogue.say('plain', renderTable(columns, rows, createPainter(false)).join('\n'))
+  dialogue.print('plain', renderTable(columns, rows, createPainter(false)).join('\n'))
 }
 
 /**
@@ -249,7 +249,7 @@ async function protectOutlets(
   const selectedIds = await dialogue.multiselect(message, candidates.map(toOutletChoice), {
     option: 'protect',
     initial: inUse,
-    unattended: inUse,
+    unattendedDefault: inUse,
   })
   for (const { outlet, alias } of candidates.filter((candidate) => selectedIds.includes(candidate.outlet))) {
     const label = sanitizeLine(alias?.trim() ?? '').slice(0, 64) || undefined

@@ -29,12 +29,12 @@ export async function setUpPower(session: SetupSession): Promise<void> {
     if (!(await dialogue.confirm('Some hosts have no outlet. Add another power device?', false))) break
   }
   if (mappedCount === 0) return
-  dialogue.say(
+  dialogue.print(
     'warning',
     'Set the firmware (BIOS or UEFI) of each host to power on after AC loss. Otherwise the host will stay off when its outlet is turned back on.',
   )
   if (session.configuration().mode === 'act') {
-    dialogue.say(
+    dialogue.print(
       'warning',
       'The watchdog is in act mode, so it will use these outlets as soon as you save the changes.',
     )
@@ -49,7 +49,7 @@ async function addDevice(session: SetupSession): Promise<SetupResult<{ hosts: nu
   if (selection.target === undefined) return { ok: true, hosts: 0 }
   const found = await readDevice(session, selection.target)
   if (!found.ok) return found
-  session.dialogue.say('good', `Found ${found.identity.model} at ${selection.target.address}.`)
+  session.dialogue.print('good', `Found ${found.identity.model} at ${selection.target.address}.`)
   const hosts = await assignOutlets(session, found)
   return hosts === 0
     ? attemptFailure('No host was assigned an outlet, so the device was not added.')
@@ -83,15 +83,15 @@ async function chooseDevice(session: SetupSession): Promise<SetupResult<{ target
 }
 
 async function searchForDevice({ dialogue, environment }: SetupSession): Promise<DeviceTarget | undefined> {
-  dialogue.say('plain', 'Searching...')
+  dialogue.print('plain', 'Searching...')
   const found = await discoverNetwork(environment.networks)
   const discoveredDevices = found.ok ? found.devices : []
   for (const { address, model, unusable } of discoveredDevices) {
-    if (unusable !== undefined) dialogue.say('warning', `${address} (${model}) cannot be used: ${unusable}`)
+    if (unusable !== undefined) dialogue.print('warning', `${address} (${model}) cannot be used: ${unusable}`)
   }
   const devices = discoveredDevices.filter(({ unusable }) => unusable === undefined)
   if (devices.length === 0) {
-    dialogue.say('warning', 'No device was found. Some devices cannot be discovered automatically.')
+    dialogue.print('warning', 'No device was found. Some devices cannot be discovered automatically.')
     return undefined
   }
   const choices = devices.map(({ address, model, alias }, index) => ({
@@ -115,7 +115,7 @@ async function readDevice(
   if (driver === 'fence' && !set.some((pair) => pair.startsWith('agent='))) {
     const agent = await dialogue.text('Fence agent (for scripts, --set agent=NAME)', {
       initial: 'fence_apc_snmp',
-      unattended: '',
+      unattendedDefault: '',
     })
     if (agent !== '') set.push(`agent=${agent}`)
   }
@@ -123,27 +123,28 @@ async function readDevice(
   // Discovery must not prompt or read the environment. This step asks for the login itself and stores the secret in a
   // file, because the service cannot see this shell's environment variables.
   const nonInteractiveCli = { ...cli, env: {}, terminal: { ...cli.terminal, canPrompt: false } }
-  const envSecret = cli.env[login.variable] || undefined
-  if (login.needed !== 'always' && !dialogue.hasAny('username', 'devicePasswordFile') && envSecret === undefined) {
+  const envSecret = cli.env[login.secretVariable] || undefined
+  if (login.requirement !== 'always' && !dialogue.hasAny('username', 'devicePasswordFile') && envSecret === undefined) {
     const anonymousResult = await discoverDevice(nonInteractiveCli, address, deviceOptions)
     if (
       anonymousResult.ok ||
-      (anonymousResult.exit !== 'noPermission' && (anonymousResult.exit !== 'usage' || login.needed === 'on-demand'))
+      (anonymousResult.exit !== 'noPermission' &&
+        (anonymousResult.exit !== 'usage' || login.requirement === 'on-demand'))
     )
       return anonymousResult
   }
   const usernamePrompt = driver === 'kasa' ? 'E-mail address of your TP-Link account' : 'User name on the device'
   const username =
-    login.needed === 'with-username'
+    login.requirement === 'with-username'
       ? await dialogue.text(usernamePrompt, { option: 'username' })
-      : dialogue.take('username')
-  const message = `${login.secret === 'token' ? 'Access token' : 'Password'} for ${username || address}`
-  const secret = await dialogue.secret(message, { option: 'devicePasswordFile', unattended: envSecret })
-  if (secret === '') return attemptFailure(`No ${login.secret} was entered.`)
-  const file = session.secretFile(`${name}-${login.secret}`, secret)
+      : dialogue.consumeOption('username')
+  const message = `${login.secretKind === 'token' ? 'Access token' : 'Password'} for ${username || address}`
+  const secret = await dialogue.secret(message, { option: 'devicePasswordFile', unattendedDefault: envSecret })
+  if (secret === '') return attemptFailure(`No ${login.secretKind} was entered.`)
+  const file = session.secretFile(`${name}-${login.secretKind}`, secret)
   return discoverDevice(nonInteractiveCli, address, {
     ...deviceOptions,
     username: username || undefined,
-    set: [...set, `${login.secret}=${JSON.stringify(file)}`],
+    set: [...set, `${login.secretKind}=${JSON.stringify(file)}`],
   })
 }

@@ -66,7 +66,7 @@ type Principal = {
   readonly major: number
   readonly endpoint: TrustedEndpoint
   /** Returns the privileges that the token or user currently lacks. */
-  readonly missing: () => Promise<readonly string[]>
+  readonly listMissingPrivileges: () => Promise<readonly string[]>
 }
 
 async function reconcileClusterPrivileges(
@@ -79,19 +79,19 @@ async function reconcileClusterPrivileges(
   const node = await findReachableNode(session, cluster)
   if (node === undefined) {
     const remedy = `Run \`${session.command('setup proxmox')}\` when it is back.`
-    dialogue.say(
+    dialogue.print(
       'warning',
       `Cluster ${settings.cluster} is not responding, so the privileges of ${id} were not checked. ${remedy}`,
     )
     return undefined
   }
-  const missing = async () => {
+  const listMissingPrivileges = async () => {
     const result = await readMissingPrivileges(createApiCaller(node.endpoint, settings.auth), features, node.major)
     if (!result.ok) throw new SetupAbortedError('unavailable', result.sentence)
     return result.missing
   }
   const { plan } = await session.attempt(() =>
-    grantMissingPrivileges(session, { ...node, cluster: settings.cluster, id, features, missing }),
+    grantMissingPrivileges(session, { ...node, cluster: settings.cluster, id, features, listMissingPrivileges }),
   )
   const admin = session.adminSessions.get(settings.cluster)
   if (admin === undefined || plan === undefined || plan.unneededPrivileges.length === 0) return undefined
@@ -99,15 +99,15 @@ async function reconcileClusterPrivileges(
   if (
     !(
       options.revokePrivileges ??
-      (await dialogue.confirm(`${surplusNotice} Revoke them?`, false, { unattended: false }))
+      (await dialogue.confirm(`${surplusNotice} Revoke them?`, false, { unattendedDefault: false }))
     )
   ) {
-    if (!dialogue.canPrompt) dialogue.say('warning', `${surplusNotice} To revoke them, pass --revoke-privileges.`)
+    if (!dialogue.canPrompt) dialogue.print('warning', `${surplusNotice} To revoke them, pass --revoke-privileges.`)
     return undefined
   }
   return async () => {
     const sendResult = await sendAllRequests(admin.call, plan.revocations)
-    dialogue.say(
+    dialogue.print(
       sendResult.ok ? 'good' : 'warning',
       sendResult.ok ? `Revoked ${formatList(plan.unneededPrivileges)}.` : sendResult.sentence,
     )
@@ -124,7 +124,7 @@ async function grantMissingPrivileges(
 ): Promise<SetupResult<{ plan?: AccessPlan }>> {
   const { dialogue, options, adminSessions } = session
   const { cluster, id, features, major } = principal
-  const missing = await principal.missing()
+  const missing = await principal.listMissingPrivileges()
   let admin = adminSessions.get(cluster)
   if (admin === undefined) {
     if (missing.length === 0 && options.revokePrivileges !== true) return { ok: true }
@@ -132,7 +132,11 @@ async function grantMissingPrivileges(
     const method = missing.length === 0 ? 'login' : await chooseGrantMethod(session, missingNotice)
     if (method === 'later') return postponeGrant(session, principal, missingNotice)
     if (method === 'commands') return grantManually(session, principal)
-    const question = { option: 'admin', initial: DEFAULT_ADMINISTRATOR, unattended: DEFAULT_ADMINISTRATOR } as const
+    const question = {
+      option: 'admin',
+      initial: DEFAULT_ADMINISTRATOR,
+      unattendedDefault: DEFAULT_ADMINISTRATOR,
+    } as const
     const login = await logIn(session, principal.endpoint, await dialogue.text('Administrator', question))
     if (!login.ok) return login
     admin = login.admin
@@ -145,33 +149,35 @@ async function grantMissingPrivileges(
     return grantResult
   }
   adminSessions.set(cluster, admin)
-  const stillMissing = await principal.missing()
+  const stillMissing = await principal.listMissingPrivileges()
   if (stillMissing.length > 0) {
-    dialogue.say(
+    dialogue.print(
       'warning',
       `${id} still lacks ${formatList(stillMissing)}. Look for an entry that overrides its roles under Datacenter > Permissions.`,
     )
-  } else if (missing.length > 0) dialogue.say('good', `Granted ${formatList(missing)} to ${id}.`)
+  } else if (missing.length > 0) dialogue.print('good', `Granted ${formatList(missing)} to ${id}.`)
   return grantResult
 }
 
 function postponeGrant(session: SetupSession, { id, major }: Principal, missingNotice: string): SetupResult {
   const [user, token] = id.split('!')
   if (session.options.grantLater === true) {
-    session.dialogue.say('plain', `${missingNotice} The features that need them will work once they are granted.`)
+    session.dialogue.print('plain', `${missingNotice} The features that need them will work once they are granted.`)
     return { ok: true }
   }
-  session.dialogue.say('warning', `${missingNotice} The features that need them will not work until you grant them.`)
+  session.dialogue.print('warning', `${missingNotice} The features that need them will not work until you grant them.`)
   const roleCommand = `proxmox role --user ${user} ${token === undefined ? '--no-token' : `--token ${token}`} --pve ${major}`
   session.nextCommands.set(roleCommand, 'prints the commands that grant the missing privileges')
   return { ok: true }
 }
 
 async function grantManually({ dialogue }: SetupSession, principal: Principal): Promise<SetupResult> {
-  dialogue.say('plain', 'Run these commands as root on a node:')
-  dialogue.say('copy', buildAdditiveRoleCommands(principal.id, principal.features, principal.major))
+  dialogue.print('plain', 'Run these commands as root on a node:')
+  dialogue.print('copy', buildAdditiveRoleCommands(principal.id, principal.features, principal.major))
   await dialogue.text('Press Enter when you have run them')
-  return (await principal.missing()).length === 0 ? { ok: true } : attemptFailure('Some privileges are still missing.')
+  return (await principal.listMissingPrivileges()).length === 0
+    ? { ok: true }
+    : attemptFailure('Some privileges are still missing.')
 }
 
 /**
@@ -200,7 +206,7 @@ async function chooseGrantMethod({ dialogue, options }: SetupSession, missingNot
       `${missingNotice} Pass an administrator’s password with --password-file, or pass --grant-later.`,
     )
   }
-  dialogue.say('plain', missingNotice)
+  dialogue.print('plain', missingNotice)
   return dialogue.select('A token cannot grant itself privileges. How do you want to grant them?', [
     { value: 'login', label: 'Log in once as an administrator' },
     { value: 'commands', label: 'Show the commands to run on a node' },

@@ -37,21 +37,21 @@ async function confirmCertificate({ dialogue }: SetupSession, url: string): Prom
   }
   const fingerprint = found.certificate.fingerprint256
   const confirmed = { ok: true, endpoint: { url, tls: { fingerprint } }, fingerprint } as const
-  const expected = dialogue.take('fingerprint')
+  const expected = dialogue.consumeOption('fingerprint')
   if (expected !== undefined) {
     if (isSameFingerprint(expected, fingerprint)) return confirmed
     const sentence = `The certificate of ${url} does not match --fingerprint, so nothing was sent to the node. The actual fingerprint is ${fingerprint}.`
     throw new SetupAbortedError('noPermission', sentence)
   }
   if (found.isTrusted) {
-    dialogue.say('good', `The certificate of ${url} is signed by a public CA.`)
+    dialogue.print('good', `The certificate of ${url} is signed by a public CA.`)
     return confirmed
   }
   if (!dialogue.canPrompt) {
     const sentence = `The certificate of ${url} is not trusted yet, so nothing was sent to the node. Compare the fingerprint with the one in Proxmox, and pass it with --fingerprint ${fingerprint}`
     throw new SetupAbortedError('usage', sentence)
   }
-  dialogue.say('plain', describeCertificate(found.certificate))
+  dialogue.print('plain', describeCertificate(found.certificate))
   if (await dialogue.confirm('Is this your node’s certificate?', false)) return confirmed
   return attemptFailure('Nothing was sent to that address.', 'noPermission')
 }

@@ -84,7 +84,7 @@ export async function obtainAccess(session: SetupSession, node: ConfirmedNode): 
  */
 async function askForRootPassword({ dialogue }: SetupSession): Promise<string | undefined> {
   if (!dialogue.canPrompt || dialogue.hasAny('tokenFile', 'admin', 'passwordFile')) return undefined
-  dialogue.say('plain', 'Log in once to create an API token for the watchdog. The password will not be stored.')
+  dialogue.print('plain', 'Log in once to create an API token for the watchdog. The password will not be stored.')
   return dialogue.secret(`Password for ${DEFAULT_ADMINISTRATOR} (Enter for other ways to get a token)`)
 }
 
@@ -119,7 +119,7 @@ async function reuseAccess(session: SetupSession, node: ConfirmedNode): Promise<
     const result = await discoverCluster(createApiCaller(node.endpoint, auth))
     if (!result.ok) continue
     if (token !== undefined)
-      session.dialogue.say('good', `Continuing with the token ${token.id} from the previous run.`)
+      session.dialogue.print('good', `Continuing with the token ${token.id} from the previous run.`)
     return { survey: result.survey, auth, token }
   }
   return undefined
@@ -130,8 +130,8 @@ async function printTokenCommands({ dialogue, options }: SetupSession): Promise<
     { value: '9', label: '9' },
     { value: '8', label: '8 or 7' },
   ])
-  dialogue.say('plain', 'Run these commands as root on a node. The token secret is shown as "value" in the output.')
-  dialogue.say(
+  dialogue.print('plain', 'Run these commands as root on a node. The token secret is shown as "value" in the output.')
+  dialogue.print(
     'copy',
     buildAdditiveRoleCommands(options.tokenId ?? DEFAULT_TOKEN_ID, getDefaultFeatures(), Number(major)),
   )
@@ -196,7 +196,7 @@ async function obtainTokenAsAdmin(
     pendingToken?.cluster === survey.name &&
     matchesRequestedId(pendingToken.id) &&
     (await isAccepted(toTokenAuth(pendingToken)))
-  if (isUsable) session.dialogue.say('good', `Continuing with the token ${pendingToken.id} from the previous run.`)
+  if (isUsable) session.dialogue.print('good', `Continuing with the token ${pendingToken.id} from the previous run.`)
   const tokenResult = isUsable
     ? { ok: true as const, token: pendingToken }
     : await createOrReplaceToken(session, admin, tokenId ?? configuredId ?? DEFAULT_TOKEN_ID)
@@ -219,7 +219,7 @@ async function createOrReplaceToken(
   if (!result.ok) return toAdminFailure(admin, result)
   const freeId = findUnusedName(requestedId, (id) => hasToken(result.state, id))
   const existsMessage = `The token ${requestedId} already exists, and Proxmox cannot show its secret again.`
-  let method = freeId === requestedId ? 'new' : dialogue.take('replaceToken') ? 'replace' : undefined
+  let method = freeId === requestedId ? 'new' : dialogue.consumeOption('replaceToken') ? 'replace' : undefined
   if (method === undefined && !dialogue.canPrompt) {
     const remedy = `Pass it with --token-file, create another with --token-id '${freeId}', or pass --replace-token.`
     throw new SetupAbortedError('usage', `${existsMessage} ${remedy}`)
@@ -231,7 +231,7 @@ async function createOrReplaceToken(
   const id = method === 'new' ? freeId : requestedId
   const created = await createToken(admin.call, result.state, id, method === 'replace')
   if (!created.ok) return toAdminFailure(admin, created)
-  dialogue.say('good', `Created the token ${id}.`)
+  dialogue.print('good', `Created the token ${id}.`)
   return { ok: true, token: { id, secret: created.secret } }
 }
 

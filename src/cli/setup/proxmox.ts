@@ -23,7 +23,7 @@ export async function setUpProxmox(session: SetupSession): Promise<void> {
     await importCluster(session, (await reconnect(session, cluster)) ?? (await connect(session)))
   }
   if (clusters.length === 0) await importCluster(session, await connect(session))
-  else dialogue.say('plain', `To add another cluster, run: ${session.command('setup proxmox --address ADDRESS')}`)
+  else dialogue.print('plain', `To add another cluster, run: ${session.command('setup proxmox --address ADDRESS')}`)
 }
 
 async function importCluster(session: SetupSession, cluster: ConnectedCluster): Promise<void> {
@@ -31,7 +31,7 @@ async function importCluster(session: SetupSession, cluster: ConnectedCluster): 
   const description = isStandaloneNode
     ? `standalone node ${name}`
     : `cluster ${name} with ${formatCount(nodes.length, 'node')}`
-  session.dialogue.say('good', `Connected to ${description} (Proxmox VE ${version}).`)
+  session.dialogue.print('good', `Connected to ${description} (Proxmox VE ${version}).`)
   const hostsByNode = await synchronizeNodes(session, cluster)
   session.visitedClusters.add(cluster.name)
   await detectLocalNode(session, cluster, hostsByNode)
@@ -45,7 +45,7 @@ async function reconnect(
   const results = await Promise.all(
     settings.endpoints.map(async ({ url, tls = settings.tls }) => {
       const call = createApiCaller({ url, tls }, settings.auth)
-      return { via: { url, tls }, call, read: await discoverCluster(call) }
+      return { endpoint: { url, tls }, call, read: await discoverCluster(call) }
     }),
   )
   // Prefer the largest cluster. A node that has left may still accept the token, and would report that all other nodes
@@ -56,7 +56,7 @@ async function reconnect(
     .sort((a, b) => size(b.survey) - size(a.survey))
   if (largest !== undefined) return { ...largest, name: settings.cluster }
   const reasons = results.flatMap(({ read }) => (read.ok ? [] : [read.sentence]))
-  session.dialogue.say('warning', [`Could not query any node in cluster ${settings.cluster}:`, ...reasons].join('\n'))
+  session.dialogue.print('warning', [`Could not query any node in cluster ${settings.cluster}:`, ...reasons].join('\n'))
   return undefined
 }
 
@@ -79,7 +79,7 @@ async function connect(session: SetupSession): Promise<ConnectedCluster> {
   return {
     name,
     survey,
-    via: node.endpoint,
+    endpoint: node.endpoint,
     call: admin?.call ?? createApiCaller(node.endpoint, auth),
     token: tokenEntry,
   }
@@ -102,7 +102,7 @@ async function detectLocalNode(
   if (node !== undefined) markLocalHost(session, host)
   session.localHostName = host
   const location = localGuest === undefined ? `on ${host}` : `in guest ${localGuest.guest} on ${host}`
-  dialogue.say(
+  dialogue.print(
     'warning',
     `The watchdog runs ${location}. It cannot power-cycle that node and will stop if the node goes down. Set up a heartbeat to be alerted when that happens.`,
   )

@@ -72,7 +72,7 @@ export async function runSetup(
   const reportAbort = (sentence: string) => {
     const token = readPendingToken(installation)
     const tokenNote = token === undefined ? '' : ` The next setup run will reuse API token ${token.id}.`
-    dialogue.say(
+    dialogue.print(
       'error',
       installation.isWritten
         ? `${sentence}\nThe new configuration has already been saved.`
@@ -121,13 +121,13 @@ async function runWizard(
   runUninterrupted: FinishOptions['runUninterrupted'],
 ): Promise<Exit> {
   const { dialogue, draft, installation, options } = session
-  dialogue.say('title', 'proxmox-watchdog setup')
-  const before = session.configuration()
+  dialogue.print('title', 'proxmox-watchdog setup')
+  const previousConfiguration = session.configuration()
   if (steps === 'act') {
     const { isProven } = await setUpActMode(session)
     const question = isProven ? 'Allow the watchdog to take action?' : 'Allow the watchdog to take action anyway?'
     return finishSetup(session, {
-      before,
+      previousConfiguration,
       question,
       confirmByDefault: isProven,
       showPageUrl: false,
@@ -137,7 +137,7 @@ async function runWizard(
   }
   const isNew = installation.original === undefined
   if (dialogue.canPrompt)
-    dialogue.say('plain', `You can review ${installation.file} before it is saved. Press Ctrl-C to cancel.`)
+    dialogue.print('plain', `You can review ${installation.file} before it is saved. Press Ctrl-C to cancel.`)
   if (isNew) suggestServiceInstall(session)
   let selectedSteps = steps
   for (const step of SETUP_STEPS) {
@@ -149,9 +149,9 @@ async function runWizard(
     if (options.runsOn !== undefined) markLocalHost(session, options.runsOn)
   }
   if (isNew && options.pagePort === undefined) await chooseFreePort(session)
-  dialogue.say('heading', 'Review')
+  dialogue.print('heading', 'Review')
   return finishSetup(session, {
-    before,
+    previousConfiguration,
     confirmByDefault: true,
     showPageUrl: isNew || steps.includes('page'),
     showStatus: true,
@@ -174,7 +174,7 @@ async function chooseOptionalSteps(
   )
   if (offeredChoices.length === 0) return steps
   const message = 'What else do you want to set up? (Space to select, Enter to continue)'
-  const selectedSteps = await dialogue.multiselect(message, offeredChoices, { initial: [], unattended: [] })
+  const selectedSteps = await dialogue.multiselect(message, offeredChoices, { initial: [], unattendedDefault: [] })
   const declinedSteps: readonly SetupStep[] = offeredChoices
     .map(({ value }) => value)
     .filter((step) => !selectedSteps.includes(step))
@@ -183,7 +183,7 @@ async function chooseOptionalSteps(
 
 async function runStep(session: SetupSession, step: SetupStep): Promise<void> {
   const [title, run] = STEP_DEFINITIONS[step]
-  session.dialogue.say('heading', title)
+  session.dialogue.print('heading', title)
   const undo = session.checkpoint()
   try {
     await run(session)

@@ -23,7 +23,7 @@ export async function applyConfiguration(session: SetupSession): Promise<Result<
   const reloadReply = await createSessionClient(session).call('reload', { timeoutMs: 120_000 })
   if (reloadReply.ok && !reloadReply.value.ok) return { ok: false, sentence: reloadReply.value.sentence }
   if (reloadReply.ok && (reloadReply.value.needsRestart ?? []).length === 0) {
-    dialogue.say('good', 'The running watchdog has loaded the changes.')
+    dialogue.print('good', 'The running watchdog has loaded the changes.')
     return { ok: true, isRunning: true }
   }
   if (kind !== 'service') {
@@ -32,14 +32,14 @@ export async function applyConfiguration(session: SetupSession): Promise<Result<
     const instruction = reloadReply.ok
       ? 'Some changes require a restart. Restart the watchdog with'
       : 'Start the watchdog with'
-    dialogue.say('warning', `${instruction}: ${startCommand}`)
+    dialogue.print('warning', `${instruction}: ${startCommand}`)
     return { ok: true, isRunning: reloadReply.ok }
   }
   const isEnabled = reloadReply.ok || (await systemctl('enable'))
   if (!isEnabled || !(await systemctl('restart'))) {
     return { ok: false, sentence: `The service did not start. Run \`journalctl -u ${SYSTEMD_UNIT}\` for details.` }
   }
-  dialogue.say('good', `The service is running in ${session.configuration().mode} mode.`)
+  dialogue.print('good', `The service is running in ${session.configuration().mode} mode.`)
   return { ok: true, isRunning: true }
 }
 

@@ -12,12 +12,12 @@ const SERVICE_INSTALL_DIRECTORY = '/opt/proxmox-watchdog'
  */
 export function suggestServiceInstall({ cli, dialogue, installation }: SetupSession): void {
   if (installation.kind !== 'manual' || cli.globals().config !== undefined || !existsSync('/run/systemd/system')) return
-  dialogue.say(
+  dialogue.print(
     'warning',
     'The watchdog is not installed as a service, so you will have to start it manually. To install a service that starts at boot, exit setup and run:',
   )
   // The main file is src/main.ts or dist/main.js.
-  dialogue.say('copy', buildServiceInstallCommands(resolve(process.argv[1] ?? '', '../..')).join('\n'))
+  dialogue.print('copy', buildServiceInstallCommands(resolve(process.argv[1] ?? '', '../..')).join('\n'))
 }
 
 /** Returns the commands that turn the program in `root` into a service. */

@@ -67,7 +67,7 @@ export class SetupSession {
   localHostName: string | undefined
   /** The login to create for the page. */
   login: { readonly name: string; readonly password: string } | undefined
-  #lastLoad: { readonly text: string; readonly loaded: LoadResult } | undefined
+  #lastLoad: { readonly text: string; readonly result: LoadResult } | undefined
 
   constructor(
     cli: Cli,
@@ -112,7 +112,7 @@ export class SetupSession {
       undo()
       const { exit = 'unavailable', sentence } = loaded as Failure<{ exit?: Exit }>
       if (!this.dialogue.canPrompt) throw new SetupAbortedError(exit, sentence)
-      this.dialogue.say('error', sentence)
+      this.dialogue.print('error', sentence)
     }
   }
 
@@ -149,17 +149,19 @@ export class SetupSession {
     const parseData = (text: string) => readDocument(text, '').document?.data
     if (isDeepStrictEqual(parseData(original), parseData(cleaned))) return original
     const cleanedResult = load(cleaned)
-    return cleanedResult.ok && isDeepStrictEqual(cleanedResult.written.data, loaded.written.data) ? cleaned : original
+    return cleanedResult.ok && isDeepStrictEqual(cleanedResult.rawConfiguration.data, loaded.rawConfiguration.data)
+      ? cleaned
+      : original
   }
 
   #load(): SetupResult<{ configuration: Configuration }> {
     const text = this.draft.text()
     if (this.#lastLoad?.text !== text) {
-      this.#lastLoad = { text, loaded: loadConfiguration({ file: this.installation.file, text, env: this.cli.env }) }
+      this.#lastLoad = { text, result: loadConfiguration({ file: this.installation.file, text, env: this.cli.env }) }
     }
-    const { loaded } = this.#lastLoad
-    if (!loaded.ok) return attemptFailure(formatProblems(loaded.problems), 'configuration')
-    const { stateDirectory = loaded.configuration.stateDirectory } = this.cli.globals()
-    return { ok: true, configuration: { ...loaded.configuration, stateDirectory: resolve(stateDirectory) } }
+    const { result } = this.#lastLoad
+    if (!result.ok) return attemptFailure(formatProblems(result.problems), 'configuration')
+    const { stateDirectory = result.configuration.stateDirectory } = this.cli.globals()
+    return { ok: true, configuration: { ...result.configuration, stateDirectory: resolve(stateDirectory) } }
   }
 }

@@ -13,7 +13,7 @@ export async function setUpUpdates(session: SetupSession): Promise<void> {
   const { dialogue, draft } = session
   const { proxmox } = session.configuration()
   if (proxmox.length === 0) {
-    dialogue.say('plain', `This step requires a Proxmox connection. First run: ${session.command('setup proxmox')}`)
+    dialogue.print('plain', `This step requires a Proxmox connection. First run: ${session.command('setup proxmox')}`)
     return
   }
   const features = await dialogue.multiselect(
@@ -22,7 +22,7 @@ export async function setUpUpdates(session: SetupSession): Promise<void> {
       { value: 'updates', label: 'Rolling updates', hint: 'one node at a time, on demand' },
       { value: 'node-package', label: 'The node package', hint: 'waits for storage at boot, repairs the network' },
     ],
-    { option: 'sshFor', initial: [], unattended: [] },
+    { option: 'sshFor', initial: [], unattendedDefault: [] },
   )
   if (features.length === 0) return
   for (const index of proxmox.keys()) await setUpClusterSsh(session, index)
@@ -42,24 +42,24 @@ async function setUpClusterSsh(session: SetupSession, index: number): Promise<vo
   const key = await ensureSshKey(installation, proxmox[index]?.ssh?.keyFile)
   if (!key.ok) {
     if (!dialogue.canPrompt) throw new SetupAbortedError('unavailable', key.sentence)
-    dialogue.say('error', `${key.sentence} Then run: ${session.command('setup updates')}`)
+    dialogue.print('error', `${key.sentence} Then run: ${session.command('setup updates')}`)
     throw new StepSkippedError()
   }
   draft.set(['proxmox', index, 'ssh', 'keyFile'], key.keyFile)
   if (options.sshPort !== undefined) draft.set(['proxmox', index, 'ssh', 'port'], options.sshPort)
   installation.ensureStateDirectory(stateDirectory)
   if ((await testSshLogins(session, index)).ok) return
-  dialogue.say(
+  dialogue.print(
     'plain',
     `To let the watchdog log in to all nodes in cluster ${proxmox[index]?.cluster}, run this command as root on any one of them:`,
   )
-  dialogue.say('copy', `echo ${shellQuote(key.publicKey)} >> ${AUTHORIZED_KEYS_PATH}`)
+  dialogue.print('copy', `echo ${shellQuote(key.publicKey)} >> ${AUTHORIZED_KEYS_PATH}`)
   await session.attempt(async () => {
     const choices = [
       { value: 'test', label: 'Yes, test the login' },
       { value: 'skip', label: 'Skip this step' },
     ] as const
-    if ((await dialogue.select('Has the key been installed?', choices, { unattended: 'test' })) === 'skip')
+    if ((await dialogue.select('Has the key been installed?', choices, { unattendedDefault: 'test' })) === 'skip')
       throw new StepSkippedError()
     return testSshLogins(session, index)
   })
@@ -80,7 +80,7 @@ async function testSshLogins(session: SetupSession, index: number): Promise<Setu
   // A node that is switched off receives the key later through the cluster file system, so it does not block this step.
   if (reachableHosts.length === 0 || failures.some(({ code }) => code !== 'unreachable'))
     return attemptFailure(reasons, 'unavailable')
-  session.dialogue.say('good', `The watchdog can log in to ${formatList(reachableHosts)}.`)
-  if (failures.length > 0) session.dialogue.say('warning', reasons)
+  session.dialogue.print('good', `The watchdog can log in to ${formatList(reachableHosts)}.`)
+  if (failures.length > 0) session.dialogue.print('warning', reasons)
   return { ok: true }
 }

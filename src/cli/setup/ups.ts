@@ -17,7 +17,7 @@ export async function setUpUps(session: SetupSession): Promise<void> {
   const { name } = await session.attempt(() => addUpsUnit(session))
   if (listClusterHosts(session).length === 0) {
     const sentence = 'The UPS will only be monitored. To shut down hosts during a power failure, set up Proxmox first.'
-    return dialogue.say('warning', sentence)
+    return dialogue.print('warning', sentence)
   }
   if (dialogue.hasAny('upsHosts', 'upsLast', 'upsAfter') || !(await proposePlan(session, name))) {
     await session.attempt(() => chooseHosts(session, name))
@@ -34,7 +34,7 @@ async function proposePlan(session: SetupSession, unit: string): Promise<boolean
   const lastHost = hasCustomStages(session.draft) ? undefined : suggestLastHost(session)
   if (lastHost !== undefined) setLastHost(session.draft, lastHost)
   showStages(session)
-  const isAccepted = await session.dialogue.confirm('Use this power failure plan?', true, { unattended: true })
+  const isAccepted = await session.dialogue.confirm('Use this power failure plan?', true, { unattendedDefault: true })
   if (!isAccepted) undo()
   return isAccepted
 }
@@ -42,7 +42,7 @@ async function proposePlan(session: SetupSession, unit: string): Promise<boolean
 function showStages(session: SetupSession): void {
   const stages = session.configuration().ups?.policy.stages.map(describeShutdownStage) ?? []
   if (stages.length === 0) return
-  session.dialogue.say(
+  session.dialogue.print(
     'plain',
     ['On battery:', ...stages, 'The shutdown stages will start earlier if the battery would otherwise run out.'].join(
       '\n',
@@ -64,7 +64,7 @@ async function addUpsUnit(session: SetupSession): Promise<SetupResult<{ name: st
   const { dialogue, draft } = session
   const message = 'NUT server (upsd) address for your UPS (leave empty to skip)'
   const isRequested = dialogue.hasAny(...OPTIONAL_STEPS.ups)
-  const input = await dialogue.text(message, { option: 'ups', unattended: isRequested ? undefined : '' })
+  const input = await dialogue.text(message, { option: 'ups', unattendedDefault: isRequested ? undefined : '' })
   if (input === '') throw new StepSkippedError()
   const address = parseAddress(input)
   if (address === undefined)
@@ -93,16 +93,16 @@ async function addUpsUnit(session: SetupSession): Promise<SetupResult<{ name: st
       'unavailable',
     )
   }
-  dialogue.say('good', `Found ${upsName}: ${describeUps(unit)}.`)
+  dialogue.print('good', `Found ${upsName}: ${describeUps(unit)}.`)
 
   if (dialogue.canPrompt)
-    dialogue.say(
+    dialogue.print(
       'plain',
       'If you enter upsd credentials, NUT will wait for the hosts to shut down before it turns off the UPS.',
     )
   const username = await dialogue.text('User name for upsd (leave empty for none)', {
     option: 'upsUser',
-    unattended: '',
+    unattendedDefault: '',
   })
   const password =
     username === '' ? '' : await dialogue.secret(`Password for ${username}`, { option: 'upsPasswordFile' })
@@ -160,7 +160,7 @@ function suggestHosts(session: SetupSession, unit: string): string[] {
 async function chooseHosts(session: SetupSession, unit: string): Promise<SetupResult> {
   const initial = suggestHosts(session, unit)
   const choices = listClusterHosts(session).map((name) => ({ value: name, label: name }))
-  const question = { option: 'upsHosts', initial, unattended: initial } as const
+  const question = { option: 'upsHosts', initial, unattendedDefault: initial } as const
   addHosts(
     session.draft,
     unit,
@@ -212,10 +212,12 @@ async function chooseStages(session: SetupSession): Promise<SetupResult> {
     draft,
     hosts.length === 1
       ? initial
-      : await dialogue.select(message, choices, { option: 'upsLast', initial, unattended: initial }),
+      : await dialogue.select(message, choices, { option: 'upsLast', initial, unattendedDefault: initial }),
   )
   const question = 'Time on battery before shutdown (first for the other hosts, then for the last host)'
-  const times = splitList(await dialogue.text(question, { option: 'upsAfter', initial: '5m, 15m', unattended: '' }))
+  const times = splitList(
+    await dialogue.text(question, { option: 'upsAfter', initial: '5m, 15m', unattendedDefault: '' }),
+  )
   if (times.length === 0) return { ok: true }
   const [firstMs, lastMs] = times.map(parseDuration)
   if (times.length !== 2 || firstMs === undefined || lastMs === undefined || lastMs < firstMs) {
@@ -243,7 +245,7 @@ async function askForMacAddresses(session: SetupSession): Promise<SetupResult> {
   if (!dialogue.has('upsWake')) {
     if (unwakeableHosts.length === 0 || !dialogue.canPrompt) return { ok: true }
     const names = formatList(unwakeableHosts.map(({ name }) => name))
-    dialogue.say(
+    dialogue.print(
       'plain',
       `No power device is configured to turn on ${names} when mains power returns. You can use Wake-on-LAN instead if it is enabled in the firmware.`,
     )

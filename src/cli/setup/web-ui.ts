@@ -23,18 +23,18 @@ export async function setUpWebUi(session: SetupSession): Promise<void> {
   const { http, stateDirectory } = session.configuration()
   const accounts = existsSync(stateDirectory) ? listAccounts(stateDirectory, 'user') : undefined
   const users = accounts?.ok ? accounts.value.map(({ name }) => name) : []
-  if (users.length > 0) dialogue.say('plain', `Existing logins: ${formatList(users)}.`)
+  if (users.length > 0) dialogue.print('plain', `Existing logins: ${formatList(users)}.`)
   await session.attempt(() => askForLogin(session, users))
 
   const hasLogin = session.login !== undefined || users.length > 0 || (http.proxy ?? http.openId) !== undefined
-  const listenAddress = isIP(options.listen ?? '') === 0 ? undefined : dialogue.take('listen')
+  const listenAddress = isIP(options.listen ?? '') === 0 ? undefined : dialogue.consumeOption('listen')
   const currentScope = isLoopback(http.listen) ? 'local' : 'network'
   const choices = [
     { value: 'network', label: 'Every machine on my network', hint: 'login required' },
     { value: 'local', label: 'Only this machine' },
   ] as const
   const initial = session.installation.original === undefined ? 'network' : currentScope
-  const question = { option: 'listen', initial, unattended: currentScope } as const
+  const question = { option: 'listen', initial, unattendedDefault: currentScope } as const
   const scope =
     listenAddress ??
     (hasLogin || dialogue.has('listen')
@@ -53,7 +53,7 @@ export async function setUpWebUi(session: SetupSession): Promise<void> {
     // API.
     if (draft.get(['http', 'read']) === undefined) {
       draft.set(['http', 'read'], 'login')
-      dialogue.say('plain', `Prometheus will need a token too: ${session.command('tokens add prometheus')}`)
+      dialogue.print('plain', `Prometheus will need a token too: ${session.command('tokens add prometheus')}`)
     }
   }
   if (options.pagePort !== undefined) draft.set(['http', 'port'], options.pagePort)
@@ -71,7 +71,7 @@ async function askForLogin(session: SetupSession, users: readonly string[]): Pro
   const message = `Choose a password for the login ${name} (Enter to skip)`
   const password = await dialogue.secret(message, {
     option: 'pagePasswordFile',
-    unattended: isOptional ? '' : undefined,
+    unattendedDefault: isOptional ? '' : undefined,
   })
   if (password === '') return { ok: true }
   const problem = validateCredentials(name, password)

@@ -4,8 +4,8 @@ import { renderTable } from './table.ts'
 
 const COLUMNS = [
   { title: 'NODE' },
-  { title: 'VERSION', spare: 2 },
-  { title: 'ROOT', right: true, spare: 1 },
+  { title: 'VERSION', dropPriority: 2 },
+  { title: 'ROOT', alignRight: true, dropPriority: 1 },
   { title: 'REMARKS', isFreeText: true },
 ]
 const ROWS = [

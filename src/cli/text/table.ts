@@ -8,14 +8,14 @@ export { wrap } from '../../core/layout.ts'
 export type Cell = string | { readonly text: string; readonly style?: Style | undefined }
 export type Column = {
   readonly title: string
-  readonly right?: boolean
+  readonly alignRight?: boolean
   /** Marks a column of free text, which is wrapped in place or moved below its row. */
   readonly isFreeText?: boolean
   /**
    * Allows the column to be dropped if the table is too wide. Columns with higher values are dropped first, and their
    * red or yellow cells are shown below the row instead.
    */
-  readonly spare?: number
+  readonly dropPriority?: number
 }
 
 const COLUMN_GAP = '  '
@@ -83,7 +83,10 @@ function chooseVisibleColumns(columns: readonly Column[], nonEmptyColumns: reado
   let shown = fixedColumns
   while (totalWidth(shown) > maxWidth) {
     const columnToDrop = shown.reduce<VisibleColumn | undefined>((max, column) => {
-      const [dropPriority = 0, maxPriority = 0] = [columns[column.index]?.spare, max && columns[max.index]?.spare]
+      const [dropPriority = 0, maxPriority = 0] = [
+        columns[column.index]?.dropPriority,
+        max && columns[max.index]?.dropPriority,
+      ]
       return dropPriority > maxPriority ? column : max
     }, undefined)
     if (columnToDrop === undefined) break
@@ -124,7 +127,7 @@ function formatRowLine(
       const text = cellText(cell)
       const padding = ' '.repeat(Math.max(0, width - displayWidth(text)))
       const painted = paint(typeof cell === 'object' ? cell.style : undefined, text)
-      return columns[index]?.right === true ? padding + painted : painted + padding
+      return columns[index]?.alignRight === true ? padding + painted : painted + padding
     })
     .join(COLUMN_GAP)
     .trimEnd()

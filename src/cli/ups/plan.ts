@@ -106,7 +106,7 @@ async function simulatePowerFailure(
   if (!parsed.ok) return parsed
   const { forecastOutage } = await import('../../core/plan/ups/forecast.ts')
   const { listPlanRisks } = await import('../../core/ups/risks.ts')
-  const forecast = forecastOutage(state, at, parsed.supposed)
+  const forecast = forecastOutage(state, at, parsed.assumptions)
   if (forecast === undefined) return { ok: false, exit: 'no', sentence: NO_UPS_MESSAGE }
   const risks = listPlanRisks(state, ups)
   const losesPower = forecast.hosts.some(({ lostPowerAfterMs }) => lostPowerAfterMs !== undefined)
@@ -144,7 +144,7 @@ async function validateSnapshot(
   const { parseStateSnapshot } = await import('../../api/state-snapshot.ts')
   const parsed = parseStateSnapshot(value)
   if (parsed.ok) return parsed
-  const sentence = `${sourceName} is not a state export from this version of the watchdog:\n  ${parsed.sentences.join('\n  ')}`
+  const sentence = `${sourceName} is not a state export from this version of the watchdog:\n  ${parsed.messages.join('\n  ')}`
   return { ok: false, exit: 'no', sentence }
 }
 
@@ -152,7 +152,7 @@ async function validateSnapshot(
 async function parseAssumptions(
   { ups, mainsBackAfter, runtime }: AssumptionOptions,
   unitNames: readonly string[],
-): Promise<Result<{ supposed: ForecastAssumptions }, CliFailure>> {
+): Promise<Result<{ assumptions: ForecastAssumptions }, CliFailure>> {
   const unknownUnit = ups?.find((name) => !unitNames.includes(name))
   if (unknownUnit !== undefined) {
     return {
@@ -167,5 +167,5 @@ async function parseAssumptions(
   const batteryRuntime = runtime === undefined ? undefined : await parseDurationOption('--runtime', runtime)
   if (batteryRuntime?.ok === false) return batteryRuntime
   const assumptions = { units: ups, mainsBackAfterMs: mainsReturn?.ms, runtimeMs: batteryRuntime?.ms }
-  return { ok: true, supposed: assumptions }
+  return { ok: true, assumptions }
 }

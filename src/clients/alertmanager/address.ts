@@ -52,18 +52,18 @@ export function buildRelayHookUrl(relay: string): string {
 }
 
 /** A service that is known to reject Alertmanager webhooks, with advice on what to configure instead. */
-export type IncompatibleService = { readonly what: string; readonly answer: string; readonly remedy: string }
+export type IncompatibleService = { readonly description: string; readonly reason: string; readonly remedy: string }
 
 const ALERTMANAGER_API: IncompatibleService = {
-  what: "Alertmanager's own API, which receives alerts",
-  answer: 'That API rejects notifications with HTTP 400',
+  description: "Alertmanager's own API, which receives alerts",
+  reason: 'That API rejects notifications with HTTP 400',
   remedy:
     'Use the URL of the service that delivers the notifications. Alertmanager’s own address belongs in prometheus.yml.',
 }
 
-const createIncompatibleService = (what: string, remedy: string): IncompatibleService => ({
-  what,
-  answer: 'That service does not accept Alertmanager’s payload format',
+const createIncompatibleService = (description: string, remedy: string): IncompatibleService => ({
+  description,
+  reason: 'That service does not accept Alertmanager’s payload format',
   remedy,
 })
 

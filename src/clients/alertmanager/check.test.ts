@@ -76,10 +76,10 @@ describe('arbitrary input', () => {
     fc.assert(
       fc.property(anything, (data) => {
         const { findings } = checkAlertmanager({ data, ...nowhere }, OPTIONS)
-        for (const { code, sentence, why, remedy } of findings) {
+        for (const { code, sentence, impact, remedy } of findings) {
           expect(FINDING_CODES).toContain(code)
-          for (const words of [sentence, why, remedy]) expect(words).toMatch(/\w[\s\S]*\.$/)
-          expect(`${sentence}${why}${remedy}`).not.toContain('undefined')
+          for (const words of [sentence, impact, remedy]) expect(words).toMatch(/\w[\s\S]*\.$/)
+          expect(`${sentence}${impact}${remedy}`).not.toContain('undefined')
         }
       }),
       { numRuns: 1_000 },

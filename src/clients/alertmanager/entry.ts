@@ -78,7 +78,7 @@ export class YamlEntry {
   /**
    * Parses a YAML 1.1 boolean as Alertmanager does. Words such as `yes` and `off` are accepted unless they are quoted.
    */
-  flag(): boolean | undefined {
+  asBoolean(): boolean | undefined {
     const text = this.isUnquoted ? (this.text() ?? '') : ''
     if (YAML_TRUE.test(text)) return true
     return YAML_FALSE.test(text) ? false : undefined

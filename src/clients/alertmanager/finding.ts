@@ -60,7 +60,7 @@ export type AlertmanagerFinding = {
   /** The description of the problem. */
   readonly sentence: string
   /** The consequence of the problem. */
-  readonly why: string
+  readonly impact: string
   /** The suggested fix. */
   readonly remedy: string
 }
@@ -69,7 +69,7 @@ export function buildConfigFinding(
   severity: FindingSeverity,
   code: FindingCode,
   entry: YamlEntry,
-  text: Pick<AlertmanagerFinding, 'sentence' | 'why' | 'remedy'>,
+  text: Pick<AlertmanagerFinding, 'sentence' | 'impact' | 'remedy'>,
   at: AlertmanagerFinding['at'] = 'value',
 ): AlertmanagerFinding {
   return { code, severity, path: entry.path, at, ...text }

@@ -3,9 +3,9 @@ import { compileGoRegExp } from './go/regexp.ts'
 import type { Labels, Matcher, Operator, RawMatcher } from './matcher-types.ts'
 import { parseUtf8Matchers } from './matcher-utf8.ts'
 
-/** A parsed matcher. `since` is the first Alertmanager version that accepts it, if 0.25 does not. */
-export type ParsedMatcher = Result<{ matcher: Matcher; since?: string }>
-export type ParsedMatchers = Result<{ matchers: readonly Matcher[]; since?: string }>
+/** A parsed matcher. `minVersion` is the first Alertmanager version that accepts it, if 0.25 does not. */
+export type ParsedMatcher = Result<{ matcher: Matcher; minVersion?: string }>
+export type ParsedMatchers = Result<{ matchers: readonly Matcher[]; minVersion?: string }>
 
 /** Go's `\s` matches only these whitespace characters. */
 const CLASSIC_MATCHER_PATTERN =
@@ -21,7 +21,7 @@ export function compileMatcher(name: string, operator: Operator, value: string):
   const expression = compileGoRegExp(value)
   if (!expression.ok)
     return { ok: false, sentence: `its regular expression is not valid in Go: ${expression.sentence}` }
-  const { test, since } = expression
+  const { test, minVersion } = expression
   return {
     ok: true,
     matcher: {
@@ -30,7 +30,7 @@ export function compileMatcher(name: string, operator: Operator, value: string):
       value,
       test: test && ((labelValue) => test(labelValue) === (operator === '=~')),
     },
-    since,
+    minVersion,
   }
 }
 
@@ -49,19 +49,19 @@ export function parseMatchers(text: string): ParsedMatchers {
   const utf8Matchers = parseUtf8Matchers(text)
   if (utf8Matchers === undefined) return classic
   const compiled = compileMatchers(utf8Matchers)
-  return compiled.ok ? { ...compiled, since: compiled.since ?? '0.27' } : compiled
+  return compiled.ok ? { ...compiled, minVersion: compiled.minVersion ?? '0.27' } : compiled
 }
 
 function compileMatchers(raw: readonly RawMatcher[]): ParsedMatchers {
   const matchers: Matcher[] = []
-  let since: string | undefined
+  let minVersion: string | undefined
   for (const { name, operator, value } of raw) {
     const compiled = compileMatcher(name, operator, value)
     if (!compiled.ok) return compiled
     matchers.push(compiled.matcher)
-    since ??= compiled.since
+    minVersion ??= compiled.minVersion
   }
-  return { ok: true, matchers, since }
+  return { ok: true, matchers, minVersion }
 }
 
 type RawMatchersResult = Result<{ matchers: readonly RawMatcher[] }>

@@ -23,7 +23,7 @@ export type AlertmanagerModel = {
   readonly webhooks: readonly Webhook[]
   readonly inhibitions: readonly InhibitRule[]
   /** The settings that require a newer Alertmanager. */
-  readonly needs: readonly VersionRequirement[]
+  readonly versionRequirements: readonly VersionRequirement[]
 }
 
 export type Check = (model: AlertmanagerModel) => readonly AlertmanagerFinding[]
@@ -39,7 +39,7 @@ export function buildModel(
   const collector = validateGrammar(root)
   const route = buildRouteTree(root.get('route'), collector)
   const inhibitions = parseInhibitRules(root, collector)
-  findings.push(...collector.findings, ...buildVersionFindings(collector.needs))
+  findings.push(...collector.findings, ...buildVersionFindings(collector.versionRequirements))
   return {
     options,
     root,
@@ -47,7 +47,7 @@ export function buildModel(
     receivers,
     webhooks: collectWebhooks(receivers, root),
     inhibitions,
-    needs: collector.needs,
+    versionRequirements: collector.versionRequirements,
   }
 }
 

@@ -65,7 +65,7 @@ describe('probing webhook URLs', () => {
     async (status, follow_redirects, severity, why) => {
       const server = await serve(() => ({ status, location: '/elsewhere' }))
       const found = await probe({ url: `${server.url}/x`, http_config: { follow_redirects } })
-      expect(found).toMatchObject([{ code: 'url-redirects', severity, why: expect.stringContaining(why) }])
+      expect(found).toMatchObject([{ code: 'url-redirects', severity, impact: expect.stringContaining(why) }])
     },
   )
 

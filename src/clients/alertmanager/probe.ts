@@ -39,7 +39,7 @@ async function probeWebhook(hook: Webhook, url: string, signal: AbortSignal): Pr
   if (!response.ok) {
     return buildConfigFinding('warning', 'url-unreachable', webhookUrlEntry(hook), {
       sentence: `${redactUrl(url)} is not reachable from this machine: ${response.sentence}.`,
-      why: 'If Alertmanager cannot reach this URL either, no notifications will be delivered.',
+      impact: 'If Alertmanager cannot reach this URL either, no notifications will be delivered.',
       remedy: 'Run this check on the machine that runs Alertmanager.',
     })
   }
@@ -47,33 +47,37 @@ async function probeWebhook(hook: Webhook, url: string, signal: AbortSignal): Pr
   const { location } = response.headers
   const redirectUrl =
     typeof location === 'string' && URL.canParse(location, url) ? new URL(location, url).href : undefined
-  const { severity, why } = describeRedirectEffect(response.status, redirectUrl !== undefined && followsRedirects(hook))
+  const { severity, impact } = describeRedirectEffect(
+    response.status,
+    redirectUrl !== undefined && followsRedirects(hook),
+  )
   return buildConfigFinding(severity, 'url-redirects', webhookUrlEntry(hook), {
     sentence: `${redactUrl(url)} responds with a redirect (${response.status})${redirectUrl === undefined ? '' : `, to ${redactUrl(redirectUrl)}`}.`,
-    why,
+    impact,
     remedy: 'Use the final URL, and set follow_redirects: false.',
   })
 }
 
 function followsRedirects({ httpConfig }: Webhook): boolean {
-  return httpConfig.get('follow_redirects').flag() !== false
+  return httpConfig.get('follow_redirects').asBoolean() !== false
 }
 
 /**
  * Describes the effect of a redirect on a notification. Go's client repeats the full POST after 307 and 308, sends an
  * empty GET after 301, 302 and 303, and follows no other status (`redirectBehavior` in net/http/client.go).
  */
-function describeRedirectEffect(status: number, followed: boolean): Pick<AlertmanagerFinding, 'severity' | 'why'> {
+function describeRedirectEffect(status: number, followed: boolean): Pick<AlertmanagerFinding, 'severity' | 'impact'> {
   if (followed && (status === 307 || status === 308)) {
     return {
       severity: 'note',
-      why: 'Alertmanager follows the redirect and the alerts are delivered, but delivery depends on both URLs working.',
+      impact:
+        'Alertmanager follows the redirect and the alerts are delivered, but delivery depends on both URLs working.',
     }
   }
   if (followed && [301, 302, 303].includes(status)) {
-    const why =
+    const impact =
       'Alertmanager follows the redirect, so the POST becomes an empty GET that counts as delivered. Every alert is silently lost.'
-    return { severity: 'error', why }
+    return { severity: 'error', impact }
   }
-  return { severity: 'error', why: 'Alertmanager does not follow the redirect, so every notification fails.' }
+  return { severity: 'error', impact: 'Alertmanager does not follow the redirect, so every notification fails.' }
 }

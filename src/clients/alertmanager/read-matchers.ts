@@ -21,7 +21,7 @@ export function parseMatcherEntries(list: YamlEntry, collector: FindingCollector
       reportInvalidMatcher(entry, parsed.sentence, collector)
       return [NEVER_MATCHES]
     }
-    if (parsed.since !== undefined) collector.requireVersion(entry, parsed.since)
+    if (parsed.minVersion !== undefined) collector.requireVersion(entry, parsed.minVersion)
     for (const parsedMatcher of parsed.matchers) warnIfUntranslatable(entry, parsedMatcher, collector)
     return parsed.matchers
   })
@@ -38,7 +38,7 @@ export function parseLegacyMatchers(entry: YamlEntry, operator: Operator, collec
       reportInvalidMatcher(value, compiled.sentence, collector)
       return NEVER_MATCHES
     }
-    if (compiled.since !== undefined) collector.requireVersion(value, compiled.since)
+    if (compiled.minVersion !== undefined) collector.requireVersion(value, compiled.minVersion)
     warnIfUntranslatable(value, compiled.matcher, collector)
     return compiled.matcher
   })
@@ -56,7 +56,7 @@ function warnIfUntranslatable(entry: YamlEntry, { test, name }: Matcher, collect
   collector.findings.push(
     buildConfigFinding('warning', 'matcher-not-understood', entry, {
       sentence: `This check cannot evaluate the regular expression for \`${name}\`.`,
-      why: 'The expression is treated as never matching, so the findings for this route may be wrong.',
+      impact: 'The expression is treated as never matching, so the findings for this route may be wrong.',
       remedy: 'Check the routing with `amtool config routes test`, or simplify the expression.',
     }),
   )

@@ -10,7 +10,7 @@ export type Route = {
   /** The effective receiver, which may be inherited. It is empty if no receiver is set. */
   readonly receiver: string
   readonly matchers: readonly Matcher[]
-  readonly goOn: boolean
+  readonly shouldContinue: boolean
   readonly groupIntervalMs: number
   readonly repeatIntervalMs: number
   /** The names of time intervals. Unlike the other settings, they are not inherited. */
@@ -45,7 +45,7 @@ export function buildRouteTree(
       ...parseLegacyMatchers(entry.get('match_re'), '=~', collector),
       ...parseMatcherEntries(entry.get('matchers'), collector),
     ],
-    goOn: entry.get('continue').flag() === true,
+    shouldContinue: entry.get('continue').asBoolean() === true,
     muteTimeIntervals: entry.get('mute_time_intervals').stringItems(),
     activeTimeIntervals: entry.get('active_time_intervals').stringItems(),
     routes: entry
@@ -65,7 +65,7 @@ export function matchRoutes(route: Route, labels: Labels): readonly Route[] {
   for (const child of route.routes) {
     const childMatches = matchRoutes(child, labels)
     found.push(...childMatches)
-    if (childMatches.length > 0 && !child.goOn) break
+    if (childMatches.length > 0 && !child.shouldContinue) break
   }
   return found.length > 0 ? found : [route]
 }

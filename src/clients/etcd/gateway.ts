@@ -149,7 +149,7 @@ async function post(
   if (result.cause === 'timeout') return failure('timeout', `No response within ${formatDurationText(timeoutMs)}.`)
   if (result.cause === 'too-large')
     return failure('too-large', `The response from etcd is larger than ${MAX_RESPONSE_BYTES} bytes.`)
-  return connectionFailure(result.detail, result.stale)
+  return connectionFailure(result.detail, result.isStaleConnection)
 }
 
 /** Parses a response. A stream, such as a lease renewal, has one message per line, wrapped in `result` or `error`. */

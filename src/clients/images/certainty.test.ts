@@ -91,7 +91,7 @@ test.each([
   ],
 ])('an image in %s is listed as skipped', (name, text, image) => {
   const { found } = findImages([{ path: folderWith({ [name]: text }), name: '.' }], () => false)
-  expect(found.filter(({ skip }) => skip).map((use) => use.text)).toEqual([image])
+  expect(found.filter(({ skipReason }) => skipReason).map((use) => use.text)).toEqual([image])
 })
 
 test('Compose reads no variables from outside the folders that are searched', () => {
@@ -126,6 +126,6 @@ test('an image whose updates are unknown does not look up to date, and a version
   ])
   expect(out).toContain('Could not check 2 images for updates.')
   expect(
-    collectNewImageNotices(report, collectNewImageNotices(report, EMPTY_IMAGE_CHECK_HISTORY).memory).news,
+    collectNewImageNotices(report, collectNewImageNotices(report, EMPTY_IMAGE_CHECK_HISTORY).history).notices,
   ).toMatchObject([{ code: 'image-check-incomplete', sentence: expect.stringContaining('app:1.0-old') }])
 })

@@ -37,9 +37,9 @@ type ImageVerdict = Omit<CheckedImage, 'image' | 'places'>
 
 /** Finds the image references in the files and looks up each one once in its registry. */
 export async function checkImages(request: CheckRequest): Promise<ImageReport> {
-  const { used, skipped, unread } = collectImages(request)
+  const { usages, skipped, readErrors } = collectImages(request)
   const images: CheckedImage[] = []
-  const validImages = used.flatMap(({ parsed, uncertaintyReason, ...use }) => {
+  const validImages = usages.flatMap(({ parsed, uncertaintyReason, ...use }) => {
     if (!parsed.ok)
       images.push({ ...use, ...downgradeIfUncertain({ state: 'missing', why: parsed.sentence }, uncertaintyReason) })
     return parsed.ok ? [{ use, uncertaintyReason, reference: parsed.reference }] : []
@@ -56,13 +56,13 @@ export async function checkImages(request: CheckRequest): Promise<ImageReport> {
           await checkReference(registry, reference, request.updates),
           uncertaintyReason,
         )
-        images.push({ ...use, ...verdict, link: registry.link(reference.repository) })
+        images.push({ ...use, ...verdict, link: registry.getTagsPageUrl(reference.repository) })
       }
       if (registry.pausedUntilMs > Date.now()) pausedUntilMs[name] = registry.pausedUntilMs
     }
   }
   await Promise.all(Array.from({ length: MAX_CONCURRENT_REGISTRIES }, worker))
-  return { images: images.sort((a, b) => (a.image < b.image ? -1 : 1)), skipped, unread, pausedUntilMs }
+  return { images: images.sort((a, b) => (a.image < b.image ? -1 : 1)), skipped, unread: readErrors, pausedUntilMs }
 }
 
 /** Downgrades `missing` to `unknown` if it is not certain that the image will be pulled. */
@@ -72,16 +72,16 @@ function downgradeIfUncertain(verdict: ImageVerdict, uncertainty: string | undef
 }
 
 function collectImages({ sources, ignore }: CheckRequest): {
-  used: ImageUsage[]
+  usages: ImageUsage[]
   skipped: LocatedProblem[]
-  unread: LocatedProblem[]
+  readErrors: LocatedProblem[]
 } {
   const patterns = ignore.map((text) => new RegExp(`^${text.replace(/[^\w*]/g, '\\$&').replace(/\*+/g, '.*')}$`))
   const isIgnored = (text: string) => patterns.some((pattern) => pattern.test(text))
-  const { found, unread } = findImages(sources, isIgnored)
+  const { found, readErrors } = findImages(sources, isIgnored)
   const used = new Map<string, ImageUsage>()
   const skipped: LocatedProblem[] = []
-  for (const { text, file, line, skip, uncertaintyReason } of found) {
+  for (const { text, file, line, skipReason, uncertaintyReason } of found) {
     const place = `${file}:${line}`
     const parsed = parseReference(text)
     const displayText = text.slice(0, MAX_DISPLAY_LENGTH)
@@ -89,17 +89,17 @@ function collectImages({ sources, ignore }: CheckRequest): {
     if ([displayText, image].some((candidate) => isIgnored(candidate) || isIgnored(splitReference(candidate).name)))
       continue
     const use = used.get(image)
-    if (skip !== undefined) skipped.push({ place, why: `${displayText} ${skip}.` })
+    if (skipReason !== undefined) skipped.push({ place, why: `${displayText} ${skipReason}.` })
     else if (use !== undefined) {
       use.places.push(place)
       use.uncertaintyReason &&= uncertaintyReason
     } else if (used.size < MAX_IMAGES) used.set(image, { image, places: [place], parsed, uncertaintyReason })
     else {
-      unread.push({ place, why: `Only the first ${MAX_IMAGES} images are checked. Search fewer folders.` })
+      readErrors.push({ place, why: `Only the first ${MAX_IMAGES} images are checked. Search fewer folders.` })
       break
     }
   }
-  return { used: [...used.values()], skipped, unread }
+  return { usages: [...used.values()], skipped, readErrors }
 }
 
 async function checkReference(

@@ -13,7 +13,7 @@ export async function cloneRepository(
   folder: string,
   signal: AbortSignal,
 ): Promise<Result> {
-  const { end, stderr, timedOut } = await runChild({
+  const { termination, stderr, timedOut } = await runChild({
     command: 'git',
     args: ['clone', '--quiet', '--depth=1', ...(branch === undefined ? [] : [`--branch=${branch}`]), '--', url, folder],
     env: {
@@ -30,8 +30,9 @@ export async function cloneRepository(
     maxOutputBytes: 2_000,
     signal,
   })
-  if (end.kind === 'exited' && end.exitCode === 0) return { ok: true }
-  if (end.kind === 'not-started') return { ok: false, sentence: `Could not run git (${end.code}). Is it installed?` }
+  if (termination.kind === 'exited' && termination.exitCode === 0) return { ok: true }
+  if (termination.kind === 'not-started')
+    return { ok: false, sentence: `Could not run git (${termination.code}). Is it installed?` }
   const gitError = stderr.includes('could not read Username')
     ? 'the credentials are missing or incorrect'
     : /^fatal: (.*)/m.exec(stderr)?.[1]

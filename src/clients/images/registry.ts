@@ -128,7 +128,7 @@ export class RegistryClient {
   }
 
   /** Returns the URL of a page that lists the repository's tags. */
-  link(repository: string): string {
+  getTagsPageUrl(repository: string): string {
     const { registry } = this.#registrySettings
     if (registry === DOCKER_HUB)
       return `https://hub.docker.com/${`r/${repository}`.replace(/^r\/library\//, '_/')}/tags`

@@ -11,7 +11,7 @@ const extended = (text: string | Buffer) => {
 }
 const textsOf = (...datagrams: (string | Buffer)[]) => {
   const fragments = new FragmentAssembler()
-  return datagrams.flatMap((text) => fragments.take(extended(text), 0))
+  return datagrams.flatMap((text) => fragments.addDatagram(extended(text), 0))
 }
 
 describe('netconsole datagrams', () => {
@@ -53,7 +53,9 @@ describe('netconsole datagrams', () => {
           const datagram = parseNetconsoleDatagram(Buffer.concat([Buffer.from(begin), bytes]))
           const fragments = new FragmentAssembler()
           const lines =
-            datagram.kind === 'plain' ? datagram.lines : [...fragments.take(datagram, 0), ...fragments.flush('all')]
+            datagram.kind === 'plain'
+              ? datagram.lines
+              : [...fragments.addDatagram(datagram, 0), ...fragments.flush('all')]
           for (const line of lines) {
             expect(line).not.toMatch(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u)
             expect(line.length).toBeLessThanOrEqual(1_024)
@@ -92,19 +94,21 @@ describe('fragmented messages', () => {
 
   it('a lost fragment is marked as a gap', () => {
     const fragments = new FragmentAssembler()
-    expect(fragments.take(extended(part(5, 20, 'later')), 0)).toEqual([])
+    expect(fragments.addDatagram(extended(part(5, 20, 'later')), 0)).toEqual([])
     expect(fragments.flush(999)).toEqual([])
     expect(fragments.flush(1_000)).toEqual(['[    1.758426]  [...] later [...]'])
-    expect(fragments.waiting).toBe(0)
+    expect(fragments.pendingCount).toBe(0)
   })
 
   it('the number and size of incomplete messages are bounded', () => {
     const fragments = new FragmentAssembler()
-    const given = Array.from({ length: 50 }, (_, index) => fragments.take(extended(part(0, 900, 'a', index)), 0)).flat()
+    const given = Array.from({ length: 50 }, (_, index) =>
+      fragments.addDatagram(extended(part(0, 900, 'a', index)), 0),
+    ).flat()
     expect(given).toHaveLength(42)
-    expect(fragments.waiting).toBe(8)
-    expect(fragments.take(extended(part(0, 999_999, 'huge')), 0)).toEqual(['[    1.758426] huge'])
-    expect(fragments.take(extended(part(5, 3, 'beyond')), 0)).toEqual(['[    1.758426] beyond'])
-    expect(fragments.take(extended(part(0, 800, 'another', 49)), 0)).toHaveLength(2)
+    expect(fragments.pendingCount).toBe(8)
+    expect(fragments.addDatagram(extended(part(0, 999_999, 'huge')), 0)).toEqual(['[    1.758426] huge'])
+    expect(fragments.addDatagram(extended(part(5, 3, 'beyond')), 0)).toEqual(['[    1.758426] beyond'])
+    expect(fragments.addDatagram(extended(part(0, 800, 'another', 49)), 0)).toHaveLength(2)
   })
 })

@@ -5,7 +5,7 @@ type PartialMessage = {
   readonly header: NetconsoleHeader
   readonly body: Buffer
   readonly firstReceivedMs: number
-  parts: [number, number][]
+  receivedRanges: [number, number][]
 }
 
 const MAX_MESSAGE_BYTES = 65_536
@@ -19,12 +19,12 @@ export class FragmentAssembler {
   /** The incomplete messages by sequence number, oldest first. */
   readonly #partialMessages = new Map<string, PartialMessage>()
 
-  get waiting(): number {
+  get pendingCount(): number {
     return this.#partialMessages.size
   }
 
   /** Adds a datagram and returns the text of every message that is now complete or has been abandoned. */
-  take({ header, body, fragment }: ExtendedDatagram, nowMs: number): readonly string[] {
+  addDatagram({ header, body, fragment }: ExtendedDatagram, nowMs: number): readonly string[] {
     if (fragment === undefined) return [formatKernelMessage(header, body)]
     const { offset, total } = fragment
     if (total > MAX_MESSAGE_BYTES || offset + body.length > total) return [formatKernelMessage(header, body)]
@@ -33,14 +33,14 @@ export class FragmentAssembler {
       header,
       body: Buffer.alloc(total),
       firstReceivedMs: nowMs,
-      parts: [],
+      receivedRanges: [],
     }
     this.#partialMessages.set(header.sequence, assembly)
     // A different message with the same sequence number means that the kernel has restarted.
     if (assembly.body.length !== total)
       return [...evicted, ...this.#finishMessage(header.sequence), formatKernelMessage(header, body)]
     body.copy(assembly.body, offset)
-    assembly.parts.push([offset, offset + body.length])
+    assembly.receivedRanges.push([offset, offset + body.length])
     return isComplete(assembly) ? [...evicted, ...this.#finishMessage(header.sequence)] : evicted
   }
 
@@ -76,14 +76,14 @@ function mergeRanges(ranges: readonly [number, number][]): readonly [number, num
   return merged
 }
 
-function isComplete({ parts, body }: PartialMessage): boolean {
-  const [first, ...others] = mergeRanges(parts)
+function isComplete({ receivedRanges, body }: PartialMessage): boolean {
+  const [first, ...others] = mergeRanges(receivedRanges)
   return others.length === 0 && first !== undefined && first[0] === 0 && first[1] === body.length
 }
 
 /** Joins the received fragments and marks each gap. */
-function joinFragments({ parts, body }: PartialMessage): Buffer {
-  const ranges = mergeRanges(parts)
+function joinFragments({ receivedRanges, body }: PartialMessage): Buffer {
+  const ranges = mergeRanges(receivedRanges)
   const pieces = ranges.flatMap(([from, to], index) => {
     const hasGap = index === 0 ? from > 0 : true
     return hasGap ? [Buffer.from(GAP_MARKER), body.subarray(from, to)] : [body.subarray(from, to)]

@@ -38,7 +38,7 @@ export class HostLineBuffer {
     return true
   }
 
-  since(atMs: number): readonly NetconsoleLine[] {
+  linesSince(atMs: number): readonly NetconsoleLine[] {
     this.#prune()
     return this.#lines.filter((line) => line.atMs >= atMs)
   }

@@ -22,7 +22,7 @@ export type NetconsoleStats = {
     Record<string, { readonly lines: number; readonly dropped: number; readonly lastAtMs?: number }>
   >
   /** The number of datagrams from addresses that belong to no configured host. */
-  readonly unknown: number
+  readonly unknownSenderCount: number
   /** The most recent few of those addresses. */
   readonly unknownSenders: readonly string[]
 }

@@ -54,7 +54,7 @@ describe('the sink', () => {
     expect(sink.lines('pve2', 0)).toEqual([])
     expect(sink.stats()).toEqual({
       hosts: { pve1: { lines: 2, dropped: 0, lastAtMs: 1_700_000_000_000 } },
-      unknown: 0,
+      unknownSenderCount: 0,
       unknownSenders: [],
     })
   })
@@ -74,17 +74,17 @@ describe('the sink', () => {
   it('the sink counts and discards datagrams from unknown senders', async () => {
     const sink = await open([{ name: 'pve1', address: '192.0.2.1' }])
     for (let each = 0; each < 3; each += 1) await send(sink, '2,471,28773688,-;softdog: Initiating system reboot\n')
-    await until(() => sink.stats().unknown === 3)
-    expect(sink.stats()).toEqual({ hosts: {}, unknown: 3, unknownSenders: ['127.0.0.1'] })
+    await until(() => sink.stats().unknownSenderCount === 3)
+    expect(sink.stats()).toEqual({ hosts: {}, unknownSenderCount: 3, unknownSenders: ['127.0.0.1'] })
     expect(received).toEqual([])
-    await sink.use([PVE1])
+    await sink.setHosts([PVE1])
     await send(sink, 'x')
     await until(() => received.length === 1)
   })
 
   it('the sink recognises hosts that are configured by name', async () => {
     const sink = await open([{ name: 'pve1', address: 'pve1.example' }], { lookup: async () => ['127.0.0.1'] })
-    await sink.use([{ name: 'pve1', address: 'pve1.example' }])
+    await sink.setHosts([{ name: 'pve1', address: 'pve1.example' }])
     await send(sink, 'x')
     await until(() => received.length === 1)
   })
@@ -123,10 +123,10 @@ describe('the lines of one host', () => {
   it('the line buffer is bounded in count and size and keeps the newest lines', () => {
     const lines = new HostLineBuffer()
     for (let index = 0; index < 5_000; index += 1) lines.add({ atMs: index, text: `line ${index}` }, index * 10)
-    expect(lines.since(0)).toHaveLength(1_000)
-    expect(lines.since(0).at(-1)?.text).toBe('line 4999')
+    expect(lines.linesSince(0)).toHaveLength(1_000)
+    expect(lines.linesSince(0).at(-1)?.text).toBe('line 4999')
     for (let index = 0; index < 900; index += 1) lines.add({ atMs: 5_000 + index, text: 'x'.repeat(1_000) }, index * 10)
-    const kept = lines.since(0)
+    const kept = lines.linesSince(0)
     expect(kept.reduce((sum, { text }) => sum + text.length, 0)).toBeLessThanOrEqual(256 * 1024)
     expect(kept.length).toBeGreaterThan(200)
   })

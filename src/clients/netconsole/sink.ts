@@ -99,7 +99,7 @@ export class NetconsoleSink {
   }
 
   /** Replaces the list of hosts after a configuration change. */
-  use(hosts: readonly KnownHost[]): Promise<void> {
+  setHosts(hosts: readonly KnownHost[]): Promise<void> {
     this.#senders.setHosts(hosts)
     const names = new Set(hosts.map(({ name }) => name))
     for (const name of this.#buffersByHost.keys()) if (!names.has(name)) this.#buffersByHost.delete(name)
@@ -108,12 +108,12 @@ export class NetconsoleSink {
 
   /** Returns the buffered lines of a host since the given time, oldest first. */
   lines(host: string, sinceMs: number): readonly NetconsoleLine[] {
-    return this.#buffersByHost.get(host)?.lines.since(sinceMs) ?? []
+    return this.#buffersByHost.get(host)?.lines.linesSince(sinceMs) ?? []
   }
 
   stats(): NetconsoleStats {
     const hosts = Object.fromEntries([...this.#buffersByHost].map(([host, { lines }]) => [host, lines.stats]))
-    return { hosts, unknown: this.#unknownDatagramCount, unknownSenders: this.#unknownSenders }
+    return { hosts, unknownSenderCount: this.#unknownDatagramCount, unknownSenders: this.#unknownSenders }
   }
 
   /** Stops listening. The socket and all timers are released when the promise resolves. */
@@ -137,14 +137,17 @@ export class NetconsoleSink {
     }
     const datagram = parseNetconsoleDatagram(bytes)
     const { fragments } = this.#getBuffers(host)
-    this.#addLines(host, datagram.kind === 'plain' ? datagram.lines : fragments.take(datagram, performance.now()))
-    if (fragments.waiting > 0) this.#flushTimer ??= setTimeout(() => this.#flushExpired(), FLUSH_INTERVAL_MS)
+    this.#addLines(
+      host,
+      datagram.kind === 'plain' ? datagram.lines : fragments.addDatagram(datagram, performance.now()),
+    )
+    if (fragments.pendingCount > 0) this.#flushTimer ??= setTimeout(() => this.#flushExpired(), FLUSH_INTERVAL_MS)
   }
 
   #flushExpired(): void {
     this.#flushTimer = undefined
     for (const [host, { fragments }] of this.#buffersByHost) this.#addLines(host, fragments.flush(performance.now()))
-    const hasPendingFragments = [...this.#buffersByHost.values()].some(({ fragments }) => fragments.waiting > 0)
+    const hasPendingFragments = [...this.#buffersByHost.values()].some(({ fragments }) => fragments.pendingCount > 0)
     if (hasPendingFragments) this.#flushTimer = setTimeout(() => this.#flushExpired(), FLUSH_INTERVAL_MS)
   }
 

@@ -7,7 +7,7 @@ import type { NutUpsSettings } from './settings.ts'
 const TRACKING_POLL_INTERVAL_MS = 500
 const TRACKING_TIMEOUT_MS = 15_000
 
-/** Runs `ask` on a new connection and closes the connection afterwards. */
+/** Runs `sendCommand` on a new connection and closes the connection afterwards. */
 async function withConnection<T>(
   unit: NutUpsSettings,
   timeoutMs: number,
@@ -57,10 +57,10 @@ export function setVariable(
  */
 export async function forceShutdown(unit: NutUpsSettings, timeoutMs: number): Promise<UpsCommandResult> {
   const outcome = await withConnection(unit, timeoutMs, async (connection) => {
-    const primary = await connection.ask('PRIMARY', unit.upsName)
+    const primary = await connection.sendCommand('PRIMARY', unit.upsName)
     const isLegacyServer = !primary.ok && primary.code === 'not-supported'
-    const granted = isLegacyServer ? await connection.ask('MASTER', unit.upsName) : primary
-    return granted.ok ? connection.ask('FSD', unit.upsName) : granted
+    const granted = isLegacyServer ? await connection.sendCommand('MASTER', unit.upsName) : primary
+    return granted.ok ? connection.sendCommand('FSD', unit.upsName) : granted
   })
   if (!outcome.ok) return outcome
   return {
@@ -78,8 +78,8 @@ async function sendTracked(
   timeoutMs: number,
 ): Promise<UpsCommandResult> {
   const outcome = await withConnection(unit, timeoutMs, async (connection): Promise<NutOutcome<string>> => {
-    const trackingResponse = await connection.ask('SET', 'TRACKING', 'ON')
-    const response = await connection.ask(...words)
+    const trackingResponse = await connection.sendCommand('SET', 'TRACKING', 'ON')
+    const response = await connection.sendCommand(...words)
     if (!response.ok) return response
     const id = trackingResponse.ok && response.value[1] === 'TRACKING' ? response.value[2] : undefined
     return id === undefined ? { ok: true, value: 'SENT' } : pollTracking(connection, id, clock)
@@ -99,7 +99,7 @@ async function sendTracked(
 async function pollTracking(connection: NutConnection, id: string, clock: Clock): Promise<NutOutcome<string>> {
   const deadlineMs = clock.now().monoMs + TRACKING_TIMEOUT_MS
   for (;;) {
-    const response = await connection.ask('GET', 'TRACKING', id)
+    const response = await connection.sendCommand('GET', 'TRACKING', id)
     if (!response.ok) return response
     const state = response.value.join(' ')
     if (state !== 'PENDING' || clock.now().monoMs >= deadlineMs) return { ok: true, value: state }

@@ -27,7 +27,7 @@ async function command(
     3_600_000,
     call.signal,
   )
-  return opened.ok ? opened.value.ask('INSTCMD', 'pdu', 'outlet.1.load.off') : opened
+  return opened.ok ? opened.value.sendCommand('INSTCMD', 'pdu', 'outlet.1.load.off') : opened
 }
 
 test('cancelling a command resets the connection', async (context) => {

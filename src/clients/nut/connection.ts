@@ -11,7 +11,7 @@ const MAX_ROWS = 10_000
 type PendingRequest = {
   readonly isList: boolean
   readonly rows: (readonly string[])[]
-  readonly end: (outcome: NutOutcome<readonly (readonly string[])[]>) => void
+  readonly resolve: (outcome: NutOutcome<readonly (readonly string[])[]>) => void
 }
 
 /** A connection to upsd. Commands are sent one at a time, each with a deadline. Its methods never throw. */
@@ -57,7 +57,7 @@ export class NutConnection {
   }
 
   /** Sends a command and returns the words of its one-line response. An `ERR` response is a failure. */
-  async ask(...words: readonly string[]): Promise<NutOutcome<readonly string[]>> {
+  async sendCommand(...words: readonly string[]): Promise<NutOutcome<readonly string[]>> {
     const outcome = await this.#enqueue(words, false)
     return outcome.ok ? { ok: true, value: outcome.value[0] ?? [] } : outcome
   }
@@ -83,12 +83,12 @@ export class NutConnection {
       const timer = setTimeout(() => {
         this.#closeWith(failure('timeout', `upsd at ${this.server} did not respond to ${words[0]} in time.`))
       }, this.#timeoutMs)
-      const end: PendingRequest['end'] = (outcome) => {
+      const end: PendingRequest['resolve'] = (outcome) => {
         clearTimeout(timer)
         this.#pendingRequest = undefined
         resolve(outcome)
       }
-      this.#pendingRequest = { isList, rows: [], end }
+      this.#pendingRequest = { isList, rows: [], resolve: end }
       this.#socket.write(formatCommandLine(words))
     })
   }
@@ -105,8 +105,8 @@ export class NutConnection {
     } catch {
       return failure('access-denied', `Could not read the password for upsd at ${this.server}.`)
     }
-    const userResponse = await this.ask('USERNAME', unit.username)
-    const authResponse = userResponse.ok ? await this.ask('PASSWORD', password) : userResponse
+    const userResponse = await this.sendCommand('USERNAME', unit.username)
+    const authResponse = userResponse.ok ? await this.sendCommand('PASSWORD', password) : userResponse
     return authResponse.ok ? { ok: true, value: undefined } : authResponse
   }
 
@@ -114,7 +114,7 @@ export class NutConnection {
     const loaded = loadPin(tls ?? { verify: false })
     if (!loaded.ok)
       return failure('tls', `Could not verify the certificate of upsd at ${this.server}: ${loaded.sentence}.`)
-    const started = await this.ask('STARTTLS')
+    const started = await this.sendCommand('STARTTLS')
     if (!started.ok) return started
     const tcpSocket = this.#socket
     tcpSocket.removeAllListeners()
@@ -130,7 +130,7 @@ export class NutConnection {
       socket.once('error', (error) => end(failure('tls', `upsd at ${this.server}: ${error.message}.`)))
       socket.once('close', () => end(failure('unreachable', `upsd at ${this.server} closed the connection.`)))
       socket.once('secureConnect', () => {
-        const refusal = pin.refusal(socket)
+        const refusal = pin.getRejectionReason(socket)
         if (refusal !== undefined) return end(failure('tls', `upsd at ${this.server} is not trusted: ${refusal}.`))
         socket.removeAllListeners('error')
         // Any plaintext that was buffered after the STARTTLS response is unauthenticated and must be discarded.
@@ -150,7 +150,7 @@ export class NutConnection {
   }
 
   #onData(chunk: string): void {
-    const lines = this.#lineSplitter.take(chunk)
+    const lines = this.#lineSplitter.push(chunk)
     if (lines === undefined) return this.#failProtocol()
     for (const line of lines) this.#onLine(line)
   }
@@ -160,10 +160,10 @@ export class NutConnection {
     if (line === '' || request === undefined) return
     const words = splitWords(line)
     if (words === undefined || words.length === 0) return this.#failProtocol()
-    if (words[0] === 'ERR') return request.end(parseErrorResponse(this.server, words))
-    if (!request.isList) return request.end({ ok: true, value: [words] })
+    if (words[0] === 'ERR') return request.resolve(parseErrorResponse(this.server, words))
+    if (!request.isList) return request.resolve({ ok: true, value: [words] })
     if (words[0] === 'BEGIN') return
-    if (words[0] === 'END') return request.end({ ok: true, value: request.rows })
+    if (words[0] === 'END') return request.resolve({ ok: true, value: request.rows })
     if (request.rows.length >= MAX_ROWS) return this.#failProtocol()
     request.rows.push(words)
   }
@@ -182,7 +182,7 @@ export class NutConnection {
     if (this.#pendingRequest !== undefined && this.#tcpSocket.readyState === 'open')
       this.#tcpSocket.on('error', () => {}).resetAndDestroy()
     this.#socket.destroy()
-    this.#pendingRequest?.end(reason)
+    this.#pendingRequest?.resolve(reason)
   }
 }
 

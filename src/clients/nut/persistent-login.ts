@@ -6,8 +6,8 @@ import type { NutUpsSettings } from './settings.ts'
 const KEEPALIVE_INTERVAL_MS = 20_000
 const RECONNECT_DELAY_MS = 10_000
 
-/** The state of a login. `refused` holds the reason if upsd rejected it. */
-export type LoginState = { readonly held: boolean; readonly refused?: string }
+/** The state of a login. `rejectionReason` holds the reason if upsd rejected it. */
+export type LoginState = { readonly isLoggedIn: boolean; readonly rejectionReason?: string }
 
 /**
  * Stays logged in to upsd on behalf of one host until the host is confirmed off, because the primary upsmon waits for
@@ -16,7 +16,7 @@ export type LoginState = { readonly held: boolean; readonly refused?: string }
 export class PersistentLogin {
   readonly #closeController = new AbortController()
   readonly #loginLoop: Promise<void>
-  #state: LoginState = { held: false }
+  #state: LoginState = { isLoggedIn: false }
 
   constructor(unit: NutUpsSettings, clock: Clock, timeoutMs: number) {
     this.#loginLoop = this.#run(unit, clock, timeoutMs)
@@ -41,22 +41,22 @@ export class PersistentLogin {
         await this.#stayLoggedIn(opened.value, unit, clock)
         opened.value.close()
       }
-      if (!opened.ok) this.#state = { held: false }
+      if (!opened.ok) this.#state = { isLoggedIn: false }
       await clock.sleep(RECONNECT_DELAY_MS, signal)
     }
   }
 
   async #stayLoggedIn(connection: NutConnection, { upsName }: NutUpsSettings, clock: Clock): Promise<void> {
     const { signal } = this.#closeController
-    const login = await connection.ask('LOGIN', upsName)
+    const login = await connection.sendCommand('LOGIN', upsName)
     // A broken connection does not mean that the credentials were rejected.
-    if (login.ok) this.#state = { held: true }
-    else this.#state = { held: false, ...(connection.closed ? {} : { refused: login.sentence }) }
+    if (login.ok) this.#state = { isLoggedIn: true }
+    else this.#state = { isLoggedIn: false, ...(connection.closed ? {} : { rejectionReason: login.sentence }) }
     while (login.ok && !connection.closed && !signal.aborted) {
       await clock.sleep(KEEPALIVE_INTERVAL_MS, signal)
-      if (!signal.aborted) await connection.ask('GET', 'NUMLOGINS', upsName)
+      if (!signal.aborted) await connection.sendCommand('GET', 'NUMLOGINS', upsName)
     }
-    if (login.ok && !connection.closed) await connection.ask('LOGOUT')
-    if (login.ok) this.#state = { held: false }
+    if (login.ok && !connection.closed) await connection.sendCommand('LOGOUT')
+    if (login.ok) this.#state = { isLoggedIn: false }
   }
 }

@@ -59,7 +59,7 @@ const MAX_LINE_CHARACTERS = 64 * 1024
 export class LineSplitter {
   #partialLine = ''
 
-  take(chunk: string): readonly string[] | undefined {
+  push(chunk: string): readonly string[] | undefined {
     const lines = `${this.#partialLine}${chunk}`.split('\n')
     this.#partialLine = lines.pop() ?? ''
     if (this.#partialLine.length > MAX_LINE_CHARACTERS || lines.some(({ length }) => length > MAX_LINE_CHARACTERS))

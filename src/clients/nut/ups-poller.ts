@@ -85,7 +85,7 @@ export class UpsPoller {
 
   async #readStatus(connection: NutConnection): Promise<UpsReading> {
     const { upsName } = this.unit
-    const status = await connection.ask('GET', 'VAR', upsName, 'ups.status')
+    const status = await connection.sendCommand('GET', 'VAR', upsName, 'ups.status')
     if (!status.ok) return this.#failedReading(status)
     const statusText = status.value[3] ?? ''
     const nowMs = this.#deps.clock.now().monoMs

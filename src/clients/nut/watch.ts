@@ -47,7 +47,7 @@ class NutWatch implements UpsWatch {
     return this.#pollers.find(({ unit }) => unit.name === ups)?.variables ?? {}
   }
 
-  hold(ups: string, host: string): void {
+  holdLogin(ups: string, host: string): void {
     const unit = this.#findUnit(ups)
     const key = `${ups}/${host}`
     // upsd does not accept a LOGIN without a user.
@@ -122,7 +122,9 @@ class NutWatch implements UpsWatch {
    */
   #withLoginError(reading: UpsReading): UpsReading {
     const upsLogins = [...this.#loginsByKey].filter(([key]) => key.startsWith(`${reading.ups}/`))
-    const loginRefused = upsLogins.map(([, login]) => login.state.refused).find((sentence) => sentence !== undefined)
+    const loginRefused = upsLogins
+      .map(([, login]) => login.state.rejectionReason)
+      .find((sentence) => sentence !== undefined)
     return loginRefused === undefined ? reading : { ...reading, loginRefused }
   }
 

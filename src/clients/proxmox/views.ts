@@ -6,26 +6,26 @@ import type { EndpointPoller } from './polling/endpoint-poller.ts'
 
 export type EndpointRoles = {
   /** The endpoints that belong to a different cluster, each with the reason. */
-  readonly foreign: ReadonlyMap<EndpointPoller, ReadError>
+  readonly foreignEndpoints: ReadonlyMap<EndpointPoller, ReadError>
   /** The active endpoint of each node. Other endpoints of the same node are used only if it fails. */
   readonly activeByNode: ReadonlyMap<string, EndpointPoller>
 }
 
 export function assignRoles(pollers: readonly EndpointPoller[]): EndpointRoles {
   const statuses = pollers.flatMap((poller) => {
-    const status = poller.reads.status?.value
+    const status = poller.readings.status?.value
     if (status === undefined) return []
     const { configuredNode } = poller
     return [{ endpoint: poller.endpoint.name, status, configuredNode }]
   })
   const foreignReasons = findForeignEndpoints(statuses)
-  const foreign = new Map<EndpointPoller, ReadError>()
+  const foreignEndpoints = new Map<EndpointPoller, ReadError>()
   const activeByNode = new Map<string, EndpointPoller>()
   for (const poller of pollers) {
     const sentence = foreignReasons.get(poller.endpoint.name)
-    const status = poller.reads.status
+    const status = poller.readings.status
     if (sentence !== undefined && status !== undefined) {
-      foreign.set(poller, { at: status.at, code: 'wrong-cluster', sentence })
+      foreignEndpoints.set(poller, { at: status.at, code: 'wrong-cluster', sentence })
       continue
     }
     const { node } = poller
@@ -33,7 +33,7 @@ export function assignRoles(pollers: readonly EndpointPoller[]): EndpointRoles {
     const activePoller = activeByNode.get(node)
     if (activePoller === undefined || (poller.up && !activePoller.up)) activeByNode.set(node, poller)
   }
-  return { foreign, activeByNode }
+  return { foreignEndpoints, activeByNode }
 }
 
 /** A node's quorum status is considered stale once it is older than this many poll intervals. */
@@ -50,7 +50,7 @@ export function chooseClusterWidePoller(
   pollMs: number,
 ): EndpointPoller | undefined {
   const reachablePollers = [...activeByNode.values()].filter(({ up }) => up)
-  const quoratePollers = reachablePollers.filter(({ reads: { status } }) => {
+  const quoratePollers = reachablePollers.filter(({ readings: { status } }) => {
     return status?.value.quorate === true && elapsedMs(status.at, now) <= MAX_STATUS_AGE_POLLS * pollMs
   })
   const candidates = quoratePollers.length > 0 ? quoratePollers : reachablePollers
@@ -66,18 +66,19 @@ export function collectClusterViews(
   let ownName: string | undefined
   for (const [node, poller] of roles.activeByNode) {
     views[node] = buildNodeView(node, poller)
-    ownName ??= poller.reads.status?.value.name
+    ownName ??= poller.readings.status?.value.name
   }
   const unreached: Record<string, ReadError> = {}
   for (const poller of pollers) {
-    const error = roles.foreign.get(poller) ?? (poller.reads.status === undefined ? poller.errors.status : undefined)
+    const error =
+      roles.foreignEndpoints.get(poller) ?? (poller.readings.status === undefined ? poller.errors.status : undefined)
     if (error !== undefined) unreached[poller.endpoint.name] = error
   }
   return { cluster, views, unreached, ownName }
 }
 
 function buildNodeView(node: string, poller: EndpointPoller): NodeView {
-  const { node: own, ...reads } = poller.reads
+  const { node: own, ...reads } = poller.readings
   return {
     node,
     endpoint: poller.endpoint.name,
@@ -90,7 +91,7 @@ function buildNodeView(node: string, poller: EndpointPoller): NodeView {
 /** Returns the state of each endpoint, followed by the cluster members that have no endpoint. */
 export function listEndpointStates(pollers: readonly EndpointPoller[], roles: EndpointRoles): readonly EndpointState[] {
   const states = pollers.map((poller): EndpointState => {
-    const error = roles.foreign.get(poller) ?? poller.errors.status
+    const error = roles.foreignEndpoints.get(poller) ?? poller.errors.status
     return {
       endpoint: poller.endpoint.name,
       ok: poller.up && error === undefined,
@@ -109,7 +110,7 @@ function listMembersWithoutEndpoint(pollers: readonly EndpointPoller[], roles: E
   if (pollers.some(({ node }) => node === undefined)) return []
   const members = new Map<string, string | undefined>()
   for (const poller of roles.activeByNode.values()) {
-    for (const { name, ip } of poller.reads.status?.value.members ?? []) members.set(name, ip)
+    for (const { name, ip } of poller.readings.status?.value.members ?? []) members.set(name, ip)
   }
   const polledNodes = new Set(pollers.map(({ node }) => node))
   return [...members]

@@ -10,7 +10,7 @@ import { watchCluster } from './watch.ts'
 
 const POLL_MS = 15_000
 const key = selfSigned('pve')
-const HANGS: ScriptedResponse = { after: new Promise(() => {}) }
+const HANGS: ScriptedResponse = { delayUntil: new Promise(() => {}) }
 const NODES = ['pve1', 'pve2', 'pve3']
 const SECRET = '11111111-2222-3333-4444-555555555555'
 
@@ -42,12 +42,12 @@ async function site(scripts: readonly ResponseScript[], nodes: readonly (string 
 
 /** Advances the clock in steps, and gives all servers time to respond before each step. */
 async function until({ clock }: Site, condition: () => boolean, stepMs = 0): Promise<void> {
-  while (!condition()) await clock.pass(stepMs)
+  while (!condition()) await clock.advance(stepMs)
 }
 
 async function pass(each: Site, ms: number): Promise<void> {
   for (let passed = 0; passed < ms; passed += 250) {
-    await each.clock.pass(250)
+    await each.clock.advance(250)
     for (let turn = 0; turn < 10; turn += 1) await each.clock.settle()
   }
 }
@@ -117,7 +117,7 @@ describe('three nodes', () => {
   test('one poll of a node uses one or two connections', async () => {
     const each = await healthy()
     await settled(each)
-    expect(each.servers[0]?.asked.length).toBeGreaterThan(10)
+    expect(each.servers[0]?.receivedRequests.length).toBeGreaterThan(10)
     expect(each.servers[0]?.connections).toBeLessThanOrEqual(4)
   })
 
@@ -129,9 +129,9 @@ describe('three nodes', () => {
       notified += 1
     })
     await each.watch.close()
-    const asked = each.servers.map((server) => server.asked.length)
+    const asked = each.servers.map((server) => server.receivedRequests.length)
     await pass(each, 60_000)
-    expect(each.servers.map((server) => server.asked.length)).toEqual(asked)
+    expect(each.servers.map((server) => server.receivedRequests.length)).toEqual(asked)
     expect(notified).toBe(0)
     expect(await each.watch.journal('pve1', {})).toMatchObject({ ok: false, code: 'aborted' })
   })
@@ -216,7 +216,7 @@ describe('endpoint identity', () => {
       ],
     ])
     expect(each.watch.endpoints()[1]).toMatchObject({ ok: false, lastError: { code: 'wrong-cluster' } })
-    const paths = new Set(each.servers[1]?.asked.slice(-2).map(({ path }) => path))
+    const paths = new Set(each.servers[1]?.receivedRequests.slice(-2).map(({ path }) => path))
     expect(paths).toEqual(new Set(['/cluster/status']))
   })
 
@@ -294,7 +294,7 @@ test('calls that an older version does not support fail only their own sections'
     code: 'not-supported',
     sentence: expect.stringMatching(/5\.1\.3 or later, which pve1 \(Proxmox VE 7\.4-17\) does not have/),
   })
-  expect(each.servers[0]?.asked.filter(({ method }) => method === 'POST')).toEqual([])
+  expect(each.servers[0]?.receivedRequests.filter(({ method }) => method === 'POST')).toEqual([])
 })
 
 test('a node without quorum fails its replication section and reports the rest', async () => {

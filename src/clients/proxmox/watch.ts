@@ -91,8 +91,8 @@ class PollingClusterWatch implements WritableCluster {
         pollMs: settings.pollMs,
         logs,
         guests,
-        wanted: (poller) => this.#getPollingScope(poller),
-        changed: () => this.#notifyChanged(),
+        getPollScope: (poller) => this.#getPollingScope(poller),
+        onChange: () => this.#notifyChanged(),
         configuredNode: endpoint.node,
       })
     })
@@ -102,7 +102,7 @@ class PollingClusterWatch implements WritableCluster {
     }
     this.#client = {
       clock,
-      ask: (kind, node, call) => this.#callBestEndpoint(kind, node, call),
+      request: (kind, node, call) => this.#callBestEndpoint(kind, node, call),
       views: () => this.views(),
     }
   }
@@ -178,7 +178,7 @@ class PollingClusterWatch implements WritableCluster {
     return explainTask(this.#client, upid, status, signal)
   }
 
-  act(action: ClusterAction, signal?: AbortSignal) {
+  runAction(action: ClusterAction, signal?: AbortSignal) {
     return performAction(this.#client, action, signal)
   }
 
@@ -209,7 +209,7 @@ class PollingClusterWatch implements WritableCluster {
     return this.#roles
   }
 
-  #getPollingScope(poller: EndpointPoller): { readonly all: boolean; readonly once: boolean } {
+  #getPollingScope(poller: EndpointPoller): { readonly includesNodeData: boolean; readonly pollsClusterData: boolean } {
     // The roles of the endpoints are reassigned, because the response that the poller has just received may have
     // changed them.
     this.#roles = assignRoles(this.#pollers)
@@ -220,7 +220,7 @@ class PollingClusterWatch implements WritableCluster {
       this.pollMs,
     )
     const isActive = poller.node !== undefined && this.#roles.activeByNode.get(poller.node) === poller
-    return { all: isActive, once: this.#clusterWidePoller === poller }
+    return { includesNodeData: isActive, pollsClusterData: this.#clusterWidePoller === poller }
   }
 
   async #callBestEndpoint<T>(
@@ -238,14 +238,14 @@ class PollingClusterWatch implements WritableCluster {
    * nodes with quorum.
    */
   #endpointsByPreference(node: string | undefined): readonly Endpoint[] {
-    const { foreign } = this.#currentRoles()
+    const { foreignEndpoints } = this.#currentRoles()
     const rank = (poller: EndpointPoller) => {
       const downPenalty = poller.up ? 0 : 4
       const otherNodePenalty = node !== undefined && poller.node === node ? 0 : 2
-      return downPenalty + otherNodePenalty + (poller.reads.status?.value.quorate === true ? 0 : 1)
+      return downPenalty + otherNodePenalty + (poller.readings.status?.value.quorate === true ? 0 : 1)
     }
     return this.#pollers
-      .filter((poller) => !foreign.has(poller))
+      .filter((poller) => !foreignEndpoints.has(poller))
       .toSorted((a, b) => rank(a) - rank(b))
       .map(({ endpoint }) => endpoint)
   }

@@ -23,7 +23,7 @@ const TIMEOUT_MS = 5_000
  * is a failure.
  */
 export function createRelayPeer(settings: RelaySettings): RelayPeer {
-  return { ask: (keys, signal) => queryInBatches(settings, [...new Set(keys)], signal) }
+  return { queryDelivered: (keys, signal) => queryInBatches(settings, [...new Set(keys)], signal) }
 }
 
 async function queryInBatches(

@@ -12,7 +12,7 @@ import { FakeNode } from './testing/fake-node.ts'
 
 let node: FakeNode
 beforeEach(() => {
-  node = new FakeNode().fresh()
+  node = new FakeNode().setUpFreshInstall()
 })
 afterEach(() => node.remove())
 
@@ -21,10 +21,11 @@ const settings = () => ({
   port: 22,
   keyFile: join(node.root, 'key'),
   knownHostsFile: join(node.root, 'state', 'ssh', 'known_hosts'),
-  addresses: { pve1: '10.0.0.1', odd: '-oProxyCommand=reboot' },
+  addresses: { pve1: '10.0.0.1', reason: '-oProxyCommand=reboot' },
 })
 const shell = (timeoutMs = 20_000) => createNodeShell('home', settings(), { program: node.ssh, timeoutMs })
-const fails = (words: string, code = 255) => node.program('ssh', `cat >/dev/null; echo '${words}' >&2; exit ${code}`)
+const fails = (words: string, code = 255) =>
+  node.installProgram('ssh', `cat >/dev/null; echo '${words}' >&2; exit ${code}`)
 
 describe('inspecting a node', () => {
   test('an inspection reports the holder of the watchdog device, its module, and the clients', async () => {
@@ -38,14 +39,14 @@ describe('inspecting a node', () => {
         devices: [{ name: 'watchdog0', identity: 'Software Watchdog', timeoutS: 10, state: 'active', nowayout: false }],
         modules: [{ name: 'softdog', parameters: { nowayout: '0', soft_margin: '60' } }],
         units: {
-          'watchdog-mux': { enabled: 'enabled', active: 'active', pid: 77 },
-          'pve-ha-lrm': { enabled: 'enabled', active: 'active', pid: 77 },
-          'pve-ha-crm': { enabled: 'enabled', active: 'active', pid: 77 },
+          'watchdog-mux': { enabled: 'enabled', activeState: 'active', pid: 77 },
+          'pve-ha-lrm': { enabled: 'enabled', activeState: 'active', pid: 77 },
+          'pve-ha-crm': { enabled: 'enabled', activeState: 'active', pid: 77 },
         },
         haManagerVersion: '5.1.3',
       },
     })
-    node.clients(true)
+    node.setClientsConnected(true)
     node.put('etc/default/pve-ha-manager', 'WATCHDOG_MODULE="ipmi_watchdog"\n')
     expect(await shell().inspect('pve1')).toMatchObject({
       facts: { marker: true, configuredModule: 'ipmi_watchdog' },
@@ -77,33 +78,33 @@ describe('inspecting a node', () => {
 
 describe('actions on a node', () => {
   test('watchdog-mux is stopped only if it has no clients and is the sole holder of a stoppable device', async () => {
-    node.clients(true)
-    expect(await shell().act('pve1', 'stop-mux')).toEqual({
+    node.setClientsConnected(true)
+    expect(await shell().runCommand('pve1', 'stop-mux')).toEqual({
       ok: false,
       code: 'refused',
       sentence: 'pve1 (10.0.0.1) refused: clients are connected to watchdog-mux: stopping it now would reset the node.',
       mayHaveRun: false,
     })
-    node.clients(false)
+    node.setClientsConnected(false)
     node.put('sys/class/watchdog/watchdog0/nowayout', '1\n')
-    expect(await shell().act('pve1', 'stop-mux')).toMatchObject({ code: 'refused' })
+    expect(await shell().runCommand('pve1', 'stop-mux')).toMatchObject({ code: 'refused' })
     node.put('sys/class/watchdog/watchdog0/nowayout', '0\n')
     node.put('proc/1/fd/x', '')
     symlinkSync(join(node.root, 'dev/watchdog'), join(node.root, 'proc/1/fd/9'))
-    expect(await shell().act('pve1', 'stop-mux')).toMatchObject({ code: 'refused' })
+    expect(await shell().runCommand('pve1', 'stop-mux')).toMatchObject({ code: 'refused' })
     expect(node.commands).toEqual([])
     execFileSync('rm', [join(node.root, 'proc/1/fd/9')])
-    expect(await shell().act('pve1', 'stop-mux')).toEqual({ ok: true })
+    expect(await shell().runCommand('pve1', 'stop-mux')).toEqual({ ok: true })
     expect(node.commands).toEqual(['systemctl stop watchdog-mux.service'])
-    expect(await shell().act('pve1', 'stop-mux')).toEqual({ ok: true })
+    expect(await shell().runCommand('pve1', 'stop-mux')).toEqual({ ok: true })
     expect(node.commands).toHaveLength(1)
   })
 
   test('softdog is unloaded only once no process holds the device', async () => {
-    expect(await shell().act('pve1', 'unload-softdog')).toMatchObject({ code: 'refused' })
-    await shell().act('pve1', 'mask-mux')
-    await shell().act('pve1', 'stop-mux')
-    expect(await shell().act('pve1', 'unload-softdog')).toEqual({ ok: true })
+    expect(await shell().runCommand('pve1', 'unload-softdog')).toMatchObject({ code: 'refused' })
+    await shell().runCommand('pve1', 'mask-mux')
+    await shell().runCommand('pve1', 'stop-mux')
+    expect(await shell().runCommand('pve1', 'unload-softdog')).toEqual({ ok: true })
     expect(await shell().inspect('pve1')).toMatchObject({
       facts: {
         deviceNode: false,
@@ -113,17 +114,17 @@ describe('actions on a node', () => {
         units: { 'watchdog-mux': { enabled: 'masked', pid: 0 } },
       },
     })
-    expect(await shell().act('pve1', 'unload-softdog')).toEqual({ ok: true })
+    expect(await shell().runCommand('pve1', 'unload-softdog')).toEqual({ ok: true })
   })
 
   test('watchdog-mux is started again unless a stale marker exists', async () => {
-    await shell().act('pve1', 'mask-mux')
-    await shell().act('pve1', 'stop-mux')
-    node.clients(true)
-    expect(await shell().act('pve1', 'start-mux')).toMatchObject({ code: 'refused' })
-    node.clients(false)
-    expect(await shell().act('pve1', 'unmask-mux')).toEqual({ ok: true })
-    expect(await shell().act('pve1', 'start-mux')).toEqual({ ok: true })
+    await shell().runCommand('pve1', 'mask-mux')
+    await shell().runCommand('pve1', 'stop-mux')
+    node.setClientsConnected(true)
+    expect(await shell().runCommand('pve1', 'start-mux')).toMatchObject({ code: 'refused' })
+    node.setClientsConnected(false)
+    expect(await shell().runCommand('pve1', 'unmask-mux')).toEqual({ ok: true })
+    expect(await shell().runCommand('pve1', 'start-mux')).toEqual({ ok: true })
     expect(node.commands.slice(-2)).toEqual([
       'systemctl unmask watchdog-mux.service',
       'systemctl start watchdog-mux.service',
@@ -131,8 +132,8 @@ describe('actions on a node', () => {
   })
 
   test('every node action requires root', async () => {
-    node.program('id', 'echo 1000')
-    for (const act of NODE_COMMANDS) expect(await shell().act('pve1', act)).toMatchObject({ code: 'refused' })
+    node.installProgram('id', 'echo 1000')
+    for (const act of NODE_COMMANDS) expect(await shell().runCommand('pve1', act)).toMatchObject({ code: 'refused' })
     expect(node.commands).toEqual([])
   })
 })
@@ -146,7 +147,7 @@ describe('SSH failures', () => {
     ['something new', 'failed', true],
   ])('the ssh error %s is classified', async (words, code, mayHaveRun) => {
     fails(words)
-    expect(await shell().act('pve1', 'stop-mux')).toMatchObject({ ok: false, code, mayHaveRun })
+    expect(await shell().runCommand('pve1', 'stop-mux')).toMatchObject({ ok: false, code, mayHaveRun })
     expect(await shell().inspect('pve1')).toMatchObject({ ok: false, code, mayHaveRun: false })
   })
 
@@ -157,7 +158,7 @@ describe('SSH failures', () => {
 
   test('ssh is not run for a node whose address is missing or looks like an option', async () => {
     for (const name of ['pve9', 'odd', 'toString', '__proto__']) {
-      expect(shell().reaches(name)).toBe(false)
+      expect(shell().hasAccess(name)).toBe(false)
       expect(await shell().inspect(name)).toMatchObject({ code: 'not-configured' })
     }
   })
@@ -165,10 +166,10 @@ describe('SSH failures', () => {
   test('a missing ssh, a hanging node, and unexpected or truncated output are each reported as failures', async () => {
     const nowhere = createNodeShell('home', settings(), { program: '/nowhere/ssh' })
     expect(await nowhere.inspect('pve1')).toMatchObject({ code: 'not-installed' })
-    node.program('ssh', 'exec sleep 60')
-    expect(await shell(300).act('pve1', 'mask-mux')).toMatchObject({ code: 'timeout', mayHaveRun: true })
+    node.installProgram('ssh', 'exec sleep 60')
+    expect(await shell(300).runCommand('pve1', 'mask-mux')).toMatchObject({ code: 'timeout', mayHaveRun: true })
     for (const words of ['Welcome!', 'proxmox-watchdog inside 1\nuid 0\nmarker no']) {
-      node.program('ssh', `cat >/dev/null; printf '%s\\n' '${words}'`)
+      node.installProgram('ssh', `cat >/dev/null; printf '%s\\n' '${words}'`)
       expect(await shell().inspect('pve1')).toMatchObject({ code: 'malformed-answer' })
     }
   })

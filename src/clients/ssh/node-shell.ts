@@ -29,9 +29,9 @@ export function withNodeNameLookup(
   const toHostName = (node: string) => findHostName(node) ?? `node ${node}`
   return {
     cluster: shell.cluster,
-    reaches: (node) => shell.reaches(toHostName(node)),
+    hasAccess: (node) => shell.hasAccess(toHostName(node)),
     inspect: (node, signal) => shell.inspect(toHostName(node), signal),
-    act: (node, command, signal) => shell.act(toHostName(node), command, signal),
+    runCommand: (node, command, signal) => shell.runCommand(toHostName(node), command, signal),
   }
 }
 
@@ -46,7 +46,7 @@ class SshNodeShell implements WritableShell {
     this.#deps = deps
   }
 
-  reaches(node: string): boolean {
+  hasAccess(node: string): boolean {
     return findSshAddress(this.#settings, node) !== undefined
   }
 
@@ -57,7 +57,7 @@ class SshNodeShell implements WritableShell {
     return facts === undefined ? unexpectedOutputFailure(node) : { ok: true as const, facts }
   }
 
-  async act(node: string, command: NodeCommand, signal?: AbortSignal) {
+  async runCommand(node: string, command: NodeCommand, signal?: AbortSignal) {
     const outcome = await this.#run(node, NODE_COMMAND_SCRIPTS[command], ACTION_TIMEOUT_MS, signal)
     if (!outcome.ok) return outcome
     return outcome.stdout.trimEnd().endsWith('done') ? { ok: true as const } : unexpectedOutputFailure(node)

@@ -48,7 +48,10 @@ export async function runScript(
     signal,
     user,
   })
-  return outcome.end.kind === 'exited' && outcome.end.exitCode === 0 && !outcome.timedOut && !outcome.aborted
+  return outcome.termination.kind === 'exited' &&
+    outcome.termination.exitCode === 0 &&
+    !outcome.timedOut &&
+    !outcome.aborted
     ? { ok: true, stdout: outcome.stdout }
     : toShellFailure(`${node} (${address})`, settings.keyFile, outcome, timeoutMs)
 }
@@ -60,10 +63,15 @@ export function findSshAddress({ addresses }: SshSettings, node: string): string
 
 /** Describes why ssh failed. `target` is the node name with its address. */
 function toShellFailure(target: string, keyFile: string, outcome: ChildOutcome, timeoutMs: number): ShellFailure {
-  const { end, stdout, stderr } = outcome
-  if (end.kind === 'not-started') {
-    const code = end.code === 'ENOENT' ? 'not-installed' : end.code === 'ABORTED' ? 'aborted' : 'failed'
-    return { ok: false, code, sentence: `Could not start SSH for ${target}: ${end.sentence}.`, mayHaveRun: false }
+  const { termination, stdout, stderr } = outcome
+  if (termination.kind === 'not-started') {
+    const code = termination.code === 'ENOENT' ? 'not-installed' : termination.code === 'ABORTED' ? 'aborted' : 'failed'
+    return {
+      ok: false,
+      code,
+      sentence: `Could not start SSH for ${target}: ${termination.sentence}.`,
+      mayHaveRun: false,
+    }
   }
   if (outcome.aborted) {
     return { ok: false, code: 'aborted', sentence: `The SSH command on ${target} was cancelled.`, mayHaveRun: true }
@@ -72,17 +80,17 @@ function toShellFailure(target: string, keyFile: string, outcome: ChildOutcome, 
     const sentence = `The SSH command on ${target} did not finish within ${formatDurationText(timeoutMs)}.`
     return { ok: false, code: 'timeout', sentence, mayHaveRun: true }
   }
-  if (end.kind === 'exited' && end.exitCode === EXIT_REFUSED) {
+  if (termination.kind === 'exited' && termination.exitCode === EXIT_REFUSED) {
     const reason = /^refused (.{1,200})$/m.exec(stdout)?.[1] ?? 'no reason given'
     return { ok: false, code: 'refused', sentence: `${target} refused: ${sanitizeOutput(reason)}.`, mayHaveRun: false }
   }
-  if (end.kind === 'exited' && end.exitCode === EXIT_CONNECTION_FAILED)
+  if (termination.kind === 'exited' && termination.exitCode === EXIT_CONNECTION_FAILED)
     return classifyConnectionFailure(target, keyFile, sanitizeOutput(stderr))
   const exitDescription =
-    end.kind === 'exited'
-      ? `exited with status ${end.exitCode}`
-      : end.kind === 'signalled'
-        ? `was killed by ${end.signal}`
+    termination.kind === 'exited'
+      ? `exited with status ${termination.exitCode}`
+      : termination.kind === 'signalled'
+        ? `was killed by ${termination.signal}`
         : 'did not exit'
   const errorOutput = sanitizeOutput(stderr)
   const sentence = `The SSH command on ${target} ${exitDescription}${errorOutput === '' ? '' : `: ${errorOutput}`}.`

@@ -1,10 +1,10 @@
 import type { Path } from '../path.ts'
 import { closestMatch } from '../problems/closest-match.ts'
 
-/** A conflict between two parts of the configuration. `path` locates one part, and `first` locates the other. */
+/** A conflict between two parts of the configuration. `path` locates one part, and `conflictingPath` locates the other. */
 export type ConfigFinding = {
   readonly path: Path
-  readonly first?: Path
+  readonly conflictingPath?: Path
   readonly message: string
   readonly value?: string
   readonly suggestion?: string

@@ -41,7 +41,7 @@ function checkReferenceNameClashes({ hosts, references }: ConfigOutline): Config
     const host = hosts.find((other) => other.name === name)
     if (name === undefined || host === undefined) return []
     const message = `${name} is already the name of a host; give the reference a different name`
-    return [{ path: [...path, 'name'], first: [...host.path, 'name'], message }]
+    return [{ path: [...path, 'name'], conflictingPath: [...host.path, 'name'], message }]
   })
 }
 
@@ -53,8 +53,8 @@ function findDuplicateKeys(
   const seen = new Map<string, ConfigFinding['path']>()
   return entries.flatMap(({ key, path }) => {
     const fieldPath = [...path, field]
-    const first = seen.get(key)
-    if (first !== undefined) return [{ path: fieldPath, first, message: message(key) }]
+    const conflictingPath = seen.get(key)
+    if (conflictingPath !== undefined) return [{ path: fieldPath, conflictingPath, message: message(key) }]
     seen.set(key, fieldPath)
     return []
   })

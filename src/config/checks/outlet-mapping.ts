@@ -31,7 +31,7 @@ function checkOutletRef(
   if (protectedEntry !== undefined) {
     const hostLabel = host.name ?? 'this host'
     const message = `${hostLabel} is mapped to outlet ${ref.outlet} of ${ref.device}, which is protected and never switched automatically; remove \`power\` if the host should only be monitored`
-    return [{ path: [...ref.path, 'outlet'], first: [...protectedEntry.path, 'protected'], message }]
+    return [{ path: [...ref.path, 'outlet'], conflictingPath: [...protectedEntry.path, 'protected'], message }]
   }
   return checkOutletAddressing(ref, host, device, registries)
 }
@@ -50,7 +50,7 @@ function checkOutletAddressing(
   const declaration: Registries['drivers'][string] | undefined =
     device.driver !== undefined && Object.hasOwn(drivers, device.driver) ? drivers[device.driver] : undefined
   if (declaration === undefined) return []
-  const { outlet, names, hub } = declaration.getAddressing(device.written)
+  const { outlet, names, hub } = declaration.getAddressing(device.rawSettings)
   if (hub !== undefined && hub.toLowerCase() === host.address?.toLowerCase()) {
     const message = `${ref.device} is reached through ${hub}, which is this host, so the host could not be turned back on after a power-off`
     return [{ path: [...ref.path, 'device'], message }]
@@ -85,7 +85,9 @@ function findSharedOutlets({ hosts }: ConfigOutline): ConfigFinding[] {
         first.host === host
           ? `${outletLabel} is listed twice for ${host.name ?? 'this host'}`
           : `${outletLabel} already powers ${first.host.name ?? 'another host'}; turning it off would power off both hosts`
-      return [{ path: ref.outlet === '' ? ref.path : [...ref.path, 'outlet'], first: first.ref.path, message }]
+      return [
+        { path: ref.outlet === '' ? ref.path : [...ref.path, 'outlet'], conflictingPath: first.ref.path, message },
+      ]
     }),
   )
 }

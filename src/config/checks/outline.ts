@@ -34,7 +34,7 @@ export type OutletOutline = { readonly outlet: string; readonly protected: boole
 export type DeviceOutline = NamedEntry & {
   readonly driver: string | undefined
   readonly outlets: readonly OutletOutline[]
-  readonly written: Readonly<Record<string, unknown>>
+  readonly rawSettings: Readonly<Record<string, unknown>>
 }
 
 export function buildConfigOutline(data: unknown): ConfigOutline {
@@ -50,7 +50,7 @@ export function buildConfigOutline(data: unknown): ConfigOutline {
     devices: objectEntriesWithPaths(root.powerDevices, ['powerDevices']).map(([device, path]) => ({
       name: nonEmptyString(device.name),
       driver: nonEmptyString(device.driver),
-      written: device,
+      rawSettings: device,
       path,
       outlets: objectEntriesWithPaths(device.outlets, [...path, 'outlets']).flatMap(([entry, outletPath]) => {
         const outlet = outletAsString(entry.outlet)

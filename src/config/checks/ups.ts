@@ -70,6 +70,6 @@ function findDuplicates(
     const first = names.indexOf(name)
     if (first === index) return []
     const pathAt = (position: number) => ['ups', list, position, field]
-    return [{ path: pathAt(index), first: pathAt(first), message: formatMessage(name), value: name }]
+    return [{ path: pathAt(index), conflictingPath: pathAt(first), message: formatMessage(name), value: name }]
   })
 }

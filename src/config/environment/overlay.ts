@@ -41,9 +41,9 @@ export function overlayEnvironment(data: unknown, env: Environment): OverlayResu
   if (data === undefined) overlay.configureWithoutFile(definedNames)
   overlay.rejectPlaceholders(definedNames)
   overlay.applyNumericVariables()
-  const device = overlay.kasa(definedNames)
+  const device = overlay.applyKasaVariables(definedNames)
   overlay.hosts(device)
-  overlay.stateDirectory()
+  overlay.applyStateDirectory()
   return overlay.result(overlay.root)
 }
 
@@ -133,7 +133,7 @@ class EnvironmentOverlay {
   }
 
   /** Applies the KASA_* variables. Returns the name of the kasa device if there is exactly one. */
-  kasa(definedNames: readonly VariableName[]): string | undefined {
+  applyKasaVariables(definedNames: readonly VariableName[]): string | undefined {
     const kasaVariables = KASA_VARIABLES.filter((name) => definedNames.includes(name))
     const devices = [...arrayOrEmpty(this.root.powerDevices)]
     const kasaIndexes = devices.flatMap((device, index) =>
@@ -204,7 +204,7 @@ class EnvironmentOverlay {
       this.root.hosts = read.hosts.map(({ name, address }) => ({ name, address }))
   }
 
-  stateDirectory(): void {
+  applyStateDirectory(): void {
     // systemd passes a list if the unit names several directories. The first one is used.
     const directory = readVariable(this.#env, STATE_DIRECTORY_VARIABLE)?.split(':')[0]
     if (directory === undefined || directory === '' || (this.root.stateDirectory ?? null) !== null) return

@@ -12,7 +12,7 @@ import { formatYamlLine, suggestSecretReference } from './suggest-values.ts'
 import { formatValueForMessage, mayBeSecret } from './value-format.ts'
 
 type Issue = z.core.$ZodIssue
-export type IssueContext = { readonly data: unknown; readonly places: ValueSources; readonly schema: () => JsonSchema }
+export type IssueContext = { readonly data: unknown; readonly sources: ValueSources; readonly schema: () => JsonSchema }
 
 /** Converts schema issues into problems with positions, values and suggestions. */
 export function issuesToProblems(
@@ -21,7 +21,7 @@ export function issuesToProblems(
   sources: ValueSources,
   schema: () => JsonSchema,
 ): Problem[] {
-  const context = { data, places: sources, schema }
+  const context = { data, sources, schema }
   // Length errors are dropped for a value of the wrong type, such as a string in place of a list.
   const formatIssuePath = ({ path }: Issue) => formatPath(path as Path)
   const wrongTypePaths = new Set(issues.filter(({ code }) => code === 'invalid_type').map(formatIssuePath))
@@ -126,7 +126,7 @@ function unknownKeyProblem(key: string, path: Path, context: IssueContext): Prob
   const [, word = '', value] = KEY_WITHOUT_COLON.exec(key) ?? []
   if (candidates.includes(word)) {
     const instead = mayBeSecret([...path, word]) ? {} : { replacementLines: [`${word}: ${value}`] }
-    return createProblemAtPath(context.places, [...path, word], {
+    return createProblemAtPath(context.sources, [...path, word], {
       message: 'expected a colon and a space after the key',
       ...instead,
     })
@@ -140,14 +140,14 @@ function unknownKeyProblem(key: string, path: Path, context: IssueContext): Prob
       : suggestion === undefined && candidates.length > 0
         ? ` (known: ${candidates.join(', ')})`
         : ''
-  return createProblemAtPath(context.places, [...path, key], { message: message + hint, suggestion }, 'key')
+  return createProblemAtPath(context.sources, [...path, key], { message: message + hint, suggestion }, 'key')
 }
 
 function unknownVariantProblem(issue: Issue, path: Path, context: IssueContext): Problem {
   const options = ((issue as { options?: readonly unknown[] }).options ?? []).map(String)
   const value = valueAt(context.data, path)
   if (value === undefined || value === null) {
-    return createProblemAtPath(context.places, path, {
+    return createProblemAtPath(context.sources, path, {
       message: `\`${path.at(-1)}\` is required: ${expectedOneOfMessage(options)}`,
     })
   }
@@ -196,7 +196,7 @@ function createProblem(message: string, path: Path, context: IssueContext, detai
     isSecret || (typeof value === 'object' && !showValueType) ? undefined : formatValueForMessage(value)
   const reference = message === INLINE_SECRET_MESSAGE ? suggestSecretReference(value) : undefined
   const prefix = missing ? `\`${path.at(-1)}\` is required: ` : value === null ? 'the value is empty: ' : ''
-  return createProblemAtPath(context.places, path, {
+  return createProblemAtPath(context.sources, path, {
     message: prefix + message,
     value: displayValue,
     ...(isSecret ? {} : { suggestion, replacementLines }),

@@ -14,12 +14,12 @@ const ADDRESS_KEYS = ['url', 'failUrl', 'webhook', 'server', 'servers', 'base', 
  */
 export const plaintextSecretRisk: RiskRule = (configuration, machine) => {
   const devices = configuration.powerDevices.map(({ name, secretInClear: transport }) => {
-    return { name, way: transport === undefined || isLocalAddress(transport.to, machine) ? undefined : transport }
+    return { name, transport: transport === undefined || isLocalAddress(transport.to, machine) ? undefined : transport }
   })
   const others = configuredComponents({ ...configuration, powerDevices: [] }).map(({ name, settings }) => {
-    return { name, way: findPlaintextTransport(expandChannelUrl(settings, machine), machine) }
+    return { name, transport: findPlaintextTransport(expandChannelUrl(settings, machine), machine) }
   })
-  return [...devices, ...others].flatMap(({ name, way: transport }): Risk[] => {
+  return [...devices, ...others].flatMap(({ name, transport }): Risk[] => {
     if (transport === undefined) return []
     const sentence = `The secret for ${name} is sent ${transport.how}: anyone who can intercept the traffic can read it.`
     return [{ code: 'secret-in-clear', sentence, remedy: transport.remedy }]

@@ -69,7 +69,7 @@ export type MachineFacts = {
   /** Reports whether the service user may read a file. Returns undefined if there is no such user. */
   readonly canServiceUserRead?: (file: string) => boolean | undefined
   /** Describes the part of the service's environment file that systemd ignores, if any. */
-  readonly findEnvironmentFileProblem?: () => { readonly file: string; readonly words: string } | undefined
+  readonly findEnvironmentFileProblem?: () => { readonly file: string; readonly message: string } | undefined
   /** Enables the checks that read the values of secrets, including their files. */
   readonly revealSecrets?: boolean
   /** Returns the error in a channel URL, if any. It is only called if `revealSecrets` is set. */

@@ -59,7 +59,7 @@ export const malformedSecretRisk: RiskRule = (configuration, { revealSecrets = f
       return [
         {
           code: problem.isUsable ? 'secret-blank' : 'secret-unusable',
-          sentence: `The ${path} of ${name} in ${sourceName} ${problem.words}.`,
+          sentence: `The ${path} of ${name} in ${sourceName} ${problem.description}.`,
           remedy: problem.remedy,
         },
       ]

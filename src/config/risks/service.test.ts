@@ -4,7 +4,7 @@ import { SERVICE_CONFIG_FILE } from '../locate.ts'
 import { TEST_REGISTRIES } from '../testing/registries.ts'
 import { ignoredEnvironmentRisk, missingFileRisk, unreadableFileRisk } from './service.ts'
 
-const environmentTrouble = () => ({ file: '/etc/e', words: 'all of it, since it is in UTF-16' })
+const environmentTrouble = () => ({ file: '/etc/e', message: 'all of it, since it is in UTF-16' })
 
 it('lines that systemd ignores in the environment file are reported only for the configuration of the service', () => {
   const reported = (file: string) => {

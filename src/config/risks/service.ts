@@ -74,7 +74,7 @@ export const ignoredEnvironmentRisk: RiskRule = ({ file }, { findEnvironmentFile
   return [
     {
       code: 'environment-passed-over',
-      sentence: `The service is missing variables from ${problem.file}: systemd ignores ${problem.words}.`,
+      sentence: `The service is missing variables from ${problem.file}: systemd ignores ${problem.message}.`,
       remedy: 'Save the file as UTF-8 without a byte order mark.',
     },
   ]

@@ -43,7 +43,7 @@ export const noStartMethodRisk: RiskRule = (configuration, { ownAddresses }) => 
     nodes: hosts.filter((host) => host.cluster === cluster).map(({ name }) => ({ node: name, host: name })),
   }))
   return [...computeRestartMethods(ups, hosts, clusters).values()].flatMap((restartMethod) => {
-    if (restartMethod.by !== 'nothing') return []
+    if (restartMethod.kind !== 'nothing') return []
     const { sentence, remedy } = restartMethod
     return [{ code: 'no-way-back' as const, sentence: `After a power failure ${sentence}`, remedy }]
   })

@@ -58,7 +58,7 @@ export const thresholdsSchema = z
     ...buildThresholdShape((threshold) =>
       valueSchema(threshold)
         .prefault(threshold.unit === 'duration' ? formatDuration(threshold.default) : threshold.default)
-        .describe(threshold.describe),
+        .describe(threshold.description),
     ),
     overrides: z
       .array(overrideSchema)

@@ -1,5 +1,5 @@
 /** A replacement for one line, with a description of the mistake that it fixes. */
-export type Edit = { readonly index: number; readonly line: string; readonly words: string }
+export type Edit = { readonly index: number; readonly line: string; readonly description: string }
 
 /** The message for a leftover Markdown code fence. */
 export const CODE_FENCE_MESSAGE = 'this line is a Markdown code fence; delete it'
@@ -16,7 +16,7 @@ export function candidateEdits(lines: readonly string[], index: number): Edit[] 
   if (rest === '' || rest.startsWith('#')) return []
   const edits: Edit[] = []
   const addEdit = (editedLine: string, indentMessage: string) => {
-    if (editedLine !== line) edits.push({ index, line: editedLine, words: indentMessage })
+    if (editedLine !== line) edits.push({ index, line: editedLine, description: indentMessage })
   }
   if (/^(?:```|~~~)/.test(rest)) addEdit('', CODE_FENCE_MESSAGE)
   for (const editedLine of insertMissingSpaces(rest)) addEdit(indent + editedLine, 'a space is missing')

@@ -7,7 +7,7 @@ import { type CheckResult, repairMistakes, type TextChecker } from './repair.ts'
 
 export type ExplainOptions = {
   readonly file: string
-  readonly judge: TextChecker
+  readonly checkText: TextChecker
   /** The keys whose values may be quoted in a message, unless their names suggest a secret. */
   readonly knownKeys: ReadonlySet<string>
 }
@@ -16,19 +16,24 @@ export type ExplainOptions = {
  * Returns a problem with a corrected line for each typo, followed by the remaining problems. If the text cannot be
  * repaired, only the first syntax error is reported, because it usually causes the others.
  */
-export function explainMistakes(text: string, { file, judge, knownKeys }: ExplainOptions): readonly Problem[] {
+export function explainMistakes(text: string, { file, checkText, knownKeys }: ExplainOptions): readonly Problem[] {
   const conflictLine = findMergeConflict(text)
   if (conflictLine !== undefined)
     return [{ file, line: conflictLine, column: 1, path: '', message: MERGE_CONFLICT_MESSAGE }]
-  const fixed = fixRecurringMistakes(text, judge)
-  const recurringProblems = fixed.fixes.map(({ more, ...edit }): Problem => {
+  const fixed = fixRecurringMistakes(text, checkText)
+  const recurringProblems = fixed.fixes.map(({ otherLineCount, ...edit }): Problem => {
     const { message, ...location } = editToProblem(edit, text, file, knownKeys)
-    const countSuffix = more === 0 ? '' : more === 1 ? ' (also on 1 other line)' : ` (also on ${more} other lines)`
+    const countSuffix =
+      otherLineCount === 0
+        ? ''
+        : otherLineCount === 1
+          ? ' (also on 1 other line)'
+          : ` (also on ${otherLineCount} other lines)`
     return { ...location, message: message + countSuffix }
   })
-  const { edits, judged } = repairMistakes(fixed.text, judge)
+  const { edits, checkResult } = repairMistakes(fixed.text, checkText)
   const typoProblems = edits.map((edit) => editToProblem(edit, fixed.text, file, knownKeys))
-  return [...recurringProblems, ...typoProblems, ...remainingProblems(judged)]
+  return [...recurringProblems, ...typoProblems, ...remainingProblems(checkResult)]
 }
 
 const MERGE_CONFLICT_MESSAGE =
@@ -46,7 +51,7 @@ function remainingProblems({ readable, problems }: CheckResult): readonly Proble
 }
 
 function editToProblem(
-  { index, line, words }: Edit,
+  { index, line, description }: Edit,
   text: string,
   file: string,
   knownKeys: ReadonlySet<string>,
@@ -54,7 +59,9 @@ function editToProblem(
   const originalLine = text.split('\n')[index] ?? ''
   const column = originalLine.length - originalLine.trimStart().length + 1
   const message =
-    line === '' || line.trim().startsWith('#') ? words : `${words}; write \`${redactLine(line, knownKeys)}\``
+    line === '' || line.trim().startsWith('#')
+      ? description
+      : `${description}; write \`${redactLine(line, knownKeys)}\``
   return { file, line: index + 1, column, path: '', message }
 }
 
@@ -72,7 +79,7 @@ export function findInvisibleCharacters(
   if (index < 0) return undefined
   const line = normalizedLines[index] ?? ''
   return editToProblem(
-    { index, line, words: line === '' ? CODE_FENCE_MESSAGE : INVISIBLE_CHARACTERS_MESSAGE },
+    { index, line, description: line === '' ? CODE_FENCE_MESSAGE : INVISIBLE_CHARACTERS_MESSAGE },
     text,
     file,
     knownKeys,

@@ -4,33 +4,39 @@ import { type CheckResult, isImprovement, type TextChecker } from './repair.ts'
 /**
  * A mistake that recurs throughout a file, such as syntax from another format or line numbers copied from an editor.
  */
-type RecurringMistake = { readonly words: string; readonly without: (lines: readonly string[]) => readonly string[] }
+type RecurringMistake = { readonly description: string; readonly fix: (lines: readonly string[]) => readonly string[] }
 
-/** The fix for the first line that has a recurring mistake. `more` is the number of other lines that have it. */
-export type RecurringFix = Edit & { readonly more: number }
+/** The fix for the first line that has a recurring mistake. `otherLineCount` is the number of other lines that have it. */
+export type RecurringFix = Edit & { readonly otherLineCount: number }
 
 const replaceInEachLine = (pattern: RegExp, replacement: string) => (lines: readonly string[]) =>
   lines.map((line) => line.replace(pattern, replacement))
 
 const RECURRING_MISTAKES: readonly RecurringMistake[] = [
-  { words: 'the text was copied with its line numbers; remove them', without: stripLineNumbers },
-  { words: 'the text was copied with a prefix on each line; remove it', without: stripLinePrefix },
-  { words: 'this line is a shell command; delete it', without: stripShellCommands },
-  { words: 'the text contains HTML copied from a web page', without: decodeHtmlEntities },
-  { words: 'comments must start with `#`', without: replaceInEachLine(/^(\s*|[^"']*\s)(?:\/\/|;)(?=\s|$)/, '$1#') },
+  { description: 'the text was copied with its line numbers; remove them', fix: stripLineNumbers },
+  { description: 'the text was copied with a prefix on each line; remove it', fix: stripLinePrefix },
+  { description: 'this line is a shell command; delete it', fix: stripShellCommands },
+  { description: 'the text contains HTML copied from a web page', fix: decodeHtmlEntities },
+  { description: 'comments must start with `#`', fix: replaceInEachLine(/^(\s*|[^"']*\s)(?:\/\/|;)(?=\s|$)/, '$1#') },
   {
-    words: 'list entries must start with `- `',
-    without: replaceInEachLine(/^(\s*)(?:[*+•·‣◦▪]|\d+[.)])\s+(?=\S)/, '$1- '),
+    description: 'list entries must start with `- `',
+    fix: replaceInEachLine(/^(\s*)(?:[*+•·‣◦▪]|\d+[.)])\s+(?=\S)/, '$1- '),
   },
-  { words: 'a space is missing after the dash', without: replaceInEachLine(/^(\s*)-(?=[\w"'{])/, '$1- ') },
-  { words: MISSING_DASH_MESSAGE, without: replaceInEachLine(/^( *) {2}(?=name:\s)/, '$1- ') },
-  { words: 'the line is indented with a tab, but YAML allows only spaces', without: replaceTabsWithSpaces },
-  { words: 'a line must not end with a comma or a semicolon', without: replaceInEachLine(/(?<=[^\s,;])[,;]\s*$/, '') },
+  { description: 'a space is missing after the dash', fix: replaceInEachLine(/^(\s*)-(?=[\w"'{])/, '$1- ') },
+  { description: MISSING_DASH_MESSAGE, fix: replaceInEachLine(/^( *) {2}(?=name:\s)/, '$1- ') },
+  { description: 'the line is indented with a tab, but YAML allows only spaces', fix: replaceTabsWithSpaces },
   {
-    words: 'a key and its value must be separated by a colon and a space',
-    without: replaceInEachLine(/^(\s*(?:- +)*[A-Za-z]\w*)\s*=\s*/, '$1: '),
+    description: 'a line must not end with a comma or a semicolon',
+    fix: replaceInEachLine(/(?<=[^\s,;])[,;]\s*$/, ''),
   },
-  { words: 'the keys of a list entry must line up with its first key, not with the dash', without: reindentEntryKeys },
+  {
+    description: 'a key and its value must be separated by a colon and a space',
+    fix: replaceInEachLine(/^(\s*(?:- +)*[A-Za-z]\w*)\s*=\s*/, '$1: '),
+  },
+  {
+    description: 'the keys of a list entry must line up with its first key, not with the dash',
+    fix: reindentEntryKeys,
+  },
 ]
 
 /** Fixes the mistakes that must be corrected in many lines at once. Line numbers are preserved. */
@@ -41,15 +47,15 @@ export function fixRecurringMistakes(
   const fixes: RecurringFix[] = []
   let lines: readonly string[] = text.split('\n')
   let currentResult: CheckResult | undefined
-  for (const { words, without } of RECURRING_MISTAKES) {
-    const fixedLines = without(lines)
+  for (const { description, fix } of RECURRING_MISTAKES) {
+    const fixedLines = fix(lines)
     const changedIndexes = fixedLines.flatMap((line, index) => (line === lines[index] ? [] : [index]))
     const [index] = changedIndexes
     if (index === undefined) continue
     currentResult ??= checker.load(text)
     const editedResult = checker.load(fixedLines.join('\n'))
     if (!isImprovement(editedResult, currentResult)) continue
-    fixes.push({ index, line: fixedLines[index] as string, words, more: changedIndexes.length - 1 })
+    fixes.push({ index, line: fixedLines[index] as string, description, otherLineCount: changedIndexes.length - 1 })
     lines = fixedLines
     currentResult = editedResult
   }

@@ -7,15 +7,15 @@ export type CheckResult = { readonly readable: boolean; readonly problems: reado
 /** Checks a text. `parse` reports only YAML syntax errors, and `load` reports all problems. */
 export type TextChecker = { parse(text: string): CheckResult; load(text: string): CheckResult }
 
-export type RepairResult = { readonly edits: readonly Edit[]; readonly judged: CheckResult }
-type RepairStep = { readonly edit: Edit; readonly lines: readonly string[]; readonly judged: CheckResult }
+export type RepairResult = { readonly edits: readonly Edit[]; readonly checkResult: CheckResult }
+type RepairStep = { readonly edit: Edit; readonly lines: readonly string[]; readonly checkResult: CheckResult }
 
 const MAX_EDITS = 6
 const SEARCH_LINES_BEFORE_ERROR = 20
 const SEARCH_LINES_AFTER_ERROR = 3
 /** The search parses at most this many characters, which takes a fraction of a second on a small machine. */
 const MAX_PARSED_CHARACTERS = 150_000
-type ParseBudget = { left: number }
+type ParseBudget = { remainingCharacters: number }
 
 /**
  * Searches for line edits that repair the file, because the YAML parser's own errors rarely help. An edit is accepted
@@ -23,20 +23,20 @@ type ParseBudget = { left: number }
  */
 export function repairMistakes(text: string, checker: TextChecker): RepairResult {
   const initialResult = checker.load(text)
-  const budget = { left: MAX_PARSED_CHARACTERS }
+  const budget = { remainingCharacters: MAX_PARSED_CHARACTERS }
   const edits: Edit[] = []
   let lines: readonly string[] = text.split('\n')
-  let judged = initialResult
-  while (edits.length < MAX_EDITS && judged.problems.length > 0) {
-    const step = isValidYaml(judged)
-      ? findStructureFix(lines, judged, checker, budget)
-      : findSyntaxFix(lines, judged, checker, budget)
+  let checkResult = initialResult
+  while (edits.length < MAX_EDITS && checkResult.problems.length > 0) {
+    const step = isValidYaml(checkResult)
+      ? findStructureFix(lines, checkResult, checker, budget)
+      : findSyntaxFix(lines, checkResult, checker, budget)
     if (step === undefined) break
     edits.push(step.edit)
     lines = step.lines
-    judged = step.judged
+    checkResult = step.checkResult
   }
-  return isValidYaml(judged) ? { edits, judged } : { edits: [], judged: initialResult }
+  return isValidYaml(checkResult) ? { edits, checkResult } : { edits: [], checkResult: initialResult }
 }
 
 /** Returns the edit that fixes the YAML syntax of the affected section and leaves the fewest problems in the file. */
@@ -51,7 +51,7 @@ function findSyntaxFix(
   for (const edit of likelyEdits(lines, errorLine - 1)) {
     if (
       best !== undefined &&
-      isValidYaml(best.judged) &&
+      isValidYaml(best.checkResult) &&
       Math.abs(edit.index - best.edit.index) > SEARCH_LINES_AFTER_ERROR
     )
       break
@@ -71,8 +71,8 @@ function findSyntaxFix(
       isValidYaml(editedResult) || firstProblemLine(editedResult) > Math.max(errorLine, edit.index + 1)
     // Reject the edit if parsing gets no further than before, or if the edited line still has a problem.
     if (!parsesFurther || editedResult.problems.some(({ line }) => line === edit.index + 1)) continue
-    if (best === undefined || problemScore(editedResult) < problemScore(best.judged))
-      best = { edit, lines: edited, judged: editedResult }
+    if (best === undefined || problemScore(editedResult) < problemScore(best.checkResult))
+      best = { edit, lines: edited, checkResult: editedResult }
     if (editedResult.problems.length === 0) break
   }
   return best
@@ -85,7 +85,7 @@ function findSyntaxFix(
 function* likelyEdits(lines: readonly string[], errorLine: number): Generator<Edit> {
   for (const [index, line] of lines.slice(0, errorLine + 1).entries()) {
     const closed = closeBrackets(line)
-    if (closed !== line) yield { index, line: closed, words: UNBALANCED_MESSAGE }
+    if (closed !== line) yield { index, line: closed, description: UNBALANCED_MESSAGE }
   }
   const from = Math.min(errorLine + SEARCH_LINES_AFTER_ERROR, lines.length - 1)
   const order = [errorLine, errorLine - 1]
@@ -128,7 +128,7 @@ function findStructureFix(
       // validated.
       const [from, to] = findSectionRange(edited, index)
       const isSectionValid = !editedResult.problems.some(({ line = 0 }) => line > from && line <= to)
-      if (editedResult.readable && isBetter && isSectionValid) return { edit, lines: edited, judged: editedResult }
+      if (editedResult.readable && isBetter && isSectionValid) return { edit, lines: edited, checkResult: editedResult }
     }
   }
   return undefined
@@ -166,6 +166,6 @@ const problemScore = (result: CheckResult) =>
 const problemKey = ({ line, message }: Problem) => `${line} ${message}`
 
 function consumeBudget(budget: ParseBudget, characters: number): boolean {
-  budget.left -= characters
-  return budget.left >= 0
+  budget.remainingCharacters -= characters
+  return budget.remainingCharacters >= 0
 }

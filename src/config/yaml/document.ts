@@ -51,13 +51,13 @@ export function readDocument(text: string, file: string, convertScalar?: ScalarC
     return problems.length > 0 ? { problems } : fileError('the file is empty; it must contain at least `hosts:`')
   }
   const converted = toPlainData(parsed, convertScalar)
-  for (const error of converted.troubles.slice(0, MAX_PROBLEMS)) {
+  for (const error of converted.errors.slice(0, MAX_PROBLEMS)) {
     problems.push({ file, ...toPosition(error.offset), path: formatPath(error.path), message: error.message })
   }
-  if (converted.troubles.length > MAX_PROBLEMS) {
-    problems.push({ file, path: '', message: moreErrorsMessage(converted.troubles.length - MAX_PROBLEMS) })
+  if (converted.errors.length > MAX_PROBLEMS) {
+    problems.push({ file, path: '', message: moreErrorsMessage(converted.errors.length - MAX_PROBLEMS) })
   }
-  if (converted.troubles.length > 0) return { problems }
+  if (converted.errors.length > 0) return { problems }
   const position = (path: Path, part: 'key' | 'value' = 'value') => {
     const offset = converted.offset(path, part)
     return offset === undefined ? undefined : toPosition(offset)

@@ -20,7 +20,7 @@ type ConversionError = { readonly offset: number; readonly path: Path; readonly 
 
 export type PlainData = {
   readonly data: unknown
-  readonly troubles: readonly ConversionError[]
+  readonly errors: readonly ConversionError[]
   /** Returns the offset of the key or value at `path`, or of its nearest existing ancestor. */
   offset(path: Path, at: 'key' | 'value'): number | undefined
 }
@@ -48,10 +48,10 @@ export function toPlainData(
   const data = document.contents === null ? undefined : converter.value(document.contents, [], 0)
   return {
     data,
-    troubles: converter.troubles,
+    errors: converter.errors,
     offset(path, at) {
       for (let length = path.length; length >= 0; length--) {
-        const offsets = converter.places.get(pathKey(path.slice(0, length)))
+        const offsets = converter.offsetsByPath.get(pathKey(path.slice(0, length)))
         if (offsets === undefined) continue
         // If the value is missing, return the position of its parent's key, since that is where the user will look
         // first.
@@ -64,8 +64,8 @@ export function toPlainData(
 }
 
 class DocumentConverter {
-  readonly troubles: ConversionError[] = []
-  readonly places = new Map<string, NodeOffsets>()
+  readonly errors: ConversionError[] = []
+  readonly offsetsByPath = new Map<string, NodeOffsets>()
   readonly #anchors = new Map<string, Node>()
   readonly #nodesInProgress = new Set<Node>()
   readonly #convertScalar: ScalarConverter
@@ -78,7 +78,7 @@ class DocumentConverter {
 
   value(node: unknown, path: Path, fallbackOffset: number, key?: number): unknown {
     const offset = getNodeOffset(node) ?? key ?? fallbackOffset
-    this.places.set(pathKey(path), key === undefined ? { value: offset } : { key, value: offset })
+    this.offsetsByPath.set(pathKey(path), key === undefined ? { value: offset } : { key, value: offset })
     if (path.length > MAX_DEPTH) return this.#reportLimit(TOO_DEEP_MESSAGE, offset, path)
     if (this.#exceedsValueLimit(1)) return this.#reportLimit(TOO_MANY_VALUES_MESSAGE, offset, path)
     const resolved = isAlias(node) ? this.#resolveAlias(node.source, offset, path) : (node as Node | null)
@@ -104,7 +104,7 @@ class DocumentConverter {
   #reportLimit(message: string, offset: number, path: Path): undefined {
     if (this.#reportedLimits.has(message)) return
     this.#reportedLimits.add(message)
-    this.troubles.push({ offset, path: path.slice(0, 3), message })
+    this.errors.push({ offset, path: path.slice(0, 3), message })
   }
 
   #resolveAlias(name: string, offset: number, path: Path): Node | undefined {
@@ -112,7 +112,7 @@ class DocumentConverter {
     if (target !== undefined && !this.#nodesInProgress.has(target)) return target
     const message =
       target === undefined ? 'the alias (*name) has no anchor (&name) before it' : 'the alias is inside its own anchor'
-    this.troubles.push({ offset, path, message })
+    this.errors.push({ offset, path, message })
     return undefined
   }
 
@@ -123,7 +123,7 @@ class DocumentConverter {
       const offset = getNodeOffset(pair.key) ?? fallbackOffset
       const name = isScalar(pair.key) && pair.key.value !== null ? String(pair.key.value) : undefined
       if (name === undefined) {
-        this.troubles.push({ offset, path, message: 'a key must be plain text' })
+        this.errors.push({ offset, path, message: 'a key must be plain text' })
       } else if (name === '<<') {
         mergePairs.push({ pair, offset })
       } else {
@@ -149,7 +149,7 @@ class DocumentConverter {
       )
       Object.assign(result, this.#convertMap(missingPairs, path, offset))
     } else if (source !== undefined) {
-      this.troubles.push({ offset, path, message: '`<<` requires a map, such as `<<: *name`' })
+      this.errors.push({ offset, path, message: '`<<` requires a map, such as `<<: *name`' })
     }
   }
 }

@@ -33,7 +33,7 @@ export type HoldTarget = {
 export type HoldRule<Code extends string = string> = {
   readonly code: Code
   /** The condition under which the rule applies, as shown in the documentation. */
-  readonly when: string
+  readonly conditionText: string
   readonly lasting?: boolean
   /** Returns a message for the user if the rule applies. */
   readonly check: (state: State, target: HoldTarget, now: Instant) => string | undefined
@@ -41,7 +41,7 @@ export type HoldRule<Code extends string = string> = {
 
 export const notLeaderRule: HoldRule<'not-leader'> = {
   code: 'not-leader',
-  when: 'This instance is not the leader.',
+  conditionText: 'This instance is not the leader.',
   check: (state) => getRoundState(state).pair?.refusal,
 }
 
@@ -49,13 +49,13 @@ export const storeUnavailableRule = (
   sentence = 'The watchdog cannot save its state.',
 ): HoldRule<'store-unavailable'> => ({
   code: 'store-unavailable',
-  when: 'The watchdog cannot save its state.',
+  conditionText: 'The watchdog cannot save its state.',
   check: (state, { isCommitted }) => (isCommitted || getRoundState(state).storeOk ? undefined : sentence),
 })
 
 export const dryRunRule = (sentence: string): HoldRule<'dry-run'> => ({
   code: 'dry-run',
-  when: 'The watchdog is in dry-run mode.',
+  conditionText: 'The watchdog is in dry-run mode.',
   check(state) {
     if (getEffectiveMode(state) === 'act') return undefined
     const forcedReason = getMeta(state).forcedDryRun
@@ -70,7 +70,7 @@ export const dryRunRule = (sentence: string): HoldRule<'dry-run'> => ({
  */
 export const dryRunAtOutageStartRule: HoldRule = {
   code: 'dry-run',
-  when: 'The watchdog was in dry-run mode when the power failure began.',
+  conditionText: 'The watchdog was in dry-run mode when the power failure began.',
   check: (state) =>
     (activePowerOutage(state)?.dryRun ?? getEffectiveMode(state) === 'dry-run')
       ? 'The watchdog is in dry-run mode, so steps are reported but not carried out.'
@@ -83,7 +83,7 @@ export const dryRunAtOutageStartRule: HoldRule = {
  */
 export const dryRunConfiguredRule: HoldRule = {
   code: 'dry-run',
-  when: 'The configured mode is dry-run.',
+  conditionText: 'The configured mode is dry-run.',
   check: ({ policy }) =>
     policy.mode === 'dry-run' ? 'The watchdog is in dry-run mode, so no shutdown stage will start.' : undefined,
 }
@@ -106,7 +106,7 @@ export const hostRequestRule = <Code extends string>(
   blockedPurpose: RequestPurpose,
 ): HoldRule<Code> => ({
   code,
-  when: REQUEST_DESCRIPTIONS[owner],
+  conditionText: REQUEST_DESCRIPTIONS[owner],
   check(state, { host = '*' }, now) {
     const found = requestsForTarget(state, host).find(
       ({ purpose, goal, blocks }) => purpose === owner && goal === 'hands-off' && blocks.includes(blockedPurpose),
@@ -135,7 +135,7 @@ export const blockingRequestRule = (
   blockedPurpose: RequestPurpose,
 ): HoldRule => ({
   code,
-  when: REQUEST_DESCRIPTIONS[owner],
+  conditionText: REQUEST_DESCRIPTIONS[owner],
   check(state, target) {
     const found = listAffectedHosts(state, target)
       .flatMap((host) => requestsForTarget(state, host))
@@ -169,7 +169,7 @@ function listAffectedHosts(state: State, { node, host, guestHost }: HoldTarget):
  */
 export const installingPackagesRule = (scope: 'always' | 'unless-paused'): HoldRule<'updating'> => ({
   code: 'updating',
-  when:
+  conditionText:
     scope === 'always'
       ? 'The host is installing packages.'
       : 'The host is installing packages, and the update is not paused.',
@@ -184,16 +184,16 @@ export const installingPackagesRule = (scope: 'always' | 'unless-paused'): HoldR
 /** An update of any host blocks the action, because an update also migrates guests to and from other hosts. */
 export const anyHostUpdateRule: HoldRule = {
   code: 'updating',
-  when: 'A rolling update is in progress on any host.',
+  conditionText: 'A rolling update is in progress on any host.',
   check(state) {
     const update = Object.values(state.requests).find(({ purpose }) => purpose === 'update')
     return update && `Host ${update.target} is being ${activeUpdateRun(state)?.isProof ? 'tested' : 'updated'}.`
   },
 }
 
-export const guestPatchingRule = (when: string): HoldRule => ({
+export const guestPatchingRule = (conditionText: string): HoldRule => ({
   code: 'guest-patching',
-  when,
+  conditionText,
   check: (_, { patching }) => (patching ? 'Guests are being patched.' : undefined),
 })
 
@@ -207,13 +207,14 @@ function isPowerFailure(state: State, now: Instant): boolean {
 
 export const powerFailureRule = (code: string, sentence = 'A power failure is in progress.'): HoldRule => ({
   code,
-  when: 'A power failure is in progress.',
+  conditionText: 'A power failure is in progress.',
   check: (state, _, now) => (isPowerFailure(state, now) ? sentence : undefined),
 })
 
 export const hostPowerFailureRule: HoldRule<'ups-on-battery'> = {
   code: 'ups-on-battery',
-  when: 'A power failure is in progress. This no longer applies once mains power is restored and the host is back up.',
+  conditionText:
+    'A power failure is in progress. This no longer applies once mains power is restored and the host is back up.',
   check(state, { host = '' }, now) {
     if (!isPowerFailure(state, now)) return undefined
     if (isAnyUpsOnBattery(state, now))
@@ -227,7 +228,7 @@ export const hostPowerFailureRule: HoldRule<'ups-on-battery'> = {
 
 export const hostOnBatteryRule: HoldRule<'ups-on-battery'> = {
   code: 'ups-on-battery',
-  when: 'The host is on battery again.',
+  conditionText: 'The host is on battery again.',
   check(state, { host = '' }, now) {
     const { ups } = state.policy
     const upsHost = findUpsHostPolicy(ups, host)
@@ -238,7 +239,7 @@ export const hostOnBatteryRule: HoldRule<'ups-on-battery'> = {
 
 export const upsUnknownRule: HoldRule<'ups-unknown'> = {
   code: 'ups-unknown',
-  when: 'The state of a UPS is unknown.',
+  conditionText: 'The state of a UPS is unknown.',
   check(state, _, now) {
     const names = upsesInUnknownState(state, now)
     if (names.length === 0) return undefined
@@ -249,7 +250,7 @@ export const upsUnknownRule: HoldRule<'ups-unknown'> = {
 
 export const haMustStayDisarmedRule: HoldRule = {
   code: 'power-failure',
-  when: 'The power failure plan may cause the cluster to lose quorum, or is still starting the nodes.',
+  conditionText: 'The power failure plan may cause the cluster to lose quorum, or is still starting the nodes.',
   check: (state, { cluster = '' }) =>
     planNeedsHaDisarmed(state, cluster) ? 'HA will stay disarmed until the power failure is over.' : undefined,
 }

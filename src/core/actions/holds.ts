@@ -32,7 +32,7 @@ export type HoldReason = (typeof HOLD_REASONS)[number]
  * The rules that can block one kind of action. Every reason must be listed, so that none is forgotten when an action is
  * added. An empty list never blocks.
  */
-type HoldRuleSet<Code extends string = string> = { readonly what: string } & Readonly<
+type HoldRuleSet<Code extends string = string> = { readonly description: string } & Readonly<
   Record<HoldReason, readonly HoldRule<Code>[]>
 >
 
@@ -63,19 +63,20 @@ const SWITCH_HOLD_RULES = {
  */
 const SWITCH_RULES_BY_PURPOSE = {
   'switch-recovery': {
-    what: 'Power-cycle a dead host',
+    description: 'Power-cycle a dead host',
     ...SWITCH_HOLD_RULES,
     work: [installingPackagesRule('always'), hostRequestRule('updating', 'update', 'recovery')],
   },
   'switch-update': {
-    what: 'Power-cycle a host that hangs while rebooting after an update, or a drained host during a recovery test',
+    description:
+      'Power-cycle a host that hangs while rebooting after an update, or a drained host during a recovery test',
     ...SWITCH_HOLD_RULES,
     pause: [hostRequestRule('paused', 'operator', 'update')],
     maintenance: [hostRequestRule('maintenance', 'maintenance', 'update')],
     work: [],
   },
   'switch-ups': {
-    what: 'Power-cycle a host to start it after a power failure',
+    description: 'Power-cycle a host to start it after a power failure',
     ...SWITCH_HOLD_RULES,
     pause: [],
     maintenance: [],
@@ -83,7 +84,7 @@ const SWITCH_RULES_BY_PURPOSE = {
     battery: [hostOnBatteryRule],
   },
   'switch-operator': {
-    what: 'Cut power to a host at an operator’s request',
+    description: 'Cut power to a host at an operator’s request',
     ...OPERATOR_HOLD_RULES,
     store: SWITCH_HOLD_RULES.store,
     work: [installingPackagesRule('unless-paused')],
@@ -114,25 +115,25 @@ const GUEST_HOLD_RULES = {
 export const HOLD_RULES_BY_PURPOSE = {
   ...SWITCH_RULES_BY_PURPOSE,
   'power-stage': {
-    what: 'Start a shutdown stage during a power failure',
+    description: 'Start a shutdown stage during a power failure',
     ...OPERATOR_HOLD_RULES,
     'dry-run': [dryRunConfiguredRule],
   },
   'power-failure': {
-    what: 'Carry out a step of the power failure plan',
+    description: 'Carry out a step of the power failure plan',
     ...OPERATOR_HOLD_RULES,
     store: [storeUnavailableRule()],
     'dry-run': [dryRunAtOutageStartRule],
   },
   'update-order': {
-    what: 'Accept a new rolling update',
+    description: 'Accept a new rolling update',
     ...OPERATOR_HOLD_RULES,
     store: UPDATE_HOLD_RULES.store,
     'dry-run': UPDATE_HOLD_RULES['dry-run'],
   },
-  update: { what: 'Carry out any step of a rolling update', ...UPDATE_HOLD_RULES },
+  update: { description: 'Carry out any step of a rolling update', ...UPDATE_HOLD_RULES },
   'update-take-out': {
-    what: 'Take a host out of service for a rolling update',
+    description: 'Take a host out of service for a rolling update',
     ...UPDATE_HOLD_RULES,
     work: [
       ...UPDATE_HOLD_RULES.work,
@@ -140,28 +141,34 @@ export const HOLD_RULES_BY_PURPOSE = {
     ],
     battery: [...UPDATE_HOLD_RULES.battery, upsUnknownRule],
   },
-  'update-undo': { what: 'Undo an aborted rolling update', ...UPDATE_HOLD_RULES, pause: [], maintenance: [], work: [] },
+  'update-undo': {
+    description: 'Undo an aborted rolling update',
+    ...UPDATE_HOLD_RULES,
+    pause: [],
+    maintenance: [],
+    work: [],
+  },
   'proof-order': {
-    what: 'Accept a recovery test or load test (once started, it follows the same rules as a rolling update)',
+    description: 'Accept a recovery test or load test (once started, it follows the same rules as a rolling update)',
     ...UPDATE_HOLD_RULES,
     battery: GUEST_HOLD_RULES.battery,
     'dry-run': [dryRunRule('The watchdog is in dry-run mode, so it will not run tests.')],
   },
   'guest-recovery': {
-    what: 'Reset a hung VM',
+    description: 'Reset a hung VM',
     ...GUEST_HOLD_RULES,
     store: [storeUnavailableRule()],
     work: [...GUEST_HOLD_RULES.work, guestPatchingRule('Guest patching is in progress and may involve this VM.')],
     'dry-run': [dryRunRule('The VM would be reset now, but the watchdog is in dry-run mode.')],
   },
   'missed-start': {
-    what: 'Start a guest that did not start at boot',
+    description: 'Start a guest that did not start at boot',
     ...GUEST_HOLD_RULES,
     store: [],
     'dry-run': [dryRunRule('The guest would be started now, but the watchdog is in dry-run mode.')],
   },
   'guest-order': {
-    what: 'Start or resume a guest at an operator’s request',
+    description: 'Start or resume a guest at an operator’s request',
     ...OPERATOR_HOLD_RULES,
     work: [
       hostRequestRule('updating', 'update', 'recovery'),
@@ -170,7 +177,7 @@ export const HOLD_RULES_BY_PURPOSE = {
     battery: GUEST_HOLD_RULES.battery,
   },
   patching: {
-    what: 'Take, roll back or remove a snapshot for guest patching',
+    description: 'Take, roll back or remove a snapshot for guest patching',
     ...UPDATE_HOLD_RULES,
     // Patching needs neither leadership nor the state store: Ansible calls its local instance, and the snapshots
     // themselves record unfinished work.
@@ -185,16 +192,16 @@ export const HOLD_RULES_BY_PURPOSE = {
     ],
   },
   disarm: {
-    what: 'Disarm a node’s watchdog at an operator’s request',
+    description: 'Disarm a node’s watchdog at an operator’s request',
     ...OPERATOR_HOLD_RULES,
     store: [storeUnavailableRule()],
   },
   'arm-ha': {
-    what: 'Re-arm HA after `node-watchdog disarm`',
+    description: 'Re-arm HA after `node-watchdog disarm`',
     ...OPERATOR_HOLD_RULES,
     battery: [haMustStayDisarmedRule],
   },
-  order: { what: 'Start watchdog-mux again, or change or test a VM’s watchdog device', ...OPERATOR_HOLD_RULES },
+  order: { description: 'Start watchdog-mux again, or change or test a VM’s watchdog device', ...OPERATOR_HOLD_RULES },
 } satisfies Record<string, HoldRuleSet>
 
 export type ActionPurpose = keyof typeof HOLD_RULES_BY_PURPOSE

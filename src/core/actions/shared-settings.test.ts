@@ -5,11 +5,11 @@ import { decideSettingRelease, listSettingOwners, type SharedSetting } from './s
 
 const outage = (phase: string, progress?: object, step = 'running') => ({
   powerOutages: {
-    one: { phase, hosts: { pve1: { cluster: 'home', step } }, clusters: progress ? { home: progress } : {} },
+    get: { phase, hosts: { pve1: { cluster: 'home', step } }, clusters: progress ? { home: progress } : {} },
   },
 })
 const update = (marks: object) => ({
-  updateRuns: { one: { hosts: [{ host: 'pve1', cluster: 'home', step: 'rebooting', ...marks }] } },
+  updateRuns: { get: { hosts: [{ host: 'pve1', cluster: 'home', step: 'rebooting', ...marks }] } },
 })
 const disarm = (more = {}) => ({
   disarms: { 'home/pve2': disarmRowFixture({ node: 'pve2', mustRearmHa: true, ...more }) },
@@ -64,7 +64,7 @@ test.each<[string, SharedSetting, string, State, string]>([
   ],
   ['the plan clears noout beside an update without it', 'noout', 'ups', stateOf(update({ maintenance: true })), 'undo'],
 ])('when an owner releases a shared setting, %s', (_, setting, self, state, expected) => {
-  expect(decideSettingRelease(listSettingOwners(state, 'home', setting, self)).do).toBe(expected)
+  expect(decideSettingRelease(listSettingOwners(state, 'home', setting, self)).action).toBe(expected)
 })
 
 test('a setting that no feature has applied has no owner that would undo it', () => {

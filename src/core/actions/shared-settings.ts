@@ -18,7 +18,7 @@ export type SettingOwner = {
   /** The reason for keeping the setting, such as `work on pve2`. */
   readonly reason: string
   /** Whether this owner needs the setting to stay as it is. */
-  readonly needs: boolean
+  readonly needsSetting: boolean
   /**
    * Whether this owner has to undo the setting, because the owner either applied the setting or shares it with an owner
    * that did. A setting without such an owner was made by hand.
@@ -43,7 +43,8 @@ export function listSettingOwners(
     updateAsSettingOwner(state, cluster, setting),
   ]
   return owners.filter(
-    (owner): owner is SettingOwner => owner !== undefined && owner.id !== excludedId && (owner.needs || owner.mustUndo),
+    (owner): owner is SettingOwner =>
+      owner !== undefined && owner.id !== excludedId && (owner.needsSetting || owner.mustUndo),
   )
 }
 
@@ -52,13 +53,13 @@ export function listSettingOwners(
  * remaining owner that will undo it later, or waits if there is none.
  */
 export function decideSettingRelease(others: readonly SettingOwner[]): {
-  readonly do: 'undo' | 'leave' | 'wait'
+  readonly action: 'undo' | 'leave' | 'wait'
   readonly reason: string
 } {
-  const activeOwners = others.filter(({ needs }) => needs)
+  const activeOwners = others.filter(({ needsSetting }) => needsSetting)
   const reason = formatList(activeOwners.map((owner) => owner.reason))
-  if (activeOwners.length === 0) return { do: 'undo', reason }
-  return { do: activeOwners.some(({ mustUndo }) => mustUndo) ? 'leave' : 'wait', reason }
+  if (activeOwners.length === 0) return { action: 'undo', reason }
+  return { action: activeOwners.some(({ mustUndo }) => mustUndo) ? 'leave' : 'wait', reason }
 }
 
 function disarmsAsSettingOwners({ disarms }: State, cluster: string): readonly SettingOwner[] {
@@ -67,7 +68,7 @@ function disarmsAsSettingOwners({ disarms }: State, cluster: string): readonly S
     .map(({ node, goal, askedAt, mode }) => ({
       id: `disarm/${node}`,
       reason: `work on ${node}`,
-      needs: goal === 'disarmed',
+      needsSetting: goal === 'disarmed',
       mustUndo: true,
       isUndoing: goal === 'armed' && askedAt !== undefined,
       mode,
@@ -82,7 +83,7 @@ function powerPlanAsSettingOwner(state: State, cluster: string, setting: SharedS
   const outage = activePowerOutage(state)
   if (outage === undefined || setting === 'ha-maintenance') return undefined
   const { ha, haMethod, ceph = 'clear' } = outage.clusters[cluster] ?? {}
-  const base = { id: 'ups', reason: 'the power failure', needs: planNeedsHaDisarmed(state, cluster) }
+  const base = { id: 'ups', reason: 'the power failure', needsSetting: planNeedsHaDisarmed(state, cluster) }
   if (setting === 'noout') return { ...base, mustUndo: ceph !== 'clear', isUndoing: ceph === 'clearing' }
   const mustUndo = haMethod === 'disarm' && ha !== 'rearmed' && ha !== 'free'
   return { ...base, mustUndo, isUndoing: mustUndo && ha === 'arming', mode: 'ignore' }
@@ -97,9 +98,9 @@ function updateAsSettingOwner(state: State, cluster: string, setting: SharedSett
     const isSet = (setting === 'noout' ? host.noout : host.maintenance) !== undefined
     // In its last step, the update may already have cleared `noout`, so other features must not rely on the update to
     // clear that flag.
-    return { ...base, needs: isSet && host.step !== 'returning-guests', mustUndo: isSet }
+    return { ...base, needsSetting: isSet && host.step !== 'returning-guests', mustUndo: isSet }
   }
   if (host.haRelease?.method !== 'disarm') return undefined
   const isUndoing = host.haRelease.isUndoing === true
-  return { ...base, needs: !isUndoing, mustUndo: true, isUndoing, mode: 'ignore' }
+  return { ...base, needsSetting: !isUndoing, mustUndo: true, isUndoing, mode: 'ignore' }
 }

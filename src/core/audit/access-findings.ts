@@ -12,7 +12,7 @@ export function accessFindings(auditedCluster: AuditedCluster): readonly AuditFi
 function endpointFindings({ cluster, endpoints, model }: AuditedCluster): AuditFinding[] {
   const scope = { cluster }
   const members = model?.nodes.filter(({ online }) => online !== false) ?? []
-  const unqueriedNodes = members.filter(({ asked, errors }) => !asked && Object.keys(errors).length === 0)
+  const unqueriedNodes = members.filter(({ hasResponded, errors }) => !hasResponded && Object.keys(errors).length === 0)
   const unverifiedUrls = endpoints.filter(({ trust }) => trust === 'nothing').map(({ url }) => url)
   const found: AuditFinding[] = []
   if (endpoints.length === 0) {

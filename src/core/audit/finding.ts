@@ -10,6 +10,6 @@ export function createFinding(
   remedy: string,
   details: FindingDetails = {},
 ): AuditFinding {
-  const { severity, why } = AUDIT_CODES[code]
-  return { code, severity, sentence, why, remedy, ...details }
+  const { severity, impact } = AUDIT_CODES[code]
+  return { code, severity, sentence, why: impact, remedy, ...details }
 }

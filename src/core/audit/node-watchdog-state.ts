@@ -4,7 +4,7 @@ import type { NodeFacts } from './types.ts'
 export function isWatchdogDeviceOpen({ inside, journal }: NodeFacts): boolean | undefined {
   if (inside?.root === true) return inside.holders.length > 0
   const unit = inside?.units['watchdog-mux']
-  if (unit !== undefined && unit.active !== 'unknown') return unit.pid > 0
+  if (unit !== undefined && unit.activeState !== 'unknown') return unit.pid > 0
   if (journal?.mux === 'running') return true
   return journal?.mux === 'ended' ? false : undefined
 }

@@ -31,8 +31,8 @@ function channelFindings({ channels: names }: AlertingPath): AuditFinding[] {
   ]
 }
 
-function externalMonitorFindings({ heartbeats, relay }: AlertingPath): AuditFinding[] {
-  if (heartbeats.length > 0 || relay) return []
+function externalMonitorFindings({ heartbeats, hasRelay }: AlertingPath): AuditFinding[] {
+  if (heartbeats.length > 0 || hasRelay) return []
   const sentence = 'You will not be notified if the watchdog itself fails.'
   return [
     createFinding(
@@ -55,9 +55,17 @@ function drillFindings({ drill, nowMs, channels: names }: AlertingPath): AuditFi
   return [createFinding('no-drill', sentence, remedy)]
 }
 
-function localMachineFindings({ fping, stateDirectory, stateOnTmpfs, image, openApi }: AlertingPath): AuditFinding[] {
+function localMachineFindings({
+  hasFping,
+  stateDirectory,
+  stateOnTmpfs,
+  image,
+  openApi,
+}: AlertingPath): AuditFinding[] {
   return [
-    ...(fping ? [] : [createFinding('fping-missing', 'fping is not installed on this machine.', 'apt install fping')]),
+    ...(hasFping
+      ? []
+      : [createFinding('fping-missing', 'fping is not installed on this machine.', 'apt install fping')]),
     ...(stateOnTmpfs
       ? [
           createFinding(
@@ -81,7 +89,7 @@ function localMachineFindings({ fping, stateDirectory, stateOnTmpfs, image, open
       : [
           createFinding(
             'api-open',
-            `Anyone who can reach ${openApi.where} can read ${openApi.withPage ? 'the web page, ' : ''}the API and the metrics without a login.`,
+            `Anyone who can reach ${openApi.address} can read ${openApi.withPage ? 'the web page, ' : ''}the API and the metrics without a login.`,
             'Set `http: { read: login }`, and give Prometheus a token from `tokens add`.',
           ),
         ]),

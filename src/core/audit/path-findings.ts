@@ -2,7 +2,7 @@ import { formatList } from '../format.ts'
 import { createFinding } from './finding.ts'
 import type { AlertingDependency, AlertingPath, AuditedCluster, AuditFinding, AuditInput } from './types.ts'
 
-type AddressOwner = { readonly cluster: string; readonly words: string; readonly node: string }
+type AddressOwner = { readonly cluster: string; readonly label: string; readonly node: string }
 
 /** Finds single points of failure that could prevent a person from being notified when a host goes down. */
 export function alertingPathFindings({ clusters, path }: AuditInput): readonly AuditFinding[] {
@@ -18,11 +18,11 @@ function buildAddressOwnerMap({ cluster, model }: AuditedCluster): ReadonlyMap<s
   const guests = (model?.guests ?? []).flatMap(({ addresses, vmid, name, node }) =>
     addresses.map((address): [string, AddressOwner] => [
       normalizeAddress(address),
-      { cluster, node, words: `guest ${name} (${vmid}) on ${node}` },
+      { cluster, node, label: `guest ${name} (${vmid}) on ${node}` },
     ]),
   )
   const nodes = (model?.nodes ?? []).flatMap(({ ip, name }): [string, AddressOwner][] =>
-    ip === undefined ? [] : [[normalizeAddress(ip), { cluster, node: name, words: `node ${name}` }]],
+    ip === undefined ? [] : [[normalizeAddress(ip), { cluster, node: name, label: `node ${name}` }]],
   )
   return new Map([...guests, ...nodes].filter(([address]) => !/^(?:127\.|::1$)/.test(address)))
 }
@@ -36,8 +36,8 @@ function runsOnClusterFindings(path: AlertingPath, owners: ReadonlyMap<string, A
     .map((address) => owners.get(normalizeAddress(address)))
     .find((candidate) => candidate !== undefined)
   if (owner === undefined) return []
-  const hasExternalMonitor = path.heartbeats.length > 0 || path.relay
-  const sentence = `The watchdog runs on ${owner.words}, inside the cluster that it monitors.`
+  const hasExternalMonitor = path.heartbeats.length > 0 || path.hasRelay
+  const sentence = `The watchdog runs on ${owner.label}, inside the cluster that it monitors.`
   const remedy = hasExternalMonitor
     ? 'Consider moving it to a small separate machine. Until then, its heartbeat or relay will alert you if it fails.'
     : 'Move it to a small separate machine, or at least configure a heartbeat or a second watchdog as a relay.'
@@ -51,7 +51,7 @@ function runsOnClusterFindings(path: AlertingPath, owners: ReadonlyMap<string, A
   ]
 }
 
-const REMEDIES: Readonly<Record<AlertingDependency['what'], string>> = {
+const REMEDIES: Readonly<Record<AlertingDependency['kind'], string>> = {
   'power-device': 'Use an address that does not depend on the cluster.',
   'name-server': 'Add a name server outside the cluster, or use IP addresses instead of names.',
   gateway: 'Configure the watchdog to use a gateway outside the cluster.',
@@ -59,7 +59,7 @@ const REMEDIES: Readonly<Record<AlertingDependency['what'], string>> = {
   relay: 'Move the other relay off the cluster.',
   heartbeat: 'Send heartbeats to an external service.',
 }
-const DEPENDENCY_NAMES: Readonly<Record<AlertingDependency['what'], string>> = {
+const DEPENDENCY_NAMES: Readonly<Record<AlertingDependency['kind'], string>> = {
   'power-device': 'The power device',
   'name-server': 'The name server',
   gateway: 'The default gateway',
@@ -75,26 +75,26 @@ function dependencyFindings(path: AlertingPath, owners: ReadonlyMap<string, Addr
       .find((candidate) => candidate !== undefined)
     return owner === undefined ? [] : [{ relied, place: owner }]
   })
-  const nameServerCount = path.relied.filter(({ what }) => what === 'name-server').length
+  const nameServerCount = path.relied.filter(({ kind }) => kind === 'name-server').length
   const findings = hostedDependencies.flatMap(({ relied, place: owner }): AuditFinding[] => {
-    const { what, name } = relied
-    const sentence = `${DEPENDENCY_NAMES[what]} ${name} depends on ${owner.words} in cluster ${owner.cluster}.`
+    const { kind, name } = relied
+    const sentence = `${DEPENDENCY_NAMES[kind]} ${name} depends on ${owner.label} in cluster ${owner.cluster}.`
     const scope = { cluster: owner.cluster, node: owner.node }
-    if (what === 'power-device') return [createFinding('power-device-on-cluster', sentence, REMEDIES[what], scope)]
-    if (what === 'gateway') return [createFinding('gateway-on-cluster', sentence, REMEDIES[what], scope)]
-    if (what !== 'name-server') return [createFinding('channel-on-cluster', sentence, REMEDIES[what], scope)]
+    if (kind === 'power-device') return [createFinding('power-device-on-cluster', sentence, REMEDIES[kind], scope)]
+    if (kind === 'gateway') return [createFinding('gateway-on-cluster', sentence, REMEDIES[kind], scope)]
+    if (kind !== 'name-server') return [createFinding('channel-on-cluster', sentence, REMEDIES[kind], scope)]
     // With another name server outside the cluster, names still resolve, only more slowly.
     const hasExternalNameServer =
-      nameServerCount > hostedDependencies.filter((candidate) => candidate.relied.what === 'name-server').length
+      nameServerCount > hostedDependencies.filter((candidate) => candidate.relied.kind === 'name-server').length
     return [
-      createFinding('name-server-on-cluster', sentence, REMEDIES[what], {
+      createFinding('name-server-on-cluster', sentence, REMEDIES[kind], {
         ...scope,
         ...(hasExternalNameServer ? { severity: 'info' as const } : {}),
       }),
     ]
   })
   const hostedChannels = hostedDependencies
-    .filter(({ relied }) => relied.what === 'channel')
+    .filter(({ relied }) => relied.kind === 'channel')
     .map(({ relied }) => relied.name)
   if (path.channels.length === 0 || !path.channels.every((name) => hostedChannels.includes(name))) return findings
   const sentence = `Every notification channel (${formatList(path.channels)}) depends on the monitored cluster.`

@@ -7,7 +7,7 @@ import type { NodeFacts } from './types.ts'
 it.each([
   ['the node with three of five votes costs quorum', ['pve1'], true],
   ['the two nodes with two of five votes keeps quorum', ['pve2', 'pve3'], false],
-])('the audit checks quorum for a stage of the power failure plan that shuts down %s', (_, stops, fences) => {
+])('the audit checks quorum for a stage of the power failure plan that shuts down %s', (_, stoppedNodes, fences) => {
   const votes = [3, 1, 1].map((votes, index) => ({ node: `pve${index + 1}`, nodeId: index + 1, votes }))
   const findings = quorumFindings({
     cluster: 'home',
@@ -18,7 +18,7 @@ it.each([
     endpoints: [],
     features: [],
     disarmed: [],
-    upsStages: [{ name: 'early', stops, disarmsHa: false }],
+    upsStages: [{ name: 'early', stoppedNodes, disarmsHa: false }],
   })
   expect(findings.some(({ code }) => code === 'ups-phase-fences')).toBe(fences)
 })

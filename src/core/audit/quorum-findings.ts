@@ -13,7 +13,7 @@ export function quorumFindings(auditedCluster: AuditedCluster): readonly AuditFi
   if (model === undefined || !model.trusted) {
     if (endpoints.length === 0) return []
     const inquorateViews = Object.entries(model?.viewComparison.views ?? {}).filter(
-      ([, { standing }]) => standing === 'no-quorum',
+      ([, { viewQuality }]) => viewQuality === 'no-quorum',
     )
     if (inquorateViews.length > 0) {
       const sentence = `Cluster ${cluster} has no quorum, according to ${formatList(inquorateViews.map(([node]) => node))}.`
@@ -77,25 +77,25 @@ function selfFencingNodes({ nodes, model }: AuditedCluster): readonly string[] {
 
 function upsFindings(auditedCluster: AuditedCluster, stages: readonly UpsStage[]): AuditFinding[] {
   const { cluster, model } = auditedCluster
-  const view = model?.viewComparison.believed
+  const view = model?.viewComparison.trustedNode
   const members = model?.nodes ?? []
   if (view === undefined) return []
-  return stages.flatMap(({ name, stops, disarmsHa, why }): AuditFinding[] => {
+  return stages.flatMap(({ name, stoppedNodes, disarmsHa, why }): AuditFinding[] => {
     const status = {
       quorate: true,
       members: members.map((member) => ({
         name: member.name,
         nodeId: member.nodeId ?? 0,
-        online: member.online === true && !stops.includes(member.name),
+        online: member.online === true && !stoppedNodes.includes(member.name),
         local: false,
       })),
     }
     const remainingMargin = computeQuorumMargin(status, model?.votes, model?.qdevice?.value)
     if (remainingMargin.presentVotes >= remainingMargin.neededVotes || disarmsHa) return []
-    const fencingNodes = selfFencingNodes(auditedCluster).filter((node) => !stops.includes(node))
+    const fencingNodes = selfFencingNodes(auditedCluster).filter((node) => !stoppedNodes.includes(node))
     if (fencingNodes.length === 0) return []
     const reasonText = why === undefined ? '' : ` (${asClause(why)})`
-    const sentence = `Stage "${name}" of the power failure plan would reset ${formatList(fencingNodes)}: shutting down ${formatList(stops)} leaves cluster ${cluster} without quorum, and HA cannot be disarmed first${reasonText}. This stage will therefore be delayed until the last stage.`
+    const sentence = `Stage "${name}" of the power failure plan would reset ${formatList(fencingNodes)}: shutting down ${formatList(stoppedNodes)} leaves cluster ${cluster} without quorum, and HA cannot be disarmed first${reasonText}. This stage will therefore be delayed until the last stage.`
     const remedy = 'Allow the watchdog to disarm HA. Run proxmox-watchdog proxmox check to see what is missing.'
     return [createFinding('ups-phase-fences', sentence, remedy, { cluster })]
   })

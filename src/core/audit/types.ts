@@ -43,7 +43,7 @@ export type AuditedEndpoint = {
 /** The nodes that are off by the end of a stage of the power failure plan, and whether HA can be disarmed first. */
 export type UpsStage = {
   readonly name: string
-  readonly stops: readonly string[]
+  readonly stoppedNodes: readonly string[]
   readonly disarmsHa: boolean
   /** The reason why HA cannot be disarmed. */
   readonly why?: string
@@ -69,7 +69,7 @@ export type AuditedCluster = {
  * A service that host recovery or alert delivery depends on. `addresses` is empty if its name could not be resolved.
  */
 export type AlertingDependency = {
-  readonly what: 'power-device' | 'name-server' | 'gateway' | 'channel' | 'relay' | 'heartbeat'
+  readonly kind: 'power-device' | 'name-server' | 'gateway' | 'channel' | 'relay' | 'heartbeat'
   readonly name: string
   readonly addresses: readonly string[]
 }
@@ -84,13 +84,13 @@ export type AlertingPath = {
   readonly channels: readonly string[]
   /** The external services that would notice a failure of the watchdog. */
   readonly heartbeats: readonly string[]
-  readonly relay: boolean
+  readonly hasRelay: boolean
   readonly drill?: { readonly lastMs?: number; readonly lastOk?: boolean; readonly lastOkMs?: number }
-  readonly fping: boolean
+  readonly hasFping: boolean
   readonly stateDirectory: string
   readonly stateOnTmpfs: boolean
   /** The address at which other machines can read the API without logging in, if there is one. */
-  readonly openApi?: { readonly where: string; readonly withPage: boolean }
+  readonly openApi?: { readonly address: string; readonly withPage: boolean }
   /** The container image that the watchdog runs from, if known. */
   readonly image?: { readonly reference: string; readonly pinned: boolean }
 }

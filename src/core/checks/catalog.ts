@@ -46,9 +46,9 @@ export function isCheckAlert(name: string): name is CheckAlertName {
 export const BUILT_IN_ALERTS: typeof WATCHDOG_ALERTS & Readonly<Record<CheckAlertName, AlertDefinition>> = {
   ...WATCHDOG_ALERTS,
   ...Object.fromEntries(
-    [...CHECK_ALERTS].map(([name, { severity, means, firstStep, forMs, keepFiringMs, everyTime }]) => [
+    [...CHECK_ALERTS].map(([name, { severity, description, firstStep, forMs, keepFiringMs, everyTime }]) => [
       name,
-      { about: 'checked', kind: 'observed', severity, means, firstStep, forMs, keepFiringMs, everyTime },
+      { about: 'checked', kind: 'observed', severity, means: description, firstStep, forMs, keepFiringMs, everyTime },
     ]),
   ),
 }
@@ -60,7 +60,7 @@ export function findAlertDefinition(name: string): AlertDefinition | undefined {
 /** Returns the labels derived from the subject of a check's alert. An example of a subject is `home/pve1/tank`. */
 export function checkAlertLabels(name: string, subject: string): Labels {
   const alert = CHECK_ALERTS.get(name)
-  return alert === undefined ? {} : subjectLabels(alert.about, subject, alert.source)
+  return alert === undefined ? {} : subjectLabels(alert.subjectKind, subject, alert.source)
 }
 
 export function checkAlertSummary(name: string, subject: string, description: string): string {

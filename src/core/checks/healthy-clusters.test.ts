@@ -103,7 +103,7 @@ describe('normal operation', () => {
     const going = buildClusterFacts(
       buildClusterViews({ tasks: [task('stopall', 'pve3')], configs: { 'qemu/100': buildGuestConfig() } }),
     )
-    const context = buildClusterFacts(buildClusterViews({ specs: dead3 }), {}, { stops: going.stops })
+    const context = buildClusterFacts(buildClusterViews({ specs: dead3 }), {}, { cleanStops: going.cleanStops })
     expect(activeAlertKeys(evaluateClusterRules(context, []).findings)).toEqual(['PveVotesMissing home'])
     expect(activeAlertKeys(evaluateClusterFindings({ specs: dead3 }))).toContain('PveMarginZero home')
   })

@@ -75,9 +75,13 @@ describe('suppression of expected conditions', () => {
   it('a node that is rebooted on purpose is not reported for ten minutes', () => {
     const going = buildClusterFacts(buildClusterViews({ nodes: fiveNodes, tasks: [task('stopall', 'pve5')] }))
     const gone = buildClusterViews({ nodes: fiveNodes, specs: pve5Dead })
-    const context = buildClusterFacts(gone, {}, { stops: going.stops })
+    const context = buildClusterFacts(gone, {}, { cleanStops: going.cleanStops })
     expect(activeAlertKeys(evaluateClusterRules(context, []).findings)).not.toContain('PveNodeOffline home/pve5')
-    const late = buildClusterFacts(gone, {}, { stops: { pve5: { kind: 'rebooting', at: ago(601), gone: true } } })
+    const late = buildClusterFacts(
+      gone,
+      {},
+      { cleanStops: { pve5: { kind: 'rebooting', at: ago(601), isDown: true } } },
+    )
     expect(activeAlertKeys(evaluateClusterRules(late, []).findings)).toContain('PveNodeOffline home/pve5')
   })
 

@@ -15,7 +15,7 @@ const sentences = (specs: Readonly<Record<string, NodeSpec>>, nodes?: readonly s
 describe('the trusted view', () => {
   it('the trusted view is the most recent one with quorum', () => {
     const specs = { pve1: { ageS: 9 }, pve2: { ageS: 3 }, pve3: { ageS: 1, quorate: false } }
-    expect(compareViews(buildClusterViews({ specs }), NOW).believed).toBe('pve2')
+    expect(compareViews(buildClusterViews({ specs }), NOW).trustedNode).toBe('pve2')
   })
 
   it('no view is trusted if all are stale or none has quorum', () => {
@@ -23,20 +23,20 @@ describe('the trusted view', () => {
       compareViews(
         buildClusterViews({ specs: { pve1: { ageS: 61 }, pve2: { ageS: 70 }, pve3: { noReply: true } } }),
         NOW,
-      ).believed,
+      ).trustedNode,
     ).toBeUndefined()
     const alone = Object.fromEntries(names.slice(0, 3).map((node) => [node, { sees: [node] }]))
     expect(compareViews(buildClusterViews({ specs: alone }), NOW)).toMatchObject({
-      believed: undefined,
+      trustedNode: undefined,
       splitBrain: undefined,
     })
   })
 
   it('each view is rated as fresh, stale or without quorum', () => {
     const { views } = compareViews(buildClusterViews({ specs: { pve2: { sees: ['pve2'] }, pve3: { ageS: 90 } } }), NOW)
-    expect(views.pve1).toMatchObject({ standing: 'fresh', quorate: true, ageMs: 5000 })
-    expect(views.pve2).toMatchObject({ standing: 'no-quorum', sees: ['pve2'] })
-    expect(views.pve3).toMatchObject({ standing: 'stale' })
+    expect(views.pve1).toMatchObject({ viewQuality: 'fresh', quorate: true, ageMs: 5000 })
+    expect(views.pve2).toMatchObject({ viewQuality: 'no-quorum', visibleNodes: ['pve2'] })
+    expect(views.pve3).toMatchObject({ viewQuality: 'stale' })
   })
 
   it('a view is trusted no longer than the guards trust it', () => {
@@ -141,10 +141,10 @@ describe('for any views', () => {
   it('a view that is stale or has no quorum is never trusted', () => {
     fc.assert(
       fc.property(specs, (each) => {
-        const { believed } = compareViews(buildClusterViews({ nodes: names, specs: each }), NOW)
-        if (believed === undefined) return
-        expect(each[believed]).toMatchObject({ quorate: true, noReply: false })
-        expect(each[believed]?.ageS).toBeLessThanOrEqual(60)
+        const { trustedNode } = compareViews(buildClusterViews({ nodes: names, specs: each }), NOW)
+        if (trustedNode === undefined) return
+        expect(each[trustedNode]).toMatchObject({ quorate: true, noReply: false })
+        expect(each[trustedNode]?.ageS).toBeLessThanOrEqual(60)
       }),
     )
   })
@@ -155,8 +155,8 @@ describe('for any views', () => {
         const voters = Object.fromEntries(
           Object.entries(each).map(([name, one]) => [name, one.quorate ? one : { ...one, noReply: true }]),
         )
-        expect(compareViews(buildClusterViews({ nodes: names, specs: each }), NOW).believed).toBe(
-          compareViews(buildClusterViews({ nodes: names, specs: voters }), NOW).believed,
+        expect(compareViews(buildClusterViews({ nodes: names, specs: each }), NOW).trustedNode).toBe(
+          compareViews(buildClusterViews({ nodes: names, specs: voters }), NOW).trustedNode,
         )
       }),
     )

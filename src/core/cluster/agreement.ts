@@ -15,20 +15,20 @@ export type ViewQuality = 'fresh' | 'no-quorum' | 'stale' | 'silent'
 
 export type RatedView = {
   readonly node: string
-  readonly standing: ViewQuality
+  readonly viewQuality: ViewQuality
   readonly at?: Instant
   readonly ageMs?: number
   /** Whether the node reported quorum when it was read. */
   readonly quorate?: boolean
   /** The nodes that this node reported as members. */
-  readonly sees: readonly string[]
+  readonly visibleNodes: readonly string[]
 }
 
 /** The result of comparing the views of all nodes. */
 export type ViewComparison = {
   readonly views: Readonly<Record<string, RatedView>>
   /** The node whose report of the cluster state is trusted. This is the most recently polled node that has quorum. */
-  readonly believed?: string
+  readonly trustedNode?: string
   readonly differences: readonly ViewDifference[]
   /**
    * A description of the split brain, if two nodes report quorum but cannot see each other. No power may be cut while
@@ -47,12 +47,12 @@ export type ViewComparison = {
 export function compareViews(views: ClusterViews, now: Instant, pollMs = DEFAULT_POLL_MS): ViewComparison {
   const ratedViews = Object.values(views.views).map((view) => rateView(view, now, pollMs))
   ratedViews.sort((a, b) => (a.node < b.node ? -1 : 1))
-  const comparables = ratedViews.flatMap(({ node, standing }) => toComparableView(views.views[node], standing))
+  const comparables = ratedViews.flatMap(({ node, viewQuality }) => toComparableView(views.views[node], viewQuality))
   const { differences, uncertaintyReason } = findViewDifferences(comparables)
   const splitBrain = detectSplitBrain(comparables)
   return {
     views: Object.fromEntries(ratedViews.map((view) => [view.node, view])),
-    believed: freshestQuorateNode(ratedViews),
+    trustedNode: freshestQuorateNode(ratedViews),
     differences,
     splitBrain,
     uncertaintyReason: splitBrain ?? uncertaintyReason,
@@ -60,22 +60,22 @@ export function compareViews(views: ClusterViews, now: Instant, pollMs = DEFAULT
 }
 
 function rateView({ node, status }: NodeView, now: Instant, pollMs: number): RatedView {
-  if (status === undefined) return { node, standing: 'silent', sees: [] }
+  if (status === undefined) return { node, viewQuality: 'silent', visibleNodes: [] }
   const { quorate, members } = status.value
   return {
     node,
-    standing: !isFresh('status', status, now, pollMs) ? 'stale' : quorate ? 'fresh' : 'no-quorum',
+    viewQuality: !isFresh('status', status, now, pollMs) ? 'stale' : quorate ? 'fresh' : 'no-quorum',
     at: status.at,
     ageMs: elapsedMs(status.at, now),
     quorate,
-    sees: members.filter(({ online }) => online).map(({ name }) => name),
+    visibleNodes: members.filter(({ online }) => online).map(({ name }) => name),
   }
 }
 
 function freshestQuorateNode(ratedViews: readonly RatedView[]): string | undefined {
   let best: RatedView | undefined
   for (const view of ratedViews) {
-    if (view.standing === 'fresh' && (best === undefined || (view.ageMs ?? 0) < (best.ageMs ?? 0))) best = view
+    if (view.viewQuality === 'fresh' && (best === undefined || (view.ageMs ?? 0) < (best.ageMs ?? 0))) best = view
   }
   return best?.node
 }
@@ -112,7 +112,7 @@ function seesMember({ status }: ComparableView, node: string): boolean {
  */
 export function viewsAgree(agreement: ViewComparison): boolean | undefined {
   const recentViews = Object.values(agreement.views).filter(
-    ({ standing }) => standing === 'fresh' || standing === 'no-quorum',
+    ({ viewQuality }) => viewQuality === 'fresh' || viewQuality === 'no-quorum',
   )
   return recentViews.length < 2 ? undefined : agreement.differences.length === 0 && agreement.splitBrain === undefined
 }

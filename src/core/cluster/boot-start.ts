@@ -8,10 +8,10 @@ import type { Task } from './types.ts'
  * that the `startall` log has not been read yet.
  */
 export type BootStartVerdict =
-  | { readonly is: 'missed' }
-  | { readonly is: 'unread' }
-  | { readonly is: 'unwanted'; readonly why: string }
-  | { readonly is: 'unsure'; readonly why: string }
+  | { readonly kind: 'missed' }
+  | { readonly kind: 'unread' }
+  | { readonly kind: 'unwanted'; readonly reason: string }
+  | { readonly kind: 'unsure'; readonly reason: string }
 
 /** The tolerated difference between the clocks of the nodes and the watchdog. */
 const CLOCK_TOLERANCE_S = 60
@@ -56,10 +56,10 @@ export function evaluateBootStart(
   if (tasks.some(({ node, type, startS }) => node === guest.node && BULK_STOP_TASKS.has(type) && startS > sinceS)) {
     return unwantedVerdict('a bulk stop has run on its node since the node booted')
   }
-  if (startallTask?.log === 'unread') return { is: 'unread' }
+  if (startallTask?.log === 'unread') return { kind: 'unread' }
   const loggedResult = startallTask?.log?.guests[guest.vmid]
   if (loggedResult?.ok === false || startTasks.some((task) => !isRunning(task) && !isTaskSuccessful(task)))
-    return { is: 'missed' }
+    return { kind: 'missed' }
   if (loggedResult !== undefined || startTasks.length > 0)
     return unwantedVerdict('it was started at boot and stopped later')
   if (startallTask !== undefined && startallTask.log?.whole !== true) {
@@ -69,11 +69,11 @@ export function evaluateBootStart(
     return unwantedVerdict('when the node booted, the guest was on another node or was not set to start at boot')
   // The `startall` task did not run or ended early, for example because quorum was missing. Rely instead on what the
   // watchdog has observed since the node booted.
-  if (!boot.steady.includes(guest.id))
+  if (!boot.onbootGuestIds.includes(guest.id))
     return unwantedVerdict('it was only moved to this node or set to start at boot after the node had booted')
   const nodes = [...new Set(tasks.map(({ node }) => node))].filter((node) => !isComplete || node !== guest.node)
   const truncatedNode = nodes.find((node) => !isTaskListCompleteSince(node, sinceS, tasks))
-  return truncatedNode === undefined ? { is: 'missed' } : unsureVerdict(truncatedListReason(truncatedNode))
+  return truncatedNode === undefined ? { kind: 'missed' } : unsureVerdict(truncatedListReason(truncatedNode))
 }
 
 /** The tasks that create a stopped guest. If the guest is started right away, that is a separate task. */
@@ -168,8 +168,8 @@ function isStartedByRoot({ upid }: Task): boolean {
   return /:root@pam:$/.test(upid)
 }
 
-const unwantedVerdict = (why: string): BootStartVerdict => ({ is: 'unwanted', why })
-const unsureVerdict = (why: string): BootStartVerdict => ({ is: 'unsure', why })
+const unwantedVerdict = (reason: string): BootStartVerdict => ({ kind: 'unwanted', reason })
+const unsureVerdict = (reason: string): BootStartVerdict => ({ kind: 'unsure', reason })
 
 /** The information that the watchdog has collected about a node's guests since the node last booted. */
 export type NodeBoot = {
@@ -185,15 +185,15 @@ export type NodeBoot = {
    */
   readonly isWatchedSinceBoot: boolean
   /** True if the node has finished starting its guests. */
-  readonly settled: boolean
+  readonly isStartupComplete: boolean
   /** The guests that have run, been stopped or been moved since the boot, and so need no further start. */
-  readonly done: readonly string[]
+  readonly settledGuests: readonly string[]
   /** The boot time in seconds, on the node's own clock. */
   readonly bootedAtS: number
   /** The guests that have been on the node since the boot was first observed, and were never seen with `onboot` off. */
-  readonly steady: readonly string[]
+  readonly onbootGuestIds: readonly string[]
   /**
    * The guests that have run or been started or stopped since the boot, or were expected to run on their previous node.
    */
-  readonly inUse: readonly string[]
+  readonly usedGuestIds: readonly string[]
 }

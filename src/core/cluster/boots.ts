@@ -46,11 +46,13 @@ function updateBootRecord(before: BootsByNode, node: NodeModel, model: ClusterMo
     uptimeS,
     at: own.at,
     isWatchedSinceBoot,
-    settled: hasFinishedStartingGuests(node.name, uptimeS, bootedAtS, model),
-    done: isWatchedSinceBoot ? listGuestsNeedingNoStart(isSame ? previous.done : [], node.name, bootedAtS, model) : [],
+    isStartupComplete: hasFinishedStartingGuests(node.name, uptimeS, bootedAtS, model),
+    settledGuests: isWatchedSinceBoot
+      ? listGuestsNeedingNoStart(isSame ? previous.settledGuests : [], node.name, bootedAtS, model)
+      : [],
     bootedAtS,
-    steady: listOnbootGuestsSinceBoot(isSame ? previous.steady : undefined, node.name, model),
-    inUse: listGuestsUsedSinceBoot(isSame ? previous : undefined, node.name, bootedAtS, before, model),
+    onbootGuestIds: listOnbootGuestsSinceBoot(isSame ? previous.onbootGuestIds : undefined, node.name, model),
+    usedGuestIds: listGuestsUsedSinceBoot(isSame ? previous : undefined, node.name, bootedAtS, before, model),
   }
   return model.sections.tasks?.fresh === true ? withoutNewGuests(boot, node.name, model) : boot
 }
@@ -59,8 +61,8 @@ function updateBootRecord(before: BootsByNode, node: NodeModel, model: ClusterMo
  * Reports whether a stopped guest is still waiting for its first start, because it was added or set to `onboot` after
  * its node booted.
  */
-export function waitsForFirstStart({ id }: GuestModel, { steady, inUse }: NodeBoot): boolean {
-  return !steady.includes(id) && !inUse.includes(id)
+export function waitsForFirstStart({ id }: GuestModel, { onbootGuestIds, usedGuestIds }: NodeBoot): boolean {
+  return !onbootGuestIds.includes(id) && !usedGuestIds.includes(id)
 }
 
 /**
@@ -71,10 +73,12 @@ function withoutNewGuests(boot: NodeBoot, name: string, { guests, tasks }: Clust
   const isNew = (guest: GuestModel) =>
     guest.node === name &&
     guest.running === false &&
-    !boot.inUse.includes(guest.id) &&
+    !boot.usedGuestIds.includes(guest.id) &&
     isNewSinceBoot(guest, boot, tasks)
   const newGuestIds = new Set(guests.filter(isNew).map(({ id }) => id))
-  return newGuestIds.size === 0 ? boot : { ...boot, steady: boot.steady.filter((id) => !newGuestIds.has(id)) }
+  return newGuestIds.size === 0
+    ? boot
+    : { ...boot, onbootGuestIds: boot.onbootGuestIds.filter((id) => !newGuestIds.has(id)) }
 }
 
 function isSameBoot(previous: NodeBoot, uptimeS: number, bootId: string | undefined, at: Instant): boolean {
@@ -138,11 +142,16 @@ function listGuestsUsedSinceBoot(
   { guests, tasks }: ClusterModel,
 ): readonly string[] {
   const listedIds = new Set(guests.map(({ id }) => id))
-  const retainedIds = [...(previous?.inUse ?? []), ...(previous?.steady ?? []).filter((id) => !listedIds.has(id))]
+  const retainedIds = [
+    ...(previous?.usedGuestIds ?? []),
+    ...(previous?.onbootGuestIds ?? []).filter((id) => !listedIds.has(id)),
+  ]
   const otherNodeBoots = Object.entries(before).flatMap(([name, boot]) => (name === node ? [] : [boot]))
   const isInUse = (guest: GuestModel) =>
     guest.running === true ||
-    otherNodeBoots.some(({ steady, inUse }) => steady.includes(guest.id) || inUse.includes(guest.id)) ||
+    otherNodeBoots.some(
+      ({ onbootGuestIds, usedGuestIds }) => onbootGuestIds.includes(guest.id) || usedGuestIds.includes(guest.id),
+    ) ||
     wasOperatedSince(guest, bootedS, tasks)
   const newlyUsedGuests = guests.filter(
     (guest) => guest.node === node && !retainedIds.includes(guest.id) && isInUse(guest),

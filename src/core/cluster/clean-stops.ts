@@ -13,7 +13,7 @@ export type CleanStop = {
 }
 /** The signs of an intentional shutdown or reboot, by node. They are kept until the node is back. */
 export type CleanStopIndicators = Readonly<
-  Record<string, CleanStop & { readonly gone: boolean; readonly isDueToMaintenance?: true }>
+  Record<string, CleanStop & { readonly isDown: boolean; readonly isDueToMaintenance?: true }>
 >
 
 /** A host that was shut down on purpose triggers an alert after this time, in case it was forgotten. */
@@ -35,25 +35,25 @@ export function updateCleanStopIndicators(before: CleanStopIndicators, model: Cl
     const previous = before[node.name]
     const kind = detectedKind ?? previous?.kind
     if (kind === undefined) continue
-    const at = previous !== undefined && (previous.gone || detectedKind === undefined) ? previous.at : model.at
-    const gone = node.isPresent === false || (previous?.gone === true && node.isPresent === undefined)
+    const at = previous !== undefined && (previous.isDown || detectedKind === undefined) ? previous.at : model.at
+    const isDown = node.isPresent === false || (previous?.isDown === true && node.isPresent === undefined)
     const ageMs = elapsedMs(at, model.at)
-    const isBack = previous?.gone === true && node.isPresent === true && detectedKind === undefined
-    const isExpired = ageMs > (gone ? CLEAN_STOP_RETENTION_MS : UNCONFIRMED_STOP_TIMEOUT_MS)
+    const isBack = previous?.isDown === true && node.isPresent === true && detectedKind === undefined
+    const isExpired = ageMs > (isDown ? CLEAN_STOP_RETENTION_MS : UNCONFIRMED_STOP_TIMEOUT_MS)
     // During a reboot, the node's local resource manager (LRM) stays in maintenance mode until the node goes down. If
     // the LRM becomes active again, the node was not rebooting but was only slow to leave an earlier maintenance.
     const hasLeftMaintenance = previous?.isDueToMaintenance && node.isPresent === true && node.lrm?.mode === 'active'
     if (isBack || (detectedKind === undefined && (isExpired || hasLeftMaintenance))) continue
     const isDueToMaintenance =
       detectedKind === undefined ? previous?.isDueToMaintenance : node.lrm?.mode === 'maintenance'
-    after[node.name] = { kind, at, gone, ...(isDueToMaintenance ? { isDueToMaintenance } : {}) }
+    after[node.name] = { kind, at, isDown, ...(isDueToMaintenance ? { isDueToMaintenance } : {}) }
   }
   return after
 }
 
 /** Returns the intentional shutdowns and reboots of those nodes that have actually gone down. */
 export function completedCleanStops(indicators: CleanStopIndicators): Readonly<Record<string, CleanStop>> {
-  const downNodes = Object.entries(indicators).filter(([, indicator]) => indicator.gone)
+  const downNodes = Object.entries(indicators).filter(([, indicator]) => indicator.isDown)
   return Object.fromEntries(downNodes.map(([node, { kind, at }]) => [node, { kind, at }]))
 }
 

@@ -5,7 +5,7 @@ import { getNodeReading, type TrustedReading, type ViewContext } from './trusted
 import type { BackupSettings, GuestConfig, GuestRow, HaStatus, Resources, Task } from './types.ts'
 
 export type GuestModelInputs = {
-  readonly asked: ViewContext
+  readonly viewContext: ViewContext
   readonly resources: TrustedReading<Resources> | undefined
   /** Reports whether a node is online according to a node with quorum. It returns false if no node has quorum. */
   readonly isOnline: (node: string) => boolean
@@ -13,16 +13,16 @@ export type GuestModelInputs = {
   readonly backups: TrustedReading<BackupSettings> | undefined
   readonly tasks: readonly Task[]
   /** The end time of each guest's last successful backup, by VMID. */
-  readonly lastGood: ReadonlyMap<number, number>
+  readonly lastBackupTimes: ReadonlyMap<number, number>
 }
 
 /**
  * Builds a model of each guest from the latest cluster resource list, adding its settings, HA state and running task.
  */
 export function buildGuestModels(sources: GuestModelInputs): readonly GuestModel[] {
-  const { resources, ha, backups, tasks, lastGood } = sources
+  const { resources, ha, backups, tasks, lastBackupTimes } = sources
   if (resources === undefined) return []
-  const configs = newestGuestConfigs(sources.asked)
+  const configs = newestGuestConfigs(sources.viewContext)
   const services = new Map(ha?.value.services.map((service) => [service.sid, service]))
   const idsWithoutBackupJob = backups === undefined ? undefined : new Set(backups.value.notBackedUp.map(({ id }) => id))
   const runningTasks = tasks.filter(isRunning)
@@ -62,7 +62,7 @@ export function buildGuestModels(sources: GuestModelInputs): readonly GuestModel
         configAgeMs: configEntry?.ageMs,
         createdS: configEntry?.config.createdS,
         task: runningTasks.length === 0 ? undefined : findGuestTask(runningTasks, vmid, node),
-        lastGoodBackupS: lastGood.get(vmid),
+        lastGoodBackupS: lastBackupTimes.get(vmid),
         backedUp: backupJob === 'enabled' || (backupJob && isBackupExpected(row, backups?.value) ? false : undefined),
         backupJob,
       }

@@ -254,15 +254,15 @@ describe('evidence from the startall task', () => {
   }
 
   it('a missed guest is checked once more right before it is started', () => {
-    expect(last(spec([failed]), { tasks: [failed] })).toEqual({ is: 'missed' })
-    expect(last(spec([failed]))).toEqual({ is: 'missed' })
-    expect(last(spec([failed]), { config: buildGuestConfig({ onboot: false }) })).toMatchObject({ is: 'unwanted' })
-    expect(last(spec([failed]), { config: buildGuestConfig({ lock: 'backup' }) })).toEqual({ is: 'locked' })
-    expect(last(spec([failed]), { tasks: [failed, ended('qmstop', '103')] })).toMatchObject({ is: 'unwanted' })
+    expect(last(spec([failed]), { tasks: [failed] })).toEqual({ kind: 'missed' })
+    expect(last(spec([failed]))).toEqual({ kind: 'missed' })
+    expect(last(spec([failed]), { config: buildGuestConfig({ onboot: false }) })).toMatchObject({ kind: 'unwanted' })
+    expect(last(spec([failed]), { config: buildGuestConfig({ lock: 'backup' }) })).toEqual({ kind: 'locked' })
+    expect(last(spec([failed]), { tasks: [failed, ended('qmstop', '103')] })).toMatchObject({ kind: 'unwanted' })
   })
 
   it('a missed start is uncertain if the log is unreadable or the task list is truncated', () => {
-    const why = (result: ReturnType<typeof last>) => (result?.is === 'unsure' ? result.why : result?.is)
+    const why = (result: ReturnType<typeof last>) => (result?.kind === 'unsure' ? result.reason : result?.kind)
     expect(why(last(spec([startall('unreadable')])))).toMatch(/^the startall task log on pve1 could not be read$/)
     const cut = 'the task history on pve1 does not go back to the last boot'
     expect(why(last(spec(other(25))))).toBe(cut)

@@ -11,8 +11,8 @@ import type { GuestConfig, Task } from './types.ts'
 export type StartAttemptsByNode = Readonly<Record<string, StartAttempts>>
 type StartAttempts = {
   /** The sequence number of the node boot that these start attempts belong to. */
-  readonly boot: number
-  readonly tried: readonly string[]
+  readonly bootNumber: number
+  readonly attemptedGuestIds: readonly string[]
   /** The time when the startup delay of the last started guest ends. */
   readonly nextAt?: Instant
 }
@@ -52,11 +52,12 @@ export function planNextGuestStart(
   let waitUntil: Instant | undefined
   for (const { name, online, inMaintenance } of model.nodes) {
     const boot = boots[name]
-    if (online !== true || inMaintenance || boot === undefined || !boot.isWatchedSinceBoot || !boot.settled) continue
+    if (online !== true || inMaintenance || boot === undefined || !boot.isWatchedSinceBoot || !boot.isStartupComplete)
+      continue
     if (model.tasks.some((task) => task.node === name && isRunning(task) && BULK_TASKS.has(task.type))) continue
-    const attempts = state[name] ?? { boot: boot.number, tried: [] }
+    const attempts = state[name] ?? { bootNumber: boot.number, attemptedGuestIds: [] }
     const next = guestsNotStartedAtBoot(name, boot, model).find(
-      (guest) => !attempts.tried.includes(guest.id) && isReadyToStart(guest, model.storages),
+      (guest) => !attempts.attemptedGuestIds.includes(guest.id) && isReadyToStart(guest, model.storages),
     )
     if (next === undefined || isHeld(name)) continue
     if (attempts.nextAt !== undefined && elapsedMs(model.at, attempts.nextAt) > 0) {
@@ -79,8 +80,8 @@ export function guestsNotStartedAtBoot(node: string, boot: NodeBoot, model: Clus
   return model.guests
     .filter((guest) => guest.node === node && hasMissedBootStart(guest, boot))
     .filter((guest) => {
-      const { is } = evaluateBootStart(guest, boot, model.tasks)
-      return is === 'missed' || is === 'unsure'
+      const { kind } = evaluateBootStart(guest, boot, model.tasks)
+      return kind === 'missed' || kind === 'unsure'
     })
     .sort(byStartOrder)
 }
@@ -100,14 +101,14 @@ export function confirmGuestStart(
   { guest, node, boot }: MissedStart,
   { config, tasks }: PreStartReading,
   model: ClusterModel,
-): BootStartVerdict | { readonly is: 'locked' } {
-  if (!config.onboot) return { is: 'unwanted', why: 'it is no longer set to start at boot' }
-  if (config.lock !== undefined) return { is: 'locked' }
+): BootStartVerdict | { readonly kind: 'locked' } {
+  if (!config.onboot) return { kind: 'unwanted', reason: 'it is no longer set to start at boot' }
+  if (config.lock !== undefined) return { kind: 'locked' }
   const currentGuest = { ...guest, createdS: config.createdS }
   if (tasks === undefined) {
     const verdict = evaluateBootStart(currentGuest, boot, model.tasks)
-    const why = incompleteTaskListReason(currentGuest, boot, model.tasks)
-    return verdict.is === 'missed' && why !== undefined ? { is: 'unsure', why } : verdict
+    const reason = incompleteTaskListReason(currentGuest, boot, model.tasks)
+    return verdict.kind === 'missed' && reason !== undefined ? { kind: 'unsure', reason } : verdict
   }
   const logs = new Map(model.tasks.map(({ upid, log }) => [upid, log]))
   const nodeTasks = tasks.map((task): Task => {
@@ -130,13 +131,13 @@ export function describeSkippedStart({ guest, node }: MissedStart, reason: strin
   return `${formatGuestName(guest)} has not run since ${node} booted. The watchdog will not start it: ${reason}.`
 }
 
-function hasMissedBootStart(guest: GuestModel, { done }: NodeBoot): boolean {
+function hasMissedBootStart(guest: GuestModel, { settledGuests }: NodeBoot): boolean {
   const { onboot, running, template, id } = guest
   return (
     onboot === true &&
     running === false &&
     !template &&
-    !done.includes(id) &&
+    !settledGuests.includes(id) &&
     !isManagedByHa(guest) &&
     !isSilenced(guest)
   )
@@ -172,11 +173,17 @@ function byStartOrder(a: GuestModel, b: GuestModel): number {
 }
 
 function dropStaleAttempts(before: StartAttemptsByNode, boots: BootsByNode): StartAttemptsByNode {
-  return Object.fromEntries(Object.entries(before).filter(([node, { boot }]) => boots[node]?.number === boot))
+  return Object.fromEntries(
+    Object.entries(before).filter(([node, { bootNumber }]) => boots[node]?.number === bootNumber),
+  )
 }
 
 function withStartAttempt(attempts: StartAttempts, { id, upS }: GuestModel, now: Instant): StartAttempts {
-  return { boot: attempts.boot, tried: [...attempts.tried, id], nextAt: addMs(now, (upS ?? 0) * 1000) }
+  return {
+    bootNumber: attempts.bootNumber,
+    attemptedGuestIds: [...attempts.attemptedGuestIds, id],
+    nextAt: addMs(now, (upS ?? 0) * 1000),
+  }
 }
 
 function earlierTime(a: Instant | undefined, b: Instant): Instant {

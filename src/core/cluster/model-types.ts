@@ -52,7 +52,7 @@ export type ClusterModel = {
   /** The age and freshness of the newest reading of each kind of cluster-wide data. */
   readonly sections: Readonly<Partial<Record<Section, SectionState>>>
   /** The API endpoints that have not responded successfully yet, with their errors. */
-  readonly unreached: Readonly<Record<string, ReadError>>
+  readonly unreachedEndpoints: Readonly<Record<string, ReadError>>
 }
 
 export type SectionState = { readonly node?: string; readonly ageMs?: number; readonly fresh: boolean }
@@ -67,9 +67,9 @@ export type NodeModel = {
    * How far the cluster state reported by this node can be trusted. The value is `silent` if the node has never
    * responded or has no API endpoint.
    */
-  readonly standing: ViewQuality
+  readonly viewQuality: ViewQuality
   /** True if the node has its own endpoint and that endpoint has responded at least once. */
-  readonly asked: boolean
+  readonly hasResponded: boolean
   readonly endpoint?: string
   readonly viewAgeMs?: number
   /** Whether losing the node would cost quorum. Undefined if this is unknown or the node is offline. */
@@ -90,7 +90,7 @@ export type NodeModel = {
   /** The kind of clean stop, if the last status of the node's local resource manager (LRM) indicates one. */
   readonly stopping?: 'rebooting' | 'shut-down'
   /** The node's entry in the cluster resource list. It is set only while the node is online. */
-  readonly row?: NodeRow
+  readonly resourceRow?: NodeRow
   readonly own?: TrustedReading<NodeStatus>
   readonly uptimeS?: number
   readonly version?: string

@@ -59,9 +59,9 @@ describe('stale rows', () => {
   it('an offline node stays offline even if HA lists it as online', () => {
     expect(node({ specs: dead3 }, 'pve3')).toMatchObject({
       online: false,
-      row: undefined,
+      resourceRow: undefined,
       uptimeS: undefined,
-      standing: 'silent',
+      viewQuality: 'silent',
     })
   })
 })
@@ -105,8 +105,8 @@ describe('the model', () => {
     expect(node({ specs }, 'pve2')).toMatchObject({
       costsQuorum: true,
       clockOffsetS: 3.5,
-      standing: 'fresh',
-      asked: true,
+      viewQuality: 'fresh',
+      hasResponded: true,
     })
     expect(node({ specs }, 'pve2')?.sectionAgesMs).toMatchObject({ status: 5000, node: 5000 })
     expect(node({ specs }, 'pve3')?.costsQuorum).toBeUndefined()
@@ -195,7 +195,7 @@ describe('a clean stop', () => {
   it('a clean stop of an offline node is detected from its last LRM mode, however late that is read', () => {
     const wrote = (mode: string, wanted: string[] = []) =>
       signs({ specs: dead3, ha: { lrms: [{ ...lrm('pve3', 'idle', true), mode }], maintenanceWanted: wanted } })
-    expect(wrote('shutdown')).toEqual({ pve3: { kind: 'shut-down', at: NOW, gone: true } })
+    expect(wrote('shutdown')).toEqual({ pve3: { kind: 'shut-down', at: NOW, isDown: true } })
     expect(wrote('restart')).toMatchObject({ pve3: { kind: 'rebooting' } })
     expect(wrote('maintenance')).toMatchObject({ pve3: { kind: 'rebooting' } })
     expect(wrote('maintenance', ['pve3'])).toEqual({})

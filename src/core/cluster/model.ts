@@ -26,21 +26,29 @@ import type { ClusterViews, HaStatus, Section } from './types.ts'
  */
 export function buildClusterModel(views: ClusterViews, now: Instant, pollMs = DEFAULT_POLL_MS): ClusterModel {
   const viewComparison = compareViews(views, now, pollMs)
-  const asked: ViewContext = { views, viewComparison, now, pollMs }
-  const trusted = viewComparison.believed !== undefined
-  const believed = views.views[viewComparison.believed ?? '']?.status?.value
-  const online = new Set(believed?.members.filter((member) => member.online).map(({ name }) => name))
+  const viewContext: ViewContext = { views, viewComparison, now, pollMs }
+  const trusted = viewComparison.trustedNode !== undefined
+  const trustedStatus = views.views[viewComparison.trustedNode ?? '']?.status?.value
+  const online = new Set(trustedStatus?.members.filter((member) => member.online).map(({ name }) => name))
   const isOnline = (node: string) => online.has(node)
-  const ha = newestTrustedReading(asked, 'ha')
-  const qdevices = listQdeviceReadings(asked, isOnline)
-  const qdevice = mergeQdeviceReadings(qdevices) ?? newestTrustedReading(asked, 'qdevice')
-  const resources = newestTrustedReading(asked, 'resources') ?? lastKnownReading(asked, 'resources')
-  const backups = newestTrustedReading(asked, 'backups')
-  const tasks = mergeTaskLists(asked, isOnline)
-  const guests = buildGuestModels({ asked, resources, isOnline, ha, backups, tasks, lastGood: lastGoodBackups(tasks) })
-  const votes = newestTrustedReading(asked, 'votes')?.value
+  const ha = newestTrustedReading(viewContext, 'ha')
+  const qdevices = listQdeviceReadings(viewContext, isOnline)
+  const qdevice = mergeQdeviceReadings(qdevices) ?? newestTrustedReading(viewContext, 'qdevice')
+  const resources = newestTrustedReading(viewContext, 'resources') ?? lastKnownReading(viewContext, 'resources')
+  const backups = newestTrustedReading(viewContext, 'backups')
+  const tasks = mergeTaskLists(viewContext, isOnline)
+  const guests = buildGuestModels({
+    viewContext,
+    resources,
+    isOnline,
+    ha,
+    backups,
+    tasks,
+    lastBackupTimes: lastGoodBackups(tasks),
+  })
+  const votes = newestTrustedReading(viewContext, 'votes')?.value
   const connectedCount = qdevices.filter(({ value }) => value.state === 'connected').length
-  const margin = believed && marginWithPartialQdevice(believed, votes, qdevice?.value, connectedCount)
+  const margin = trustedStatus && marginWithPartialQdevice(trustedStatus, votes, qdevice?.value, connectedCount)
   return {
     cluster: views.cluster,
     ownName: views.ownName,
@@ -52,15 +60,22 @@ export function buildClusterModel(views: ClusterViews, now: Instant, pollMs = DE
     votes,
     qdevice,
     ha,
-    nodes: buildNodeModels({ asked, believed, margin, ha, lastHa: lastKnownHaStatus(asked) ?? ha?.value, resources }),
+    nodes: buildNodeModels({
+      viewContext,
+      trustedStatus,
+      margin,
+      ha,
+      lastHa: lastKnownHaStatus(viewContext) ?? ha?.value,
+      resources,
+    }),
     guests,
-    storages: buildStorageModels({ asked, resources, isOnline }),
-    replication: mergeReplicationJobs(asked),
+    storages: buildStorageModels({ viewContext, resources, isOnline }),
+    replication: mergeReplicationJobs(viewContext),
     backups,
     tasks,
-    ceph: newestTrustedReading(asked, 'ceph'),
-    sections: buildSectionStates(asked),
-    unreached: views.unreached,
+    ceph: newestTrustedReading(viewContext, 'ceph'),
+    sections: buildSectionStates(viewContext),
+    unreachedEndpoints: views.unreached,
   }
 }
 
@@ -73,7 +88,7 @@ function listQdeviceReadings(
   isOnline: (node: string) => boolean,
 ): readonly TrustedReading<QDevice>[] {
   return Object.values(context.views.views)
-    .filter(({ node }) => isOnline(node) && context.viewComparison.views[node]?.standing === 'fresh')
+    .filter(({ node }) => isOnline(node) && context.viewComparison.views[node]?.viewQuality === 'fresh')
     .flatMap((view) => getNodeReading(context, view, 'qdevice') ?? [])
     .filter(({ fresh }) => fresh)
 }
@@ -86,7 +101,8 @@ function lastKnownHaStatus(context: ViewContext): HaStatus | undefined {
   const findNewestReading = (quality: ViewQuality) =>
     Object.values(context.views.views)
       .filter(
-        ({ node, errors }) => context.viewComparison.views[node]?.standing === quality && errors.status === undefined,
+        ({ node, errors }) =>
+          context.viewComparison.views[node]?.viewQuality === quality && errors.status === undefined,
       )
       .flatMap((view) => getNodeReading(context, view, 'ha') ?? [])
       .filter(({ fresh }) => fresh)

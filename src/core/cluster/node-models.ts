@@ -8,8 +8,8 @@ import { getNodeReading, type TrustedReading, type ViewContext, type ViewField }
 import type { ClusterStatus, HaStatus, Member, NodeUpdates, NodeView, Resources } from './types.ts'
 
 export type NodeModelInputs = {
-  readonly asked: ViewContext
-  readonly believed: ClusterStatus | undefined
+  readonly viewContext: ViewContext
+  readonly trustedStatus: ClusterStatus | undefined
   readonly margin: QuorumMargin | undefined
   readonly ha: TrustedReading<HaStatus> | undefined
   /** The HA status in the cluster file system of the responding nodes. It stops changing when they lose quorum. */
@@ -19,13 +19,13 @@ export type NodeModelInputs = {
 
 /** Builds a model of every node that has an API endpoint or that any node lists as a cluster member. */
 export function buildNodeModels(sources: NodeModelInputs): readonly NodeModel[] {
-  const { asked, believed } = sources
-  const views = Object.values(asked.views.views)
+  const { viewContext, trustedStatus } = sources
+  const views = Object.values(viewContext.views.views)
   const names = new Set<string>([
-    ...(believed?.members.map(({ name }) => name) ?? []),
+    ...(trustedStatus?.members.map(({ name }) => name) ?? []),
     ...views.map(({ node }) => node),
     // If no node with quorum has responded recently, fall back to the last reported list of members.
-    ...(believed === undefined
+    ...(trustedStatus === undefined
       ? views.flatMap(({ status }) => status?.value.members.map(({ name }) => name) ?? [])
       : []),
   ])
@@ -33,23 +33,24 @@ export function buildNodeModels(sources: NodeModelInputs): readonly NodeModel[] 
 }
 
 function buildNodeModel(name: string, sources: NodeModelInputs): NodeModel {
-  const { asked, believed, margin, ha, lastHa, resources } = sources
-  const view = asked.views.views[name]
-  const ratedView = asked.viewComparison.views[name]
-  const member = believed?.members.find((candidate) => candidate.name === name) ?? lastKnownMember(asked, name)
+  const { viewContext, trustedStatus, margin, ha, lastHa, resources } = sources
+  const view = viewContext.views.views[name]
+  const ratedView = viewContext.viewComparison.views[name]
+  const member =
+    trustedStatus?.members.find((candidate) => candidate.name === name) ?? lastKnownMember(viewContext, name)
   // A node that is missing from the trusted member list has been removed from the cluster.
-  const online = believed?.members.some((candidate) => candidate.name === name && candidate.online)
-  const row = online === true ? resources?.value.nodes.find(({ node }) => node === name) : undefined
+  const online = trustedStatus?.members.some((candidate) => candidate.name === name && candidate.online)
+  const resourceRow = online === true ? resources?.value.nodes.find(({ node }) => node === name) : undefined
   const lrm = ha?.value.lrms.find(({ node }) => node === name)
   const haState = ha?.value.nodeStates[name]
-  const isPresent = isNodePresent(name, asked)
+  const isPresent = isNodePresent(name, viewContext)
   return {
     name,
     nodeId: member?.nodeId,
     ip: member?.ip,
     online,
-    standing: ratedView?.standing ?? 'silent',
-    asked: view !== undefined,
+    viewQuality: ratedView?.viewQuality ?? 'silent',
+    hasResponded: view !== undefined,
     endpoint: view?.endpoint,
     viewAgeMs: ratedView?.ageMs,
     costsQuorum: margin?.isQuorumCritical[name],
@@ -57,24 +58,24 @@ function buildNodeModel(name: string, sources: NodeModelInputs): NodeModel {
     lrm,
     inMaintenance: isInHaMaintenance(name, lastHa, isPresent),
     isPresent,
-    stopping: stopKindFromLrm(name, lastHa, isPresent, isLeavingMaintenance(name, asked)),
-    row,
-    ...selfReportedFields(asked, view, online, row?.uptimeS),
+    stopping: stopKindFromLrm(name, lastHa, isPresent, isLeavingMaintenance(name, viewContext)),
+    resourceRow,
+    ...selfReportedFields(viewContext, view, online, resourceRow?.uptimeS),
     errors: view?.errors ?? {},
-    sectionAgesMs: view === undefined ? {} : computeSectionAges(asked, view),
+    sectionAgesMs: view === undefined ? {} : computeSectionAges(viewContext, view),
   }
 }
 
 function isNodePresent(name: string, { views, viewComparison }: ViewContext): boolean | undefined {
   const findNewestView = (standing: ViewQuality) =>
     Object.values(viewComparison.views)
-      .filter((view) => view.node !== name && view.standing === standing)
+      .filter((view) => view.node !== name && view.viewQuality === standing)
       .sort((a, b) => (a.ageMs ?? 0) - (b.ageMs ?? 0))[0]
   const peerView = findNewestView('fresh') ?? findNewestView('no-quorum')
-  if (peerView !== undefined) return peerView.sees.includes(name)
+  if (peerView !== undefined) return peerView.visibleNodes.includes(name)
   const ownView = views.views[name]
   if (ownView?.status === undefined) return undefined
-  const standing = viewComparison.views[name]?.standing
+  const standing = viewComparison.views[name]?.viewQuality
   if (ownView.errors.status === undefined && (standing === 'fresh' || standing === 'no-quorum')) return true
   // The node does not respond. Unless it is standalone, its presence is unknown, because it may still be connected to
   // other nodes that the watchdog cannot reach.

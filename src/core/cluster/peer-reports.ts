@@ -21,9 +21,9 @@ export function summarizePeerReports(
   isCleanlyStopped: (node: string) => boolean,
 ): PeerReports {
   const peerViews = Object.values(model.viewComparison.views).filter((view) => view.node !== node)
-  const quorateViews = peerViews.filter(({ standing }) => standing === 'fresh')
+  const quorateViews = peerViews.filter(({ viewQuality }) => viewQuality === 'fresh')
   const respondingViews =
-    quorateViews.length > 0 ? quorateViews : peerViews.filter(({ standing }) => standing === 'no-quorum')
+    quorateViews.length > 0 ? quorateViews : peerViews.filter(({ viewQuality }) => viewQuality === 'no-quorum')
   const newest = respondingViews.toSorted((a, b) => (a.ageMs ?? 0) - (b.ageMs ?? 0))[0]
   const isQuorumLost = quorateViews.length === 0 && respondingViews.length > 0
   const unreachableVotes = isQuorumLost
@@ -32,7 +32,7 @@ export function summarizePeerReports(
   return {
     at: newest?.at,
     quorate: quorateViews.length > 0,
-    seenBy: respondingViews.filter(({ sees }) => sees.includes(node)).map((view) => view.node),
+    seenBy: respondingViews.filter(({ visibleNodes }) => visibleNodes.includes(node)).map((view) => view.node),
     elsewhere: unreachableVotes,
   }
 }
@@ -66,7 +66,9 @@ function countUnreachableVotes(
   // A node counts as present only if all responding nodes see it. Otherwise it may be on the other side of a network
   // partition.
   const isPresent = (name: string) =>
-    respondingViews.every(({ node: reportingNode, sees }) => reportingNode === name || sees.includes(name))
+    respondingViews.every(
+      ({ node: reportingNode, visibleNodes }) => reportingNode === name || visibleNodes.includes(name),
+    )
   const isOff = (name: string) =>
     isCleanlyStopped(name) || respondingNodeViews.some((view) => wasOfflineBeforeQuorumLoss(view, name))
   const missingNodes = [...names].filter((name) => name === node || !isPresent(name))

@@ -263,8 +263,8 @@ describe('for any views', () => {
       fc.property(specs, (each) => {
         const views = buildClusterViews({ specs: each })
         const result = buildPeerView(views, hosts, [], NOW)
-        const { believed } = buildClusterModel(views, NOW).viewComparison
-        const seen = believed === undefined ? [] : (each[believed as 'pve1']?.sees ?? [])
+        const { trustedNode } = buildClusterModel(views, NOW).viewComparison
+        const seen = trustedNode === undefined ? [] : (each[trustedNode as 'pve1']?.sees ?? [])
         for (const member of result?.members ?? []) expect(seen).toContain(member)
         for (const host of result?.costsQuorum ?? []) expect(result?.members).toContain(host)
         for (const host of result?.fencedNodes ?? []) expect(result?.members).not.toContain(host)

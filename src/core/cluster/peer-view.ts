@@ -44,8 +44,8 @@ export function buildPeerViewFromModel(
   ownAddresses: readonly string[],
   { cleanStops = {}, views: rawViews, externalHosts }: PeerViewInputs,
 ): ClusterPeerStatus | undefined {
-  const { views, believed, uncertaintyReason } = model.viewComparison
-  const at = believed === undefined ? latestPollTime(Object.values(views)) : views[believed]?.at
+  const { views, trustedNode, uncertaintyReason } = model.viewComparison
+  const at = trustedNode === undefined ? latestPollTime(Object.values(views)) : views[trustedNode]?.at
   if (at === undefined) return undefined
   const hostByNode = matchNodesToHosts(model.nodes, hosts)
   const toHosts = (nodes: readonly string[]) => nodes.flatMap((node) => hostByNode.get(node) ?? [])
@@ -72,7 +72,7 @@ export function buildPeerViewFromModel(
       unmatched: Object.fromEntries(unmatched),
       ownNodeWithoutHost: ownNodes.find((node) => !hostByNode.has(node)),
     }),
-    quorate: believed !== undefined,
+    quorate: trustedNode !== undefined,
     nodes: hostsMatching(() => true),
     members: hostsMatching(({ online }) => online === true),
     viewsDisagree: uncertaintyReason,

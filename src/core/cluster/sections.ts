@@ -30,97 +30,127 @@ export type PollLane = (typeof POLL_LANES)[number]
 
 type SectionDeclaration = {
   /** A description of the data, which completes the message "Cannot read ...". */
-  readonly what: string
+  readonly description: string
   /** Whether each node reports only on itself, or any node with quorum reports on the whole cluster. */
   readonly dataScope: 'node' | 'cluster'
   readonly lane: PollLane
-  readonly every: PollDuration
+  readonly interval: PollDuration
   /** The age at which a value becomes stale. */
   readonly maxAge: PollDuration
   /** Marks a cluster-wide section that is expensive to read. It is polled on only one node, preferably with quorum. */
-  readonly once?: true
+  readonly isPolledOnOneNode?: true
   /** Delays the first poll by up to a minute, to avoid a burst of requests at startup. */
   readonly staggered?: true
-  readonly needs: readonly RequiredPrivilege[]
+  readonly requiredPrivileges: readonly RequiredPrivilege[]
 }
 
 const scheduleInPolls = (lane: PollLane, polls: number, maxPolls: number) => ({
   lane,
-  every: { polls },
+  interval: { polls },
   maxAge: { polls: maxPolls },
 })
 const scheduleInMinutes = (minutes: number, maxMinutes: number) =>
-  ({ lane: 'slow', every: { minutes }, maxAge: { minutes: maxMinutes } }) as const
+  ({ lane: 'slow', interval: { minutes }, maxAge: { minutes: maxMinutes } }) as const
 
 const SECTION_DECLARATIONS = {
-  version: { what: 'the version', dataScope: 'node', ...scheduleInMinutes(10, 120), needs: [] },
-  status: { what: 'the membership', dataScope: 'cluster', ...scheduleInPolls('quick', 1, 4), needs: [CLUSTER_AUDIT] },
-  votes: {
-    what: 'the votes',
-    dataScope: 'cluster',
-    ...scheduleInPolls('steady', 4, 16),
-    once: true,
-    needs: [CLUSTER_AUDIT],
-  },
-  qdevice: { what: 'the QDevice', dataScope: 'cluster', ...scheduleInPolls('steady', 4, 16), needs: [CLUSTER_AUDIT] },
-  ha: { what: 'the HA status', dataScope: 'cluster', ...scheduleInPolls('quick', 1, 4), needs: [CLUSTER_AUDIT] },
-  resources: {
-    what: 'the guests',
+  version: { description: 'the version', dataScope: 'node', ...scheduleInMinutes(10, 120), requiredPrivileges: [] },
+  status: {
+    description: 'the membership',
     dataScope: 'cluster',
     ...scheduleInPolls('quick', 1, 4),
-    needs: [NODE_AUDIT, GUEST_AUDIT, STORAGE_AUDIT],
+    requiredPrivileges: [CLUSTER_AUDIT],
   },
-  tasks: { what: 'the tasks', dataScope: 'cluster', ...scheduleInPolls('steady', 2, 8), needs: [CLUSTER_AUDIT] },
+  votes: {
+    description: 'the votes',
+    dataScope: 'cluster',
+    ...scheduleInPolls('steady', 4, 16),
+    isPolledOnOneNode: true,
+    requiredPrivileges: [CLUSTER_AUDIT],
+  },
+  qdevice: {
+    description: 'the QDevice',
+    dataScope: 'cluster',
+    ...scheduleInPolls('steady', 4, 16),
+    requiredPrivileges: [CLUSTER_AUDIT],
+  },
+  ha: {
+    description: 'the HA status',
+    dataScope: 'cluster',
+    ...scheduleInPolls('quick', 1, 4),
+    requiredPrivileges: [CLUSTER_AUDIT],
+  },
+  resources: {
+    description: 'the guests',
+    dataScope: 'cluster',
+    ...scheduleInPolls('quick', 1, 4),
+    requiredPrivileges: [NODE_AUDIT, GUEST_AUDIT, STORAGE_AUDIT],
+  },
+  tasks: {
+    description: 'the tasks',
+    dataScope: 'cluster',
+    ...scheduleInPolls('steady', 2, 8),
+    requiredPrivileges: [CLUSTER_AUDIT],
+  },
   backups: {
-    what: 'the backup jobs',
+    description: 'the backup jobs',
     dataScope: 'cluster',
     ...scheduleInMinutes(5, 30),
-    once: true,
+    isPolledOnOneNode: true,
     staggered: true,
-    needs: [CLUSTER_AUDIT],
+    requiredPrivileges: [CLUSTER_AUDIT],
   },
   replication: {
-    what: 'the replication jobs',
+    description: 'the replication jobs',
     dataScope: 'node',
     ...scheduleInPolls('steady', 4, 16),
-    needs: [GUEST_AUDIT],
+    requiredPrivileges: [GUEST_AUDIT],
   },
   node: {
-    what: 'the load and system time',
+    description: 'the load and system time',
     dataScope: 'node',
     ...scheduleInPolls('steady', 2, 8),
-    needs: [NODE_AUDIT],
+    requiredPrivileges: [NODE_AUDIT],
   },
-  storage: { what: 'the storage', dataScope: 'node', ...scheduleInPolls('steady', 2, 8), needs: [STORAGE_AUDIT] },
+  storage: {
+    description: 'the storage',
+    dataScope: 'node',
+    ...scheduleInPolls('steady', 2, 8),
+    requiredPrivileges: [STORAGE_AUDIT],
+  },
   services: {
-    what: 'the services',
+    description: 'the services',
     dataScope: 'node',
     ...scheduleInMinutes(5, 30),
     staggered: true,
-    needs: [NODE_AUDIT],
+    requiredPrivileges: [NODE_AUDIT],
   },
   updates: {
-    what: 'the updates',
+    description: 'the updates',
     dataScope: 'node',
     ...scheduleInMinutes(60, 240),
     staggered: true,
-    needs: [NODE_AUDIT],
+    requiredPrivileges: [NODE_AUDIT],
   },
   certificates: {
-    what: 'the certificates',
+    description: 'the certificates',
     dataScope: 'node',
     ...scheduleInMinutes(60, 240),
     staggered: true,
-    needs: [],
+    requiredPrivileges: [],
   },
   // The guest reader runs on every poll, but reads only the guests whose cached settings are out of date.
-  guests: { what: 'the guest settings', dataScope: 'node', ...scheduleInMinutes(0, 120), needs: [GUEST_AUDIT] },
+  guests: {
+    description: 'the guest settings',
+    dataScope: 'node',
+    ...scheduleInMinutes(0, 120),
+    requiredPrivileges: [GUEST_AUDIT],
+  },
   ceph: {
-    what: 'the Ceph health status',
+    description: 'the Ceph health status',
     dataScope: 'cluster',
     ...scheduleInPolls('slow', 4, 16),
-    once: true,
-    needs: [CLUSTER_AUDIT],
+    isPolledOnOneNode: true,
+    requiredPrivileges: [CLUSTER_AUDIT],
   },
 } as const satisfies Record<string, SectionDeclaration>
 

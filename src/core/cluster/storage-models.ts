@@ -3,7 +3,7 @@ import { getNodeReading, type TrustedReading, type ViewContext } from './trusted
 import type { Resources, StorageRow, StorageStatus } from './types.ts'
 
 export type StorageModelInputs = {
-  readonly asked: ViewContext
+  readonly viewContext: ViewContext
   readonly resources: TrustedReading<Resources> | undefined
   readonly isOnline: (node: string) => boolean
 }
@@ -14,8 +14,8 @@ export function buildStorageModels(sources: StorageModelInputs): readonly Storag
   for (const row of sources.resources?.value.storages ?? []) {
     modelsByKey.set(`${row.node}/${row.storage}`, fromResourceRow(row, sources))
   }
-  for (const view of Object.values(sources.asked.views.views)) {
-    const reading = getNodeReading(sources.asked, view, 'storage')
+  for (const view of Object.values(sources.viewContext.views.views)) {
+    const reading = getNodeReading(sources.viewContext, view, 'storage')
     if (reading?.fresh !== true || !sources.isOnline(view.node)) continue
     for (const status of reading.value) {
       const key = `${view.node}/${status.storage}`

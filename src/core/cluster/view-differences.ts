@@ -4,7 +4,7 @@ import type { ClusterStatus, TimedReading } from './types.ts'
 
 /** A point on which the nodes currently disagree about the state of the cluster. */
 export type ViewDifference = {
-  readonly about: 'membership' | 'quorum' | 'configuration'
+  readonly kind: 'membership' | 'quorum' | 'configuration'
   /** If the nodes disagree about membership, the node that only some of them list as a member. */
   readonly node?: string
   readonly sentence: string
@@ -47,7 +47,7 @@ function findMembershipDifferences(views: readonly ComparableView[], name: strin
   const credibleViews = viewsWithNode.filter((view) => view.quorate || view.node !== name)
   return [
     {
-      about: 'membership',
+      kind: 'membership',
       node: name,
       sentence: `${formatNodeNames(viewsWithNode)} ${conjugateSee(viewsWithNode)} ${name} as a member, but ${formatNodeNames(viewsWithoutNode)} ${conjugateDoNot(viewsWithoutNode)}.`,
       isMembershipDisputed: credibleViews.length > 0 && viewsWithoutNode.some(({ quorate }) => quorate),
@@ -59,7 +59,7 @@ function findQuorumDifferences(views: readonly ComparableView[]): ClassifiedDiff
   const [quorateViews, inquorateViews] = partitionConflictingViews(views, 'quorum', ({ quorate }) => quorate)
   if (quorateViews.length === 0 || inquorateViews.length === 0) return []
   const sentence = `${formatNodeNames(quorateViews)} ${quorateViews.length > 1 ? 'have' : 'has'} quorum, but ${formatNodeNames(inquorateViews)} ${conjugateDoNot(inquorateViews)}.`
-  return [{ about: 'quorum', sentence, isMembershipDisputed: false }]
+  return [{ kind: 'quorum', sentence, isMembershipDisputed: false }]
 }
 
 function findConfigDifferences(views: readonly ComparableView[]): ClassifiedDifference[] {
@@ -77,7 +77,7 @@ function findConfigDifferences(views: readonly ComparableView[]): ClassifiedDiff
     .map(([version, versionViews]) => `version ${version} on ${formatNodeNames(versionViews)}`)
   return [
     {
-      about: 'configuration',
+      kind: 'configuration',
       sentence: `corosync.conf differs: ${formatList(descriptions)}.`,
       isMembershipDisputed: false,
     },

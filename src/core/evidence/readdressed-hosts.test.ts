@@ -26,7 +26,7 @@ describe('hosts that a reload readdresses', () => {
       policy: moved,
       hostsNow: { ...healthySiteState().hostsNow, pve2: hostNow('pve2', 'down', 3) },
     }
-    const decision = decide(dead, { kind: 'configured', policy: moved, moved: ['pve2'] }, NOON)
+    const decision = decide(dead, { kind: 'configured', policy: moved, readdressedHosts: ['pve2'] }, NOON)
     expect(decision.effects).toEqual([])
     const after = applyChanges(dead, decision.changes)
     expect(after.hostsNow.pve2).toBeUndefined()

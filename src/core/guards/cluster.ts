@@ -84,39 +84,39 @@ type ViewCheck = (view: ClusterPeerStatus, context: GuardContext) => string | un
  * reports exist. `unheard` means that there are other nodes, but their reports are missing or unreliable.
  */
 type PeerViewSource =
-  | { readonly from: 'nobody' }
-  | { readonly from: 'alone'; readonly view: ClusterPeerStatus | undefined }
-  | { readonly from: 'unheard'; readonly sentence: string }
-  | { readonly from: 'peers'; readonly view: ClusterPeerStatus; readonly quorate: boolean }
+  | { readonly kind: 'nobody' }
+  | { readonly kind: 'alone'; readonly view: ClusterPeerStatus | undefined }
+  | { readonly kind: 'unheard'; readonly sentence: string }
+  | { readonly kind: 'peers'; readonly view: ClusterPeerStatus; readonly quorate: boolean }
 
 function findPeerView(context: GuardContext): PeerViewSource {
   const { state, host, now } = context
-  if (host.node === NOT_A_NODE) return { from: 'nobody' }
+  if (host.node === NOT_A_NODE) return { kind: 'nobody' }
   const unmatchedReason = getUnmatchedReason(state, host.name)
-  if (unmatchedReason !== undefined) return { from: 'unheard', sentence: unmatchedReason }
+  if (unmatchedReason !== undefined) return { kind: 'unheard', sentence: unmatchedReason }
   const { peers, peersConfigured } = getClusterFeeds(state)
   const view = peers[host.cluster]
   if (view === undefined) {
-    if (!peersConfigured.includes(host.cluster)) return { from: 'nobody' }
-    if (isSingleNode(context)) return { from: 'alone', view }
-    return { from: 'unheard', sentence: 'Proxmox is configured, but no node has reported the cluster status yet.' }
+    if (!peersConfigured.includes(host.cluster)) return { kind: 'nobody' }
+    if (isSingleNode(context)) return { kind: 'alone', view }
+    return { kind: 'unheard', sentence: 'Proxmox is configured, but no node has reported the cluster status yet.' }
   }
   // A machine that is not a node of the cluster has no peers.
-  if (!view.nodes.includes(host.name)) return { from: 'nobody' }
-  if (view.size === 1) return { from: 'alone', view }
+  if (!view.nodes.includes(host.name)) return { kind: 'nobody' }
+  if (view.size === 1) return { kind: 'alone', view }
   const report = view.words?.[host.name] ?? { at: view.at, quorate: view.quorate, seenBy: [] }
   const ageMs = report.at === undefined ? undefined : elapsedMs(report.at, now)
   if (ageMs === undefined)
-    return { from: 'unheard', sentence: `No other node in ${host.name}’s cluster is responding.` }
+    return { kind: 'unheard', sentence: `No other node in ${host.name}’s cluster is responding.` }
   if (!report.quorate && report.elsewhere === undefined) {
-    return { from: 'unheard', sentence: 'None of the other responding nodes has quorum.' }
+    return { kind: 'unheard', sentence: 'None of the other responding nodes has quorum.' }
   }
   if (ageMs > MAX_CLUSTER_VIEW_AGE_MS)
-    return { from: 'unheard', sentence: `The latest cluster status is ${formatDurationText(ageMs)} old.` }
+    return { kind: 'unheard', sentence: `The latest cluster status is ${formatDurationText(ageMs)} old.` }
   const rivalNodes = report.elsewhere === undefined ? undefined : describeRivalPartition(context, report.elsewhere)
-  if (rivalNodes === undefined) return { from: 'peers', view, quorate: report.quorate }
+  if (rivalNodes === undefined) return { kind: 'peers', view, quorate: report.quorate }
   const sentence = `None of the other responding nodes has quorum: they may be cut off from ${rivalNodes}, which could have quorum without them.`
-  return { from: 'unheard', sentence }
+  return { kind: 'unheard', sentence }
 }
 
 /**
@@ -148,7 +148,7 @@ function describeRivalPartition({ state, host }: GuardContext, unreachableVotes:
 
 function checkPeersUnknown(context: GuardContext): string | undefined {
   const source = findPeerView(context)
-  return source.from === 'unheard' ? source.sentence : undefined
+  return source.kind === 'unheard' ? source.sentence : undefined
 }
 
 function checkPeersSeeHost({ words, members }: ClusterPeerStatus, { host }: GuardContext): string | undefined {
@@ -180,7 +180,7 @@ function checkStorageHealth(
 function withPeerView(check: ViewCheck): Guard['check'] {
   return (context) => {
     const source = findPeerView(context)
-    return source.from === 'peers' ? check(source.view, context) : undefined
+    return source.kind === 'peers' ? check(source.view, context) : undefined
   }
 }
 
@@ -190,7 +190,7 @@ function withPeerView(check: ViewCheck): Guard['check'] {
 function withQuorateView(check: ViewCheck): Guard['check'] {
   return (context) => {
     const source = findPeerView(context)
-    return source.from === 'peers' && source.quorate ? check(source.view, context) : undefined
+    return source.kind === 'peers' && source.quorate ? check(source.view, context) : undefined
   }
 }
 
@@ -198,7 +198,7 @@ function withQuorateView(check: ViewCheck): Guard['check'] {
 function withAnyView(check: ViewCheck): Guard['check'] {
   return (context) => {
     const source = findPeerView(context)
-    if (source.from !== 'peers' && source.from !== 'alone') return undefined
+    if (source.kind !== 'peers' && source.kind !== 'alone') return undefined
     return source.view === undefined ? undefined : check(source.view, context)
   }
 }

@@ -94,10 +94,10 @@ function checkBootGrace({ state, now, host, record }: GuardContext): string | un
  */
 function checkBootingAfterBlackout({ state, now, host, liveHostState }: GuardContext): string | undefined {
   const lastReplyAt = getLastReplyTime(host, liveHostState)
-  for (const { at, what } of listPossiblePowerRestorations(state, host)) {
+  for (const { at, description } of listPossiblePowerRestorations(state, host)) {
     const agoMs = elapsedSinceMs(state, at, now)
     if (agoMs >= host.bootGraceMs || (lastReplyAt !== undefined && elapsedMs(lastReplyAt, now) < agoMs)) continue
-    return `${host.name} may be booting after a blackout, because ${what} ${formatDurationText(agoMs)} ago. It has another ${formatDurationText(host.bootGraceMs - agoMs)} to boot.`
+    return `${host.name} may be booting after a blackout, because ${description} ${formatDurationText(agoMs)} ago. It has another ${formatDurationText(host.bootGraceMs - agoMs)} to boot.`
   }
   return undefined
 }

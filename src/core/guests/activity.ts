@@ -78,18 +78,18 @@ export function recordAgentPing(
 /**
  * The addresses that replied to probes, and those that did not. An address that could not be probed is in neither list.
  */
-export type ProbeReplies = { readonly responded: readonly string[]; readonly dead: readonly string[] }
+export type ProbeReplies = { readonly responded: readonly string[]; readonly unresponsive: readonly string[] }
 
 /** Records probe results. A missing reply counts only if the address used to reply, since a firewall may block it. */
 export function recordProbeReplies(
   { record, observations }: GuestMonitorState,
-  { responded, dead }: ProbeReplies,
+  { responded, unresponsive }: ProbeReplies,
   now: Instant,
 ): GuestMonitorState {
   if (responded.length > 0) {
     return markAlive({ record: { ...record, run: { ...record.run, answeredAt: responded } }, observations }, now)
   }
-  const areProbesDown = record.run.answeredAt?.every((address) => dead.includes(address)) === true
+  const areProbesDown = record.run.answeredAt?.every((address) => unresponsive.includes(address)) === true
   return { record, observations: { ...observations, areProbesDown } }
 }
 

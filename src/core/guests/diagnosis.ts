@@ -17,14 +17,14 @@ export type WatchdogFacts = {
   readonly boot?: GuestBoot
   readonly inspection?: GuestInspection
   /** The reason why `boot` or `inspection` is missing. */
-  readonly trouble?: string
+  readonly error?: string
 }
 
 export type Diagnosis = { readonly verdict: WatchdogVerdict; readonly sentence: string }
 
 /** Determines whether the watchdog would expire if the guest hung now. */
 export function diagnoseVmWatchdog(facts: WatchdogFacts): Diagnosis {
-  const { settings, sample, boot, trouble = '' } = facts
+  const { settings, sample, boot, error = '' } = facts
   if (sample.state === 'watchdog') return { verdict: 'paused', sentence: pausedVmAdvice(sample.vmid) }
   if (settings.current === undefined) {
     if (settings.next === undefined) return { verdict: 'none', sentence: 'It has no watchdog device.' }
@@ -38,7 +38,7 @@ export function diagnoseVmWatchdog(facts: WatchdogFacts): Diagnosis {
       sentence: `Only the i6300esb watchdog model can be checked, but this VM uses ${settings.current.model}.`,
     }
   }
-  if (boot === undefined) return { verdict: 'unknown', sentence: `The guest cannot be inspected. ${trouble}`.trim() }
+  if (boot === undefined) return { verdict: 'unknown', sentence: `The guest cannot be inspected. ${error}`.trim() }
   if (boot.timer === undefined) return { verdict: 'unfed', sentence: explainMissingDriver(facts.inspection) }
   return diagnoseWatchdogTimer(boot.timer, facts.inspection?.feeders ?? [])
 }
@@ -58,7 +58,7 @@ function explainMissingDriver(inspection: GuestInspection | undefined): string {
 }
 
 function diagnoseWatchdogTimer(timer: NonNullable<GuestBoot['timer']>, feeders: GuestInspection['feeders']): Diagnosis {
-  if (timer.active) {
+  if (timer.isActive) {
     const program = feeders.find((feeder) => feeder.timer === timer.name)?.program ?? 'A program'
     const programLabel = program === 'systemd' ? 'systemd (RuntimeWatchdogSec)' : program
     return {
@@ -94,5 +94,5 @@ export function explainUnsafeHangTest(facts: WatchdogFacts): string | undefined 
   if (verdict !== 'fed') return sentence
   const action = facts.settings.current?.action
   if (action !== 'reset') return `Its watchdog’s action is ${action}, so the VM would not restart after a hang.`
-  return facts.inspection === undefined ? `The agent cannot run commands. ${facts.trouble}` : undefined
+  return facts.inspection === undefined ? `The agent cannot run commands. ${facts.error}` : undefined
 }

@@ -38,8 +38,15 @@ function decided(spec: TestClusterSpec, own = still(300, 3), other = INITIAL_GUE
   const guests = [guest(100, 'pve1'), guest(101, 'pve2')]
   const model = buildClusterModel(buildClusterViews({ guests, storages, ...needing('local'), ...spec }), NOW)
   const guestStates = new Map(Object.entries({ 'qemu/100': own, 'qemu/101': other }))
-  const decision = decideRecovery({ guest: model.guests[0]!, model, guestStates, policy, site: undefined, now: NOW })
-  return decision.do === 'hold' ? decision.hold.code : decision.do
+  const decision = decideRecovery({
+    guest: model.guests[0]!,
+    model,
+    guestStates,
+    policy,
+    globalHold: undefined,
+    now: NOW,
+  })
+  return decision.action === 'hold' ? decision.hold.code : decision.action
 }
 
 const needing = (...storages: string[]) => ({ configs: { 'qemu/100': buildGuestConfig({ storages }) } })

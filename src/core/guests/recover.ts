@@ -25,15 +25,15 @@ export type RecoveryContext = {
   readonly guestStates: ReadonlyMap<string, GuestMonitorState>
   readonly policy: GuestRecoveryPolicy
   /** The site-wide condition that blocks all VM resets, if there is one. */
-  readonly site: Hold | undefined
+  readonly globalHold: Hold | undefined
   readonly now: Instant
 }
 
 export type RecoveryDecision =
-  | { readonly do: 'nothing'; readonly monitorState: GuestMonitorState }
-  | { readonly do: 'hold'; readonly monitorState: GuestMonitorState; readonly hold: Hold }
+  | { readonly action: 'nothing'; readonly monitorState: GuestMonitorState }
+  | { readonly action: 'hold'; readonly monitorState: GuestMonitorState; readonly hold: Hold }
   /** The reset is already counted in `monitorState`, which must be stored before the reset is sent. */
-  | { readonly do: 'reset'; readonly monitorState: GuestMonitorState }
+  | { readonly action: 'reset'; readonly monitorState: GuestMonitorState }
 
 export function isExcludedFromRecovery({ tags }: GuestModel): boolean {
   return tags.some((tag) => OPT_OUT_TAGS.includes(tag.toLowerCase()))
@@ -43,7 +43,7 @@ export function decideRecovery(context: RecoveryContext): RecoveryDecision {
   const { guest, policy, now } = context
   const before = context.guestStates.get(guest.id) ?? INITIAL_GUEST_MONITOR_STATE
   if (!isPossiblyHung(before, now) || isExcludedFromRecovery(guest)) {
-    return { do: 'nothing', monitorState: before }
+    return { action: 'nothing', monitorState: before }
   }
   const stallCause =
     findExternalHold(guest, context.model, before.observations.sample?.lock) ?? findMultipleHangsHold(context)
@@ -51,11 +51,11 @@ export function decideRecovery(context: RecoveryContext): RecoveryDecision {
     stallCause === undefined
       ? before
       : { ...before, observations: { ...before.observations, inactivityExplainedAt: now } }
-  if (!isHung(monitorState, policy, now)) return { do: 'nothing', monitorState }
-  const hold = stallCause ?? findGuestHold(monitorState, context) ?? context.site
+  if (!isHung(monitorState, policy, now)) return { action: 'nothing', monitorState }
+  const hold = stallCause ?? findGuestHold(monitorState, context) ?? context.globalHold
   return hold === undefined
-    ? { do: 'reset', monitorState: withResetCounted(monitorState, now) }
-    : { do: 'hold', monitorState, hold }
+    ? { action: 'reset', monitorState: withResetCounted(monitorState, now) }
+    : { action: 'hold', monitorState, hold }
 }
 
 /** Returns an external condition that could explain why a VM is stalled, or could keep it from booting again. */

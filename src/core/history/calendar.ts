@@ -16,7 +16,7 @@ export interface Calendar {
    * Converts local time to a timestamp. Out-of-range days and skipped hours carry over, so day 0 is in the previous
    * month.
    */
-  wallMs(civil: CivilTime): number
+  toWallMs(civil: CivilTime): number
 }
 
 const DAY_MS = 86_400_000
@@ -34,7 +34,7 @@ export const UTC: Calendar = {
       weekday: (((days + 4) % 7) + 7) % 7,
     }
   },
-  wallMs({ year, month, day, hour, minute, second }) {
+  toWallMs({ year, month, day, hour, minute, second }) {
     return (epochDaysBeforeMonth(year, month) + day - 1) * DAY_MS + (hour * 3600 + minute * 60 + second) * 1000
   },
 }

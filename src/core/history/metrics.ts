@@ -13,10 +13,10 @@ export type SeriesDefinition = {
   readonly unit: HistoryUnit
   /**
    * Returns the value of a data point. The values of several nodes or guests are summed, and then divided by the sum of
-   * their `of` values if that function is defined.
+   * their `readTotal` values if that function is defined.
    */
   readonly value: (values: RrdPoint['values']) => number | undefined
-  readonly of?: (values: RrdPoint['values']) => number | undefined
+  readonly readTotal?: (values: RrdPoint['values']) => number | undefined
 }
 
 const fieldReader = (key: string) => (values: RrdPoint['values']) => values[key]
@@ -24,14 +24,14 @@ const ratioSeries = (name: string, usedKey: string, totalKey: string): SeriesDef
   name,
   unit: 'ratio',
   value: fieldReader(usedKey),
-  of: fieldReader(totalKey),
+  readTotal: fieldReader(totalKey),
 })
 /** Builds a series whose mean is weighted by the number of CPU cores. */
 const coreWeightedSeries = (name: string, unit: HistoryUnit, key: string): SeriesDefinition => ({
   name,
   unit,
   value: ({ [key]: value, maxcpu }) => (value === undefined || maxcpu === undefined ? undefined : value * maxcpu),
-  of: fieldReader('maxcpu'),
+  readTotal: fieldReader('maxcpu'),
 })
 const byteRateSeries = (name: string, key: string): SeriesDefinition => ({
   name,

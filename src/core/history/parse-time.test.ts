@@ -7,7 +7,7 @@ import { parsePastTime } from './parse-time.ts'
 const NOON = Date.UTC(2025, 2, 1, 12)
 const at = (text: string, nowMs = NOON, calendar: Calendar = UTC) => {
   const moment = parsePastTime(text, nowMs, calendar)
-  return moment === undefined ? undefined : `${new Date(moment.wallMs).toISOString()} ${moment.length}`
+  return moment === undefined ? undefined : `${new Date(moment.wallMs).toISOString()} ${moment.precision}`
 }
 
 describe('time parsing', () => {
@@ -68,9 +68,9 @@ describe('time parsing', () => {
     const hour = 3_600_000
     const calendar: Calendar = {
       toLocalTime: (wallMs) => UTC.toLocalTime(wallMs >= jump ? wallMs + hour : wallMs),
-      wallMs: (civil) => {
-        const summer = UTC.wallMs(civil) - hour
-        return summer >= jump ? summer : UTC.wallMs(civil)
+      toWallMs: (civil) => {
+        const summer = UTC.toWallMs(civil) - hour
+        return summer >= jump ? summer : UTC.toWallMs(civil)
       },
     }
     expect(at('2 days ago', NOON, calendar)).toBe('2025-02-27T13:00:00.000Z moment')
@@ -111,7 +111,7 @@ describe('the UTC calendar', () => {
           second: date.getUTCSeconds(),
           weekday: date.getUTCDay(),
         })
-        expect(UTC.wallMs(civil)).toBe(Math.floor(date.getTime() / 1000) * 1000)
+        expect(UTC.toWallMs(civil)).toBe(Math.floor(date.getTime() / 1000) * 1000)
       }),
     )
   })

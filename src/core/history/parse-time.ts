@@ -1,7 +1,7 @@
 import { type Calendar, type CivilTime, UTC } from './calendar.ts'
 
 /** A point in time given by the user. If only a day was given, `length` is `day` and `wallMs` is its start. */
-export type ParsedTime = { readonly wallMs: number; readonly length: 'moment' | 'day' }
+export type ParsedTime = { readonly wallMs: number; readonly precision: 'moment' | 'day' }
 
 /** The error text for input that is not a valid time. */
 export const INVALID_TIME_HINT =
@@ -26,7 +26,7 @@ const MAX_INPUT_LENGTH = 40
 export function parsePastTime(text: string, nowMs: number, calendar: Calendar): ParsedTime | undefined {
   const input = text.trim().toLowerCase().replaceAll(/\s+/g, ' ')
   if (input.length === 0 || input.length > MAX_INPUT_LENGTH) return undefined
-  if (input === 'now') return { wallMs: nowMs, length: 'moment' }
+  if (input === 'now') return { wallMs: nowMs, precision: 'moment' }
   return parseDate(input, calendar) ?? parseRelative(input, nowMs, calendar) ?? parseNamedDay(input, nowMs, calendar)
 }
 
@@ -47,12 +47,12 @@ function parseDate(input: string, calendar: Calendar): ParsedTime | undefined {
   const offsetMinutes = Number(zoneHours ?? 0) * 60 + Number(zoneMinutes ?? 0)
   if (offsetMinutes > 14 * 60) return undefined
   const offsetMs = (sign === '-' ? -1 : 1) * offsetMinutes * 60_000
-  const wallMs = hasZone ? UTC.wallMs(civil) - offsetMs : calendar.wallMs(civil)
-  return { wallMs, length: hour === undefined ? 'day' : 'moment' }
+  const wallMs = hasZone ? UTC.toWallMs(civil) - offsetMs : calendar.toWallMs(civil)
+  return { wallMs, precision: hour === undefined ? 'day' : 'moment' }
 }
 
 function isValidCivilTime(civil: CivilTime): boolean {
-  const day = UTC.toLocalTime(UTC.wallMs({ ...civil, hour: 0, minute: 0, second: 0 }))
+  const day = UTC.toLocalTime(UTC.toWallMs({ ...civil, hour: 0, minute: 0, second: 0 }))
   const hasOverflowed = day.year !== civil.year || day.month !== civil.month || day.day !== civil.day
   return !hasOverflowed && civil.hour < 24 && civil.minute < 60 && civil.second < 60
 }
@@ -76,8 +76,9 @@ function parseRelative(input: string, nowMs: number, calendar: Calendar): Parsed
     else ms += Number(count) * unitMs
   }
   const now = calendar.toLocalTime(nowMs)
-  const base = days === 0 ? nowMs : calendar.wallMs({ ...now, day: now.day - days }) + (((nowMs % 1000) + 1000) % 1000)
-  return { wallMs: base - ms, length: 'moment' }
+  const base =
+    days === 0 ? nowMs : calendar.toWallMs({ ...now, day: now.day - days }) + (((nowMs % 1000) + 1000) % 1000)
+  return { wallMs: base - ms, precision: 'moment' }
 }
 
 function unitLengthMs(word: string): number | undefined {
@@ -94,18 +95,18 @@ function parseNamedDay(input: string, nowMs: number, calendar: Calendar): Parsed
   if (words.length === 2 && dayWords.length === 0) return undefined
   const now = calendar.toLocalTime(nowMs)
   const timeDaysAgo = (daysBack: number) =>
-    calendar.wallMs({ ...now, ...(timeOfDay ?? { hour: 0, minute: 0, second: 0 }), day: now.day - daysBack })
+    calendar.toWallMs({ ...now, ...(timeOfDay ?? { hour: 0, minute: 0, second: 0 }), day: now.day - daysBack })
   const [dayWord] = dayWords
-  const length = timeOfDay === undefined ? 'day' : 'moment'
-  if (dayWord === undefined) return { wallMs: timeDaysAgo(0) <= nowMs ? timeDaysAgo(0) : timeDaysAgo(1), length }
-  if (dayWord === 'today') return { wallMs: timeDaysAgo(0), length }
-  if (dayWord === 'yesterday') return { wallMs: timeDaysAgo(1), length }
+  const precision = timeOfDay === undefined ? 'day' : 'moment'
+  if (dayWord === undefined) return { wallMs: timeDaysAgo(0) <= nowMs ? timeDaysAgo(0) : timeDaysAgo(1), precision }
+  if (dayWord === 'today') return { wallMs: timeDaysAgo(0), precision }
+  if (dayWord === 'yesterday') return { wallMs: timeDaysAgo(1), precision }
   const weekday = WEEKDAYS.findIndex((name) => name === dayWord || name.slice(0, 3) === dayWord)
   if (weekday < 0) return undefined
   const daysSinceWeekday = (now.weekday - weekday + 7) % 7
   return {
     wallMs: timeDaysAgo(daysSinceWeekday) <= nowMs ? timeDaysAgo(daysSinceWeekday) : timeDaysAgo(daysSinceWeekday + 7),
-    length,
+    precision,
   }
 }
 

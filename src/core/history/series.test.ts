@@ -105,7 +105,7 @@ describe('the timeframe', () => {
     [20 * 86_400, 'month', true],
     [200 * 86_400, 'year', true],
     [700 * 86_400, 'year', false],
-  ])('the finest timeframe that covers %i s is chosen', (agoS, timeframe, reaches) => {
-    expect(selectTimeframe(NOW - agoS, NOW)).toEqual({ timeframe, reaches })
+  ])('the finest timeframe that covers %i s is chosen', (agoS, timeframe, coversRange) => {
+    expect(selectTimeframe(NOW - agoS, NOW)).toEqual({ timeframe, coversRange })
   })
 })

@@ -10,22 +10,22 @@ export type SeriesSummary = { readonly min: number; readonly avg: number; readon
  * data at a given time is left out of the mean for that time.
  */
 export function combineSeries(definition: SeriesDefinition, sources: readonly (readonly RrdPoint[])[]): HistorySeries {
-  const sums = new Map<number, { value: number; of: number; recorded: boolean }>()
+  const sums = new Map<number, { value: number; total: number; hasSamples: boolean }>()
   for (const { timeS, values } of sources.flat()) {
-    const sum = sums.get(timeS) ?? { value: 0, of: 0, recorded: false }
+    const sum = sums.get(timeS) ?? { value: 0, total: 0, hasSamples: false }
     sums.set(timeS, sum)
     const value = definition.value(values)
-    const of = definition.of === undefined ? 1 : definition.of(values)
+    const of = definition.readTotal === undefined ? 1 : definition.readTotal(values)
     if (value === undefined || of === undefined || of <= 0) continue
     sum.value += value
-    sum.of += of
-    sum.recorded = true
+    sum.total += of
+    sum.hasSamples = true
   }
   const samples = [...sums]
     .sort(([a], [b]) => a - b)
-    .map(([timeS, { value, of, recorded }]): Sample => {
-      if (!recorded) return { timeS }
-      return { timeS, value: definition.of === undefined ? value : value / of }
+    .map(([timeS, { value, total, hasSamples }]): Sample => {
+      if (!hasSamples) return { timeS }
+      return { timeS, value: definition.readTotal === undefined ? value : value / total }
     })
   return { name: definition.name, unit: definition.unit, samples }
 }

@@ -19,14 +19,14 @@ const TIMEFRAME_TOLERANCE_S = 60
 
 /**
  * Returns the timeframe with the finest resolution that goes back to `fromS`. If none goes back that far, returns the
- * longest timeframe with `reaches` set to false.
+ * longest timeframe with `coversRange` set to false.
  */
 export function selectTimeframe(
   fromS: number,
   nowS: number,
-): { readonly timeframe: Timeframe; readonly reaches: boolean } {
+): { readonly timeframe: Timeframe; readonly coversRange: boolean } {
   for (const [timeframe, spanS] of TIMEFRAMES) {
-    if (nowS - fromS <= spanS + TIMEFRAME_TOLERANCE_S) return { timeframe, reaches: true }
+    if (nowS - fromS <= spanS + TIMEFRAME_TOLERANCE_S) return { timeframe, coversRange: true }
   }
-  return { timeframe: 'year', reaches: false }
+  return { timeframe: 'year', coversRange: false }
 }

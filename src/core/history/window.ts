@@ -52,16 +52,16 @@ function invalidTimeError(option: string, text: string): { readonly sentence: st
  * times.
  */
 function windowAroundTime(moment: ParsedTime, nowMs: number, calendar: Calendar): HistoryWindow {
-  const { wallMs, length } = moment
-  if (length === 'day') return { fromMs: wallMs, toMs: Math.min(nowMs, rangeEndMs(moment, calendar)) }
+  const { wallMs, precision } = moment
+  if (precision === 'day') return { fromMs: wallMs, toMs: Math.min(nowMs, rangeEndMs(moment, calendar)) }
   const ageMs = nowMs - wallMs
   const halfWidthMs = ageMs < DAY_MS - HOUR_MS ? HOUR_MS / 2 : ageMs < 29 * DAY_MS ? DAY_MS / 2 : 7 * DAY_MS
   return { fromMs: wallMs - halfWidthMs, toMs: Math.min(nowMs, wallMs + halfWidthMs), atMs: wallMs }
 }
 
 /** Returns the given point in time, or the following midnight if the user gave only a day. */
-function rangeEndMs({ wallMs, length }: ParsedTime, calendar: Calendar): number {
-  if (length === 'moment') return wallMs
+function rangeEndMs({ wallMs, precision }: ParsedTime, calendar: Calendar): number {
+  if (precision === 'moment') return wallMs
   const civil = calendar.toLocalTime(wallMs)
-  return calendar.wallMs({ ...civil, day: civil.day + 1 })
+  return calendar.toWallMs({ ...civil, day: civil.day + 1 })
 }

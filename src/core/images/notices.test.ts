@@ -33,8 +33,8 @@ test.each<[string, (Partial<CheckedImage> | 'unread')[], string[]]>([
     const images = check === 'unread' ? [] : [{ image: 'app:1', places: ['f:1'], state: 'exists' as const, ...check }]
     const unread = check === 'unread' ? [{ place: 'f', why: 'gone' }] : []
     const next = collectNewImageNotices({ images, unread, skipped: [], pausedUntilMs: {} }, memory)
-    memory = JSON.parse(JSON.stringify(next.memory))
-    return next.news.map(({ code }) => code.replace('image-', '')).join()
+    memory = JSON.parse(JSON.stringify(next.history))
+    return next.notices.map(({ code }) => code.replace('image-', '')).join()
   })
   expect(heard).toEqual(expected)
 })

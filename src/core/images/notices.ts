@@ -27,7 +27,7 @@ const REGISTRY_FAILURE_THRESHOLD = 2
 export function collectNewImageNotices(
   report: ImageReport,
   history: ImageCheckHistory,
-): { news: ImageNotice[]; memory: ImageCheckHistory } {
+): { notices: ImageNotice[]; history: ImageCheckHistory } {
   const notices: ImageNotice[] = []
   const previousByImage = new Map(history.images.map((result) => [result.image, result]))
   // An image is removed from the history only if all files could be read and none of them refers to the image.
@@ -57,7 +57,7 @@ export function collectNewImageNotices(
       closerTags: result.newerTag === undefined ? previous?.closerTags : result.closerTags,
     })
   }
-  return { news: notices, memory: { images: [...resultsByImage.values()], failures: [...failures] } }
+  return { notices, history: { images: [...resultsByImage.values()], failures: [...failures] } }
 }
 
 function imageChangeNotices(result: CheckedImage, previous: PreviousImageResult | undefined): ImageNotice[] {

@@ -34,7 +34,7 @@ export type WatchdogModule = { readonly name: string; readonly parameters: Reado
 
 export const WATCHDOG_UNITS = ['watchdog-mux', 'pve-ha-lrm', 'pve-ha-crm'] as const
 export type WatchdogUnit = (typeof WATCHDOG_UNITS)[number]
-export type UnitState = { readonly enabled: string; readonly active: string; readonly pid: number }
+export type UnitState = { readonly enabled: string; readonly activeState: string; readonly pid: number }
 
 export const INSPECTION_HEADER = 'proxmox-watchdog inside 1'
 export const INSPECTION_FOOTER = 'end'

@@ -17,8 +17,8 @@ import type { DisarmObservation, DisarmStep } from './types.ts'
 const looked = (facts = nodeFactsFixture(), agoMs = 1_000) => ({
   inside: { ok: true as const, at: addMs(NOW, -agoMs), facts },
 })
-const released = { armed: 'disarmed', holding: [] } as const
-const PVE2 = { id: 'disarm/pve2', reason: 'work on pve2', needs: true, mustUndo: true }
+const released = { armedState: 'disarmed', nodesHoldingWatchdog: [] } as const
+const PVE2 = { id: 'disarm/pve2', reason: 'work on pve2', needsSetting: true, mustUndo: true }
 const closed = { holders: [], units: maskedMuxUnit(0), devices: [], modules: [], deviceNode: false }
 const softdogLeft = { holders: [], units: maskedMuxUnit(0), devices: [{ name: 'watchdog0', state: 'inactive' }] }
 const good = (more: Partial<DisarmRow> = {}) => disarmRowFixture({ permanent: true, ...more })
@@ -30,7 +30,7 @@ const TABLE: readonly [string, DisarmRow, DisarmObservation, DisarmStep['do'] | 
   [
     'the LRMs are awaited after a person’s request, too',
     disarmRowFixture(),
-    disarmObservationFixture({ armed: 'disarming' }),
+    disarmObservationFixture({ armedState: 'disarming' }),
     'wait',
   ],
   [
@@ -42,13 +42,13 @@ const TABLE: readonly [string, DisarmRow, DisarmObservation, DisarmStep['do'] | 
   [
     'it is waited for',
     disarmRowFixture({ mustRearmHa: true, askedAt: NOW }),
-    disarmObservationFixture({ armed: 'disarming' }),
+    disarmObservationFixture({ armedState: 'disarming' }),
     'wait',
   ],
   [
     'each LRM has to let go',
     disarmRowFixture({ mustRearmHa: true }),
-    disarmObservationFixture({ armed: 'disarmed', holding: ['pve2'] }),
+    disarmObservationFixture({ armedState: 'disarmed', nodesHoldingWatchdog: ['pve2'] }),
     'wait',
   ],
   [
@@ -67,7 +67,7 @@ const TABLE: readonly [string, DisarmRow, DisarmObservation, DisarmStep['do'] | 
   [
     'HA never lets go',
     disarmRowFixture({ mustRearmHa: true }),
-    disarmObservationFixture({ armed: 'disarming', ...after(901_000) }),
+    disarmObservationFixture({ armedState: 'disarming', ...after(901_000) }),
     'turn-back',
   ],
   [
@@ -85,26 +85,26 @@ const TABLE: readonly [string, DisarmRow, DisarmObservation, DisarmStep['do'] | 
   [
     'nothing while HA moves',
     disarmRowFixture(),
-    disarmObservationFixture({ busy: 'HA is busy.' }),
+    disarmObservationFixture({ haActivity: 'HA is busy.' }),
     'turn-back ha-transition',
   ],
-  ['an old HA', disarmRowFixture(), disarmObservationFixture({ armed: 'unknown' }), 'turn-back too-old'],
+  ['an old HA', disarmRowFixture(), disarmObservationFixture({ armedState: 'unknown' }), 'turn-back too-old'],
   [
     'nothing to disarm',
     disarmRowFixture(),
-    disarmObservationFixture({ armed: 'standby', services: [], holding: [] }),
+    disarmObservationFixture({ armedState: 'standby', services: [], nodesHoldingWatchdog: [] }),
     'turn-back nothing-to-disarm',
   ],
   [
     'without services an LRM still holds',
     disarmRowFixture(),
-    disarmObservationFixture({ armed: 'standby', services: [] }),
+    disarmObservationFixture({ armedState: 'standby', services: [] }),
     'disarm-ha',
   ],
   [
     'an old HA that still holds',
     disarmRowFixture(),
-    disarmObservationFixture({ armed: 'unknown', services: [] }),
+    disarmObservationFixture({ armedState: 'unknown', services: [] }),
     'turn-back not-released',
   ],
 
@@ -149,16 +149,16 @@ const TABLE: readonly [string, DisarmRow, DisarmObservation, DisarmStep['do'] | 
   [
     'for good without HA in use',
     good(),
-    disarmObservationFixture({ armed: 'standby', services: [], ...looked() }),
+    disarmObservationFixture({ armedState: 'standby', services: [], ...looked() }),
     'act mask-mux',
   ],
   [
     'for good before 9.2 without HA in use',
     good(),
-    disarmObservationFixture({ armed: 'unknown', services: [], ...looked() }),
+    disarmObservationFixture({ armedState: 'unknown', services: [], ...looked() }),
     'act mask-mux',
   ],
-  ['for good: not reached', good(), disarmObservationFixture({ reached: false }), 'turn-back no-inside'],
+  ['for good: not reached', good(), disarmObservationFixture({ isReachable: false }), 'turn-back no-inside'],
   ['for good: quorum', good(), disarmObservationFixture({ costsQuorum: true, ...looked() }), 'turn-back quorum-cost'],
   [
     'for good: quorum is accepted',
@@ -247,7 +247,7 @@ const TABLE: readonly [string, DisarmRow, DisarmObservation, DisarmStep['do'] | 
 ]
 
 const shown = (step: DisarmStep) =>
-  step.do === 'act' ? `act ${step.act}` : step.do === 'turn-back' ? `turn-back ${step.code}` : step.do
+  step.do === 'act' ? `act ${step.muxAction}` : step.do === 'turn-back' ? `turn-back ${step.code}` : step.do
 
 describe('the next step', () => {
   it.each(TABLE)('%s', (_, given, seen, expected) => {
@@ -258,7 +258,7 @@ describe('the next step', () => {
   it('the refusal lists the manual commands if HA cannot be disarmed through the API', () => {
     const no = checkDisarm(
       disarmRowFixture(),
-      disarmObservationFixture({ armed: 'unknown', services: ['vm:100', 'ct:101'] }),
+      disarmObservationFixture({ armedState: 'unknown', services: ['vm:100', 'ct:101'] }),
     )
     expect(no?.sentence).toContain('ha-manager set vm:100 --state ignored; ha-manager set ct:101 --state ignored')
   })
@@ -288,7 +288,7 @@ const facts = fc.record({
   units: fc.record({
     'watchdog-mux': fc.record({
       enabled: fc.constantFrom('masked', 'enabled'),
-      active: fc.constant('active'),
+      activeState: fc.constant('active'),
       pid: fc.constantFrom(0, 77),
     }),
   }),
@@ -297,21 +297,33 @@ const anyObservation = fc.record(
   {
     now: at,
     trusted: fc.boolean(),
-    armed: fc.constantFrom('armed', 'standby', 'disarming', 'disarmed', 'unknown'),
-    busy: fc.constant('HA is busy.'),
+    armedState: fc.constantFrom('armed', 'standby', 'disarming', 'disarmed', 'unknown'),
+    haActivity: fc.constant('HA is busy.'),
     services: fc.constantFrom([], ['vm:100']),
-    holding: fc.constantFrom([], ['pve2']),
-    known: fc.boolean(),
+    nodesHoldingWatchdog: fc.constantFrom([], ['pve2']),
+    isClusterMember: fc.boolean(),
     online: fc.boolean(),
     costsQuorum: fc.boolean(),
-    reached: fc.boolean(),
+    isReachable: fc.boolean(),
     inside: fc.oneof(
       fc.record({ ok: fc.constant(true as const), at, facts }),
       fc.record({ ok: fc.constant(false as const), at, sentence: fc.constant('no') }),
     ),
     owners: fc.constantFrom([], [PVE2]),
   },
-  { requiredKeys: ['now', 'trusted', 'armed', 'services', 'holding', 'known', 'online', 'reached', 'owners'] },
+  {
+    requiredKeys: [
+      'now',
+      'trusted',
+      'armedState',
+      'services',
+      'nodesHoldingWatchdog',
+      'isClusterMember',
+      'online',
+      'isReachable',
+      'owners',
+    ],
+  },
 ) as fc.Arbitrary<DisarmObservation>
 const anyRow = fc
   .record({
@@ -351,10 +363,10 @@ const nearly = fc
     )
     const seen = one(
       { ...READY.observation, ...looked(within) },
-      { busy: undefined, ...otherObservation } as DisarmObservation,
+      { haActivity: undefined, ...otherObservation } as DisarmObservation,
       4,
     )
-    return [{ ...READY.row, ...changed }, picks.includes(15) ? { ...seen, busy: 'HA is busy.' } : seen] as const
+    return [{ ...READY.row, ...changed }, picks.includes(15) ? { ...seen, haActivity: 'HA is busy.' } : seen] as const
   })
 
 const RUNS = { numRuns: 3_000 }
@@ -365,7 +377,7 @@ describe('for any observation', () => {
     fc.assert(
       fc.property(nearly, ([given, seen]) => {
         const step = nextNodeWatchdogStep(given, seen)
-        if (step.do !== 'act' || step.act !== 'stop-mux') return
+        if (step.do !== 'act' || step.muxAction !== 'stop-mux') return
         stops += 1
         const { inside: view, now } = seen
         expect(given).toMatchObject({ goal: 'disarmed', permanent: true })
@@ -378,10 +390,10 @@ describe('for any observation', () => {
             known.devices.every((each) => each.state === 'inactive' || each.nowayout === false),
         ).toBe(true)
         expect(seen).toMatchObject({ trusted: true, online: true })
-        expect(seen.busy).toBeUndefined()
+        expect(seen.haActivity).toBeUndefined()
         expect(given.acceptsQuorumLoss || seen.costsQuorum === false).toBe(true)
-        if (given.mustRearmHa || seen.armed === 'disarmed')
-          expect(seen).toMatchObject({ armed: 'disarmed', holding: [] })
+        if (given.mustRearmHa || seen.armedState === 'disarmed')
+          expect(seen).toMatchObject({ armedState: 'disarmed', nodesHoldingWatchdog: [] })
         else expect(seen.services).toEqual([])
       }),
       { numRuns: 20_000 },
@@ -394,7 +406,7 @@ describe('for any observation', () => {
       fc.property(anyRow, anyObservation, (given, seen) => {
         if (nextNodeWatchdogStep(given, seen).do !== 'disarm-ha') return
         expect(seen.trusted).toBe(true)
-        expect(seen.busy).toBeUndefined()
+        expect(seen.haActivity).toBeUndefined()
         expect(given.permanent || given.rearmAt !== undefined).toBe(true)
       }),
       RUNS,
@@ -421,10 +433,10 @@ describe('for any observation', () => {
         if (given.goal !== 'armed') return
         const step = nextNodeWatchdogStep(given, seen)
         expect(['arm-ha', 'wait', 'look', 'forget', 'act']).toContain(step.do)
-        if (step.do === 'act') expect(['unmask-mux', 'start-mux']).toContain(step.act)
+        if (step.do === 'act') expect(['unmask-mux', 'start-mux']).toContain(step.muxAction)
         if (step.do !== 'forget') return
         if (given.mustRearmHa && seen.owners.length === 0) {
-          expect(seen.trusted && (seen.armed === 'armed' || seen.armed === 'standby')).toBe(true)
+          expect(seen.trusted && (seen.armedState === 'armed' || seen.armedState === 'standby')).toBe(true)
         }
       }),
       RUNS,

@@ -17,7 +17,7 @@ export const HA_RELEASE_TIMEOUT_MS = 900_000
 /** The interval at which a request is repeated, in case it was lost. */
 export const REQUEST_RETRY_MS = 30_000
 
-/** Changes the goal of a disarm request to `armed` once its deadline has passed, regardless of its progress. */
+/** Changes the goal of a disarm request to `armedState` once its deadline has passed, regardless of its progress. */
 export function rearmIfExpired(row: DisarmRow, observation: Pick<DisarmObservation, 'now'>): DisarmRow {
   if (row.goal === 'armed' || row.rearmAt === undefined || !isReached(row.rearmAt, observation.now)) return row
   const expiredBeforeRelease = row.settledAt === undefined && !row.permanent
@@ -47,7 +47,7 @@ function nextDisarmingStep(row: DisarmRow, observation: DisarmObservation): Disa
   if (!row.mustRearmHa && !row.muxModified) {
     const refusal = checkDisarm(row, observation)
     if (refusal !== undefined) return { do: 'turn-back', ...refusal }
-    const isHeld = observation.armed === 'disarmed' || observation.holding.length > 0
+    const isHeld = observation.armedState === 'disarmed' || observation.nodesHoldingWatchdog.length > 0
     if (!isManuallyDisarmed && (needsHaDisarm(observation) || (!row.permanent && isHeld))) return { do: 'disarm-ha' }
   }
   const waitStep = row.mustRearmHa || isManuallyDisarmed ? awaitRelease(row, observation) : undefined
@@ -69,13 +69,16 @@ function nextDisarmingStep(row: DisarmRow, observation: DisarmObservation): Disa
 /** Returns the step to take while HA has not released the watchdogs, or undefined once it has. */
 function awaitRelease(row: DisarmRow, observation: DisarmObservation): DisarmStep | undefined {
   if (row.settledAt !== undefined) return undefined
-  if (observation.trusted && observation.armed === 'disarmed' && observation.holding.length === 0) return undefined
+  if (observation.trusted && observation.armedState === 'disarmed' && observation.nodesHoldingWatchdog.length === 0)
+    return undefined
   if (elapsedMs(row.since, observation.now) > HA_RELEASE_TIMEOUT_MS) {
     const sentence = `HA in cluster ${row.cluster} did not release the watchdogs in time and is being armed again. ${describeHaState(observation)}`
     return { do: 'turn-back', code: 'not-released', sentence }
   }
-  const isRequestLost = observation.trusted && (observation.armed === 'armed' || observation.armed === 'standby')
-  if (isRequestLost && observation.busy === undefined && mayRepeatRequest(row, observation)) return { do: 'disarm-ha' }
+  const isRequestLost =
+    observation.trusted && (observation.armedState === 'armed' || observation.armedState === 'standby')
+  if (isRequestLost && observation.haActivity === undefined && mayRepeatRequest(row, observation))
+    return { do: 'disarm-ha' }
   return { do: 'wait', sentence: describeHaState(observation) }
 }
 
@@ -83,10 +86,10 @@ export function mayRepeatRequest({ askedAt }: DisarmRow, { now }: DisarmObservat
   return askedAt === undefined || elapsedMs(askedAt, now) >= REQUEST_RETRY_MS
 }
 
-function describeHaState({ trusted, armed, holding, busy }: DisarmObservation): string {
+function describeHaState({ trusted, armedState, nodesHoldingWatchdog, haActivity }: DisarmObservation): string {
   if (!trusted) return 'The HA status is unknown: no node with quorum has reported it recently.'
-  if (armed !== 'disarmed') return `HA is ${armed}.${busy === undefined ? '' : ` ${busy}`}`
-  return `HA is disarmed, but ${formatList(holding)} still ${holding.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'}.`
+  if (armedState !== 'disarmed') return `HA is ${armedState}.${haActivity === undefined ? '' : ` ${haActivity}`}`
+  return `HA is disarmed, but ${formatList(nodesHoldingWatchdog)} still ${nodesHoldingWatchdog.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'}.`
 }
 
 /** Restores the node's watchdog first, because HA needs it, and then arms HA. It retries indefinitely. */
@@ -116,14 +119,14 @@ function restoreWatchdogMux({ node }: DisarmRow, { inside, now }: DisarmObservat
 function restoreHa(row: DisarmRow, observation: DisarmObservation): DisarmStep {
   const { cluster } = row
   const next = decideSettingRelease(observation.owners)
-  if (next.do === 'leave') return finishedStep(row, staysDisarmedMessage(cluster, next.reason))
-  if (observation.trusted && (observation.armed === 'armed' || observation.armed === 'standby')) {
+  if (next.action === 'leave') return finishedStep(row, staysDisarmedMessage(cluster, next.reason))
+  if (observation.trusted && (observation.armedState === 'armed' || observation.armedState === 'standby')) {
     return finishedStep(row, `HA in cluster ${cluster} is armed again.`)
   }
-  if (next.do === 'wait') return { do: 'wait', sentence: staysDisarmedMessage(cluster, next.reason) }
+  if (next.action === 'wait') return { do: 'wait', sentence: staysDisarmedMessage(cluster, next.reason) }
   if (mayRepeatRequest(row, observation)) return { do: 'arm-ha' }
   const stateText = observation.trusted
-    ? `its state is ${observation.armed}`
+    ? `its state is ${observation.armedState}`
     : 'no node with quorum has reported its state recently'
   return { do: 'wait', sentence: `Waiting for HA in cluster ${cluster} to be armed; ${stateText}.` }
 }

@@ -7,7 +7,7 @@ import type { DisarmObservation, NodeInspection } from './types.ts'
 export type DisarmObservationInput = {
   readonly node: string
   readonly now: Instant
-  readonly reached: boolean
+  readonly isReachable: boolean
   readonly inside?: NodeInspection
   readonly owners: DisarmObservation['owners']
 }
@@ -17,8 +17,8 @@ export function buildDisarmObservation(
   model: ClusterModel | undefined,
   input: DisarmObservationInput,
 ): DisarmObservation {
-  const { node, now, reached, owners, inside } = input
-  const base = { now, reached, owners, inside }
+  const { node, now, isReachable, owners, inside } = input
+  const base = { now, isReachable, owners, inside }
   if (model === undefined) return { ...UNKNOWN_CLUSTER_OBSERVATION, ...base }
   const ha = model.ha?.fresh === true ? model.ha.value : undefined
   const nodeModel = model.nodes.find(({ name }) => name === node)
@@ -34,21 +34,21 @@ export function buildDisarmObservation(
   return {
     ...base,
     trusted: model.trusted && ha !== undefined,
-    armed: ha?.armed ?? 'unknown',
+    armedState: ha?.armed ?? 'unknown',
     services: (ha?.services ?? []).filter(({ state }) => state !== 'ignored').map(({ sid }) => sid),
-    holding: nodesHoldingWatchdog(model),
-    known: nodeModel !== undefined,
+    nodesHoldingWatchdog: nodesHoldingWatchdog(model),
+    isClusterMember: nodeModel !== undefined,
     online: onlineNodes.includes(node),
-    busy: rearmingOwner === undefined ? haActivity : `HA is being armed again after ${rearmingOwner.reason}.`,
+    haActivity: rearmingOwner === undefined ? haActivity : `HA is being armed again after ${rearmingOwner.reason}.`,
     costsQuorum,
   }
 }
 
 const UNKNOWN_CLUSTER_OBSERVATION = {
   trusted: false,
-  armed: 'unknown',
+  armedState: 'unknown',
   services: [],
-  holding: [],
-  known: false,
+  nodesHoldingWatchdog: [],
+  isClusterMember: false,
   online: false,
 } as const satisfies Partial<DisarmObservation>

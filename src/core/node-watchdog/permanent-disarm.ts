@@ -74,5 +74,5 @@ export function isWatchdogMuxMasked({ units }: NodeWatchdogFacts): boolean {
 }
 
 export function muxActionStep(action: MuxAction, sentence: string): DisarmStep {
-  return { do: 'act', act: action, sentence }
+  return { do: 'act', muxAction: action, sentence }
 }

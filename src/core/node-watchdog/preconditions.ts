@@ -9,13 +9,13 @@ import type { DisarmObservation, DisarmRefusal } from './types.ts'
 type DisarmTarget = Pick<DisarmRow, 'cluster' | 'node' | 'permanent' | 'acceptsQuorumLoss'>
 
 /** Reports whether HA could fence a node and therefore has to be disarmed. */
-export function needsHaDisarm({ armed, services }: DisarmObservation): boolean {
-  return armed === 'armed' || armed === 'disarming' || services.length > 0
+export function needsHaDisarm({ armedState, services }: DisarmObservation): boolean {
+  return armedState === 'armed' || armedState === 'disarming' || services.length > 0
 }
 
 /** Reports whether HA is disarmed or being disarmed although the watchdog did not request it. */
-export function isDisarmedManually({ armed, owners }: DisarmObservation): boolean {
-  return (armed === 'disarmed' || armed === 'disarming') && !owners.some(({ mustUndo }) => mustUndo)
+export function isDisarmedManually({ armedState, owners }: DisarmObservation): boolean {
+  return (armedState === 'disarmed' || armedState === 'disarming') && !owners.some(({ mustUndo }) => mustUndo)
 }
 
 /**
@@ -30,21 +30,23 @@ export function checkDisarm(request: DisarmTarget, observation: DisarmObservatio
       `Cannot disarm: no node with quorum has recently reported the status of cluster ${cluster}.`,
     )
   }
-  if (!observation.known) return disarmRefusal('no-such-node', `Cluster ${cluster} has no node called ${node}.`)
-  if (observation.busy !== undefined)
-    return disarmRefusal('ha-transition', `${observation.busy} Try again when HA has finished.`)
-  if (observation.armed === 'unknown' && observation.services.length > 0) return haTooOldRefusal(observation.services)
+  if (!observation.isClusterMember)
+    return disarmRefusal('no-such-node', `Cluster ${cluster} has no node called ${node}.`)
+  if (observation.haActivity !== undefined)
+    return disarmRefusal('ha-transition', `${observation.haActivity} Try again when HA has finished.`)
+  if (observation.armedState === 'unknown' && observation.services.length > 0)
+    return haTooOldRefusal(observation.services)
   if (request.permanent) return checkPermanentDisarm(request, observation)
-  if (needsHaDisarm(observation) || observation.armed === 'disarmed') return undefined
-  if (observation.holding.length > 0)
-    return observation.armed === 'unknown' ? stillHeldRefusal(cluster, observation) : undefined
+  if (needsHaDisarm(observation) || observation.armedState === 'disarmed') return undefined
+  if (observation.nodesHoldingWatchdog.length > 0)
+    return observation.armedState === 'unknown' ? stillHeldRefusal(cluster, observation) : undefined
   const sentence = `HA in cluster ${cluster} manages no services, so no node fences itself and there is nothing to disarm.`
   return disarmRefusal('nothing-to-disarm', sentence)
 }
 
 function checkPermanentDisarm(request: DisarmTarget, observation: DisarmObservation): Hold<DisarmRefusal> | undefined {
   const { node } = request
-  if (!observation.reached) {
+  if (!observation.isReachable) {
     return disarmRefusal(
       'no-inside',
       `SSH access is required to permanently stop watchdog-mux on ${node}. Configure ssh for its cluster.`,
@@ -90,10 +92,10 @@ export function checkMuxCanStop(node: string, facts: NodeWatchdogFacts): Hold<Di
  * Refuses the disarm while an LRM without services still holds its watchdog, because the LRM's idle timeout cannot be
  * shortened.
  */
-function stillHeldRefusal(cluster: string, { holding }: DisarmObservation): Hold<DisarmRefusal> {
-  const verbPhrase = holding.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'
+function stillHeldRefusal(cluster: string, { nodesHoldingWatchdog }: DisarmObservation): Hold<DisarmRefusal> {
+  const verbPhrase = nodesHoldingWatchdog.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'
   const sentence =
-    `HA in cluster ${cluster} no longer manages any service, but ${formatList(holding)} still ${verbPhrase}. An LRM releases its watchdog after ` +
+    `HA in cluster ${cluster} no longer manages any service, but ${formatList(nodesHoldingWatchdog)} still ${verbPhrase}. An LRM releases its watchdog after ` +
     `${formatDurationText(LRM_IDLE_MS)} without a service. Until then, losing quorum would reset the node. Try again before you start work.`
   return disarmRefusal('not-released', sentence)
 }

@@ -9,20 +9,20 @@ export type DisarmObservation = {
   /** Whether a node with quorum has recently reported the status of the cluster. */
   readonly trusted: boolean
   /** The HA state. It is `unknown` before Proxmox VE 9.2, or if it could not be read. */
-  readonly armed: 'armed' | 'standby' | 'disarming' | 'disarmed' | 'unknown'
+  readonly armedState: 'armed' | 'standby' | 'disarming' | 'disarmed' | 'unknown'
   /** A description of any HA activity that must not be interrupted. */
-  readonly busy?: string
+  readonly haActivity?: string
   /** The HA resources that are not in state `ignored`. */
   readonly services: readonly string[]
   /** The online nodes whose LRM may still hold the watchdog. */
-  readonly holding: readonly string[]
+  readonly nodesHoldingWatchdog: readonly string[]
   /** Whether the node is a member of the cluster. */
-  readonly known: boolean
+  readonly isClusterMember: boolean
   readonly online: boolean
   /** Whether losing the node would cost quorum, or undefined if unknown. It is false for a single node. */
   readonly costsQuorum?: boolean
   /** Whether the node can be inspected over SSH. */
-  readonly reached: boolean
+  readonly isReachable: boolean
   readonly inside?: NodeInspection
   /** The other features and disarm requests that also keep HA disarmed. */
   readonly owners: readonly SettingOwner[]
@@ -34,11 +34,11 @@ export type NodeInspection = Result<{ at: Instant; facts: NodeWatchdogFacts }, F
 export type DisarmStep =
   | { readonly do: 'disarm-ha' }
   | { readonly do: 'arm-ha' }
-  | { readonly do: 'act'; readonly act: MuxAction; readonly sentence: string }
+  | { readonly do: 'act'; readonly muxAction: MuxAction; readonly sentence: string }
   | { readonly do: 'look' }
   | { readonly do: 'wait'; readonly sentence: string }
   | { readonly do: 'settle'; readonly sentence: string }
-  /** Changes the goal to `armed`, which undoes the steps taken so far. */
+  /** Changes the goal to `armedState`, which undoes the steps taken so far. */
   | { readonly do: 'turn-back'; readonly code: DisarmRefusal; readonly sentence: string }
   /** Deletes the disarm request, because the node's watchdog is armed again. */
   | { readonly do: 'forget'; readonly sentence: string }

@@ -26,7 +26,7 @@ export function recordTakeover(draft: Draft, { name, from, leaseMs }: Takeover):
   const pendingRestores = Object.fromEntries(
     Object.entries(inheritedPowerOns).filter(([, { until }]) => !isReached(until, draft.now)),
   )
-  for (const { operation, leg: outlet } of outletsPossiblyOff(draft.state)) {
+  for (const { operation, outlet } of outletsPossiblyOff(draft.state)) {
     const offElapsedMs =
       outlet.offConfirmedAt === undefined ? 0 : elapsedSinceMs(draft.state, outlet.offConfirmedAt, draft.now)
     // The former leader needs one lease period to notice that it has lost leadership, and then the time for two
@@ -47,13 +47,13 @@ export function recordTakeover(draft: Draft, { name, from, leaseMs }: Takeover):
 }
 
 /** Returns the outlets that a running power cycle may have turned off. */
-export function outletsPossiblyOff(state: State): { operation: PowerOperation; leg: OutletProgress }[] {
+export function outletsPossiblyOff(state: State): { operation: PowerOperation; outlet: OutletProgress }[] {
   return Object.values(state.operations)
     .filter(({ kind }) => kind === 'cycle')
     .flatMap((operation) =>
       operation.outlets
         .filter((outlet) => outlet.offCommittedAt !== undefined)
-        .map((outlet) => ({ operation, leg: outlet })),
+        .map((outlet) => ({ operation, outlet })),
     )
 }
 

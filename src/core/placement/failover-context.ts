@@ -52,7 +52,7 @@ export type FailoverContext = FailoverFacts & {
   /** The bridges that running guests use, as `NODE/BRIDGE`. These must exist, even if the token cannot list them. */
   readonly bridgesInUse: ReadonlySet<string>
   /** The number of guests that HA's basic scheduler counts on each node. */
-  readonly loads: ReadonlyMap<string, number>
+  readonly guestCounts: ReadonlyMap<string, number>
   /** The configured memory of the running guests of each node. */
   readonly guestMemoryByNode: ReadonlyMap<string, number>
 }
@@ -74,7 +74,7 @@ export function buildFailoverContext(facts: FailoverFacts): FailoverContext {
     guestsBySid: new Map(model.guests.map((guest) => [toHaServiceId(guest), guest])),
     jobsByGuest: Map.groupBy(model.replication, ({ guest }) => guest),
     storages: new Map(model.storages.map((storage) => [`${storage.node}/${storage.storage}`, storage])),
-    loads: sumByNode((guest) => Number(countsAsLoad(guest, model))),
+    guestCounts: sumByNode((guest) => Number(countsAsLoad(guest, model))),
     guestMemoryByNode: sumByNode(({ running, row }) => (running === false ? 0 : row.memoryMaxBytes)),
   }
 }

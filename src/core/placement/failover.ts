@@ -100,7 +100,7 @@ class HaRecoverySimulation {
     )
     this.#onlineNodes = others.map(({ node }) => node).sort()
     this.#lostStorages = findLostStorages(site, failedNode)
-    this.#loads = new Map(site.loads)
+    this.#loads = new Map(site.guestCounts)
     this.#guestBytes = new Map(site.guestMemoryByNode)
   }
 
@@ -144,10 +144,10 @@ class HaRecoverySimulation {
    */
   applyAffinityRisk(failover: Failover, failovers: readonly Failover[]): Failover {
     const { guest, outcome } = failover
-    const { together } = this.#getConstraints(guest)
-    if (outcome !== 'restarts' || together.length === 0) return failover
+    const { affinitySids } = this.#getConstraints(guest)
+    if (outcome !== 'restarts' || affinitySids.length === 0) return failover
     const partner = failovers.find(
-      (candidate) => together.includes(toHaServiceId(candidate.guest)) && candidate.outcome !== 'restarts',
+      (candidate) => affinitySids.includes(toHaServiceId(candidate.guest)) && candidate.outcome !== 'restarts',
     )
     if (partner === undefined) return failover
     const reason = `an HA rule keeps it together with ${formatGuestName(partner.guest)}, which may not start`
@@ -163,11 +163,11 @@ class HaRecoverySimulation {
     return this.#placements.get(sid) ?? (guest !== undefined && occupiesNode(guest) ? guest.node : undefined)
   }
 
-  #applyAffinity({ together, antiAffinitySids }: HaConstraints, nodes: readonly string[]): readonly string[] {
-    if (together.length + antiAffinitySids.length === 0) return nodes
+  #applyAffinity({ affinitySids, antiAffinitySids }: HaConstraints, nodes: readonly string[]): readonly string[] {
+    if (affinitySids.length + antiAffinitySids.length === 0) return nodes
     const excludedNodes = antiAffinitySids.map((sid) => this.#findResourceNode(sid))
     const eligibleNodes = nodes.filter((node) => !excludedNodes.includes(node))
-    const countPartners = (node: string) => together.filter((sid) => this.#findResourceNode(sid) === node).length
+    const countPartners = (node: string) => affinitySids.filter((sid) => this.#findResourceNode(sid) === node).length
     const [partnerNode] = eligibleNodes
       .filter((node) => countPartners(node) > 0)
       .sort((a, b) => countPartners(b) - countPartners(a))
@@ -239,8 +239,8 @@ class HaRecoverySimulation {
   }
 }
 
-function hasAffinity({ together, antiAffinitySids }: HaConstraints): boolean {
-  return together.length + antiAffinitySids.length > 0
+function hasAffinity({ affinitySids, antiAffinitySids }: HaConstraints): boolean {
+  return affinitySids.length + antiAffinitySids.length > 0
 }
 
 function obstacleToAttempt({ kind, reason }: Obstacle): StartAttempt {

@@ -13,7 +13,7 @@ export type PlacementNode = Pick<
 export function toPlacementNodes({ nodes, guests, storages }: ClusterModel): PlacementNode[] {
   const guestsByNode = Map.groupBy(guests, ({ node }) => node)
   const storagesByNode = Map.groupBy(storages, ({ node }) => node)
-  return nodes.map(({ name, online, inMaintenance, stopping, row }) => {
+  return nodes.map(({ name, online, inMaintenance, stopping, resourceRow }) => {
     const running = (guestsByNode.get(name) ?? []).filter((guest) => guest.running === true)
     const guestBytes = running.reduce((sum, guest) => sum + guest.row.memoryBytes, 0)
     return {
@@ -21,8 +21,8 @@ export function toPlacementNodes({ nodes, guests, storages }: ClusterModel): Pla
       online: online === true,
       inMaintenance,
       stopping: stopping !== undefined,
-      memoryBytes: row?.memoryMaxBytes ?? 0,
-      overheadMemoryBytes: Math.max(0, (row?.memoryBytes ?? 0) - guestBytes),
+      memoryBytes: resourceRow?.memoryMaxBytes ?? 0,
+      overheadMemoryBytes: Math.max(0, (resourceRow?.memoryBytes ?? 0) - guestBytes),
       storages: (storagesByNode.get(name) ?? []).filter(({ active }) => active === true),
     }
   })

@@ -7,13 +7,13 @@ export type HaConstraints = {
   /** Whether the resource may run only on the nodes in `priorities`. */
   readonly isStrict: boolean
   /** The resources that must run on the same node, and those that must not. */
-  readonly together: readonly string[]
+  readonly affinitySids: readonly string[]
   readonly antiAffinitySids: readonly string[]
   /** The number of other nodes that HA tries after the resource has failed to start. */
   readonly maxRelocate: number
 }
 
-export const NO_CONSTRAINTS: HaConstraints = { isStrict: false, together: [], antiAffinitySids: [], maxRelocate: 1 }
+export const NO_CONSTRAINTS: HaConstraints = { isStrict: false, affinitySids: [], antiAffinitySids: [], maxRelocate: 1 }
 
 /** The responses of `GET /cluster/ha/resources`, `/cluster/ha/rules` and, before Proxmox VE 9, `/cluster/ha/groups`. */
 export type HaConfiguration = { readonly resources?: unknown; readonly rules?: unknown; readonly groups?: unknown }
@@ -49,7 +49,7 @@ export function compileHaRules({ resources, rules, groups }: HaConfiguration): R
       const constraints: HaConstraints = {
         priorities: rule && parsePriorities(asText(rule.nodes)),
         isStrict: asBoolean(rule?.strict ?? rule?.restricted),
-        together: affinityGroup.filter((candidate) => candidate !== sid),
+        affinitySids: affinityGroup.filter((candidate) => candidate !== sid),
         antiAffinitySids: [
           ...new Set(
             affinityGroup.flatMap((candidate) => antiAffinities.get(candidate) ?? []).flatMap(getAffinityGroup),

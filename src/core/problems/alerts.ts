@@ -102,7 +102,7 @@ function recordToProblemAlert(
     status: 'firing',
     isPending: state === 'pending',
     summary: shortenAlertText(firedAlert?.summary ?? condition.summary(context, subject, record), site),
-    description: raised === undefined ? '' : shortenAlertText(condition.why(context, subject, record), site),
+    description: raised === undefined ? '' : shortenAlertText(condition.describe(context, subject, record), site),
     startsMs: Math.round(since.wallMs),
   }
 }

@@ -19,8 +19,8 @@ export type NotificationContext = {
   readonly members: readonly ProblemMember[]
   /** The events in the delivery. The list is empty if the delivery only refreshes an existing message. */
   readonly events: readonly MemberEvent[]
-  readonly sent: ChannelRecord | undefined
-  readonly edits: boolean | 'end'
+  readonly channelRecord: ChannelRecord | undefined
+  readonly editSupport: boolean | 'end'
   /** The number of alerts inhibited by this problem's alerts. */
   readonly inhibitedCount: number
   readonly remindEveryMs: number
@@ -60,7 +60,7 @@ export type ProblemSendOptions = {
   readonly isSuperseded?: true
 }
 
-export type ProblemMessage = { readonly sending: ProblemSendOptions; readonly text: ProblemText }
+export type ProblemMessage = { readonly sendOptions: ProblemSendOptions; readonly text: ProblemText }
 
 const START_EVENT_KINDS: readonly AlertEventKind[] = ['firing', 'escalated', 'notice']
 const MAX_CONSEQUENCES = 10
@@ -71,11 +71,11 @@ const BATTERY_REFRESH_MS = 5 * 60_000
 
 /** Returns the next message to send to the channel, or undefined if the channel is up to date. */
 export function nextProblemMessage(context: NotificationContext): ProblemMessage | undefined {
-  const { record, events, sent, edits } = context
+  const { record, events, channelRecord, editSupport } = context
   if (record.ending !== undefined) return buildFinalMessage(context, record.ending)
   const text = buildProblemText(context)
   const news = listDevelopmentKeys(context)
-  const ref = sent?.refs.at(-1)
+  const ref = channelRecord?.refs.at(-1)
   // Record the acknowledgement, so that a post is not withdrawn for an acknowledgement that it already shows.
   const acknowledgement = text.acknowledgedBy === undefined ? [] : [`acknowledged-${text.leadIncidentId}`]
   const sending = {
@@ -85,35 +85,36 @@ export function nextProblemMessage(context: NotificationContext): ProblemMessage
     isEnd: false,
   }
   if (mustPost(context, text, news))
-    return { text, sending: { ...sending, how: 'post', ref: edits === 'end' ? ref : undefined } }
-  if (sent === undefined || ref === undefined || edits === false) return undefined
+    return { text, sendOptions: { ...sending, how: 'post', ref: editSupport === 'end' ? ref : undefined } }
+  if (channelRecord === undefined || ref === undefined || editSupport === false) return undefined
   const isDeescalated =
-    acknowledgement.some((key) => !sent.news.includes(key)) || severityRank(text.severity) < severityRank(sent.severity)
+    acknowledgement.some((key) => !channelRecord.news.includes(key)) ||
+    severityRank(text.severity) < severityRank(channelRecord.severity)
   // A recent urgent alert will trigger a new post as soon as its group wait has elapsed.
   const isPostPending = context.members.some(
     (member) => isUrgentRole(member) && context.nowMs - member.alert.startsMs < PENDING_POST_WINDOW_MS,
   )
   const shouldRefresh =
     events.length === 0 ? record.goneMs === undefined && !isPostPending : events.some(({ kind }) => kind !== 'resolved')
-  const isStale = edits === 'end' ? isDeescalated : shouldRefresh && sending.shown !== sent.shown
-  if (isStale) return { text, sending: { ...sending, how: 'edit', ref } }
-  const earlierRef = sent.refs.slice(0, -1).find((key) => sent.superseded?.includes(key) !== true)
-  if (earlierRef === undefined || edits !== true || events.length > 0) return undefined
+  const isStale = editSupport === 'end' ? isDeescalated : shouldRefresh && sending.shown !== channelRecord.shown
+  if (isStale) return { text, sendOptions: { ...sending, how: 'edit', ref } }
+  const earlierRef = channelRecord.refs.slice(0, -1).find((key) => channelRecord.superseded?.includes(key) !== true)
+  if (earlierRef === undefined || editSupport !== true || events.length > 0) return undefined
   return {
     text: { ...text, title: record.cause.title, lines: [SUPERSEDED_MESSAGE] },
-    sending: { ...sending, how: 'edit', ref: earlierRef, shown: `superseded ${earlierRef}`, isSuperseded: true },
+    sendOptions: { ...sending, how: 'edit', ref: earlierRef, shown: `superseded ${earlierRef}`, isSuperseded: true },
   }
 }
 
 function mustPost(context: NotificationContext, text: ProblemText, developmentKeys: readonly string[]): boolean {
-  const { record, events, sent, edits } = context
+  const { record, events, channelRecord, editSupport } = context
   // If the cause is gone and all events for this channel are resolutions, wait for the final summary.
-  if (sent === undefined) return events.some(({ kind }) => kind !== 'resolved' || record.goneMs === undefined)
+  if (channelRecord === undefined) return events.some(({ kind }) => kind !== 'resolved' || record.goneMs === undefined)
   if (text.isReminder) return true
   if (!events.some(({ kind }) => START_EVENT_KINDS.includes(kind))) return false
-  const isMessageLost = edits === true && sent.refs.length === 0
-  const isWorse = severityRank(text.severity) > severityRank(sent.severity)
-  return isMessageLost || isWorse || developmentKeys.some((key) => !sent.news.includes(key))
+  const isMessageLost = editSupport === true && channelRecord.refs.length === 0
+  const isWorse = severityRank(text.severity) > severityRank(channelRecord.severity)
+  return isMessageLost || isWorse || developmentKeys.some((key) => !channelRecord.news.includes(key))
 }
 
 /**
@@ -144,9 +145,9 @@ function listDevelopmentKeys(context: NotificationContext): readonly string[] {
  * first reminder in each period is sent.
  */
 function isReminderDue(context: NotificationContext, { acknowledgedBy }: Problem): boolean {
-  const { events, members, sent, remindEveryMs, nowMs } = context
+  const { events, members, channelRecord, remindEveryMs, nowMs } = context
   if (acknowledgedBy !== undefined) return false
-  const hasIntervalElapsed = Math.abs(nowMs - (sent?.postedMs ?? 0)) >= remindEveryMs / 2
+  const hasIntervalElapsed = Math.abs(nowMs - (channelRecord?.postedMs ?? 0)) >= remindEveryMs / 2
   return events.some(({ kind, incident, isUnmuted }) => {
     const isFiring = members.some(({ alert }) => alert.id === incident && alert.status === 'firing')
     return kind === 'reminder' && isFiring && (hasIntervalElapsed || isUnmuted === true)
@@ -228,13 +229,15 @@ function buildFinalMessage(
   context: NotificationContext,
   { title, lines, isClean }: ResolutionSummary,
 ): ProblemMessage | undefined {
-  const { members, events, sent, edits } = context
+  const { members, events, channelRecord, editSupport } = context
   const { cause } = context.record
-  const ref = sent?.refs.at(-1)
+  const ref = channelRecord?.refs.at(-1)
   const news = listDevelopmentKeys(context).filter((key) => key.startsWith('#'))
-  const hasNewInformation = !isClean || (sent !== undefined && news.some((key) => !sent.news.includes(key)))
-  const shouldNotify = sent?.ended !== true && members.length > 0 && (sent !== undefined || events.length > 0)
-  const isPost = shouldNotify && (edits !== true || ref === undefined || hasNewInformation)
+  const hasNewInformation =
+    !isClean || (channelRecord !== undefined && news.some((key) => !channelRecord.news.includes(key)))
+  const shouldNotify =
+    channelRecord?.ended !== true && members.length > 0 && (channelRecord !== undefined || events.length > 0)
+  const isPost = shouldNotify && (editSupport !== true || ref === undefined || hasNewInformation)
   if (!isPost && ref === undefined) return undefined
   const severity = isClean ? 'info' : 'warning'
   const summary = cause.isGroup ? describeOutcomes(members) : [...lines, ...summarizeConsequences(members)]
@@ -247,11 +250,11 @@ function buildFinalMessage(
       leadIncidentId: members[0]?.alert.id,
     },
     status: isClean ? 'resolved' : 'notice',
-    lines: sent?.ended === true ? [SUPERSEDED_MESSAGE] : summary,
+    lines: channelRecord?.ended === true ? [SUPERSEDED_MESSAGE] : summary,
   }
   const how = isPost ? 'post' : 'edit'
-  const replacedRef = isPost && edits === true ? undefined : ref
-  return { text, sending: { how, ref: replacedRef, news, severity, shown: `end of ${ref}`, isEnd: true } }
+  const replacedRef = isPost && editSupport === true ? undefined : ref
+  return { text, sendOptions: { how, ref: replacedRef, news, severity, shown: `end of ${ref}`, isEnd: true } }
 }
 
 /** Describes how each alert in a group ended. If the group has only one alert, the title already describes that. */

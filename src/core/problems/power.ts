@@ -84,9 +84,11 @@ function describeShutdownProgress({ state, now }: ProblemContext, outage: PowerO
   if (outage.dryRun) return { action: 'Nothing will be shut down, because the watchdog is in dry-run mode.' }
   const stopping = listHostsInSteps(outage, 'preparing', 'stopping-guests', 'shutting-down')
   if (stopping.length > 0) return { doing: `Shutting down ${formatNameList(stopping)}` }
-  const [next] = upcomingStages(state, outage, now).toSorted((a, b) => a.inMs - b.inMs)
+  const [next] = upcomingStages(state, outage, now).toSorted((a, b) => a.dueInMs - b.dueInMs)
   if (next === undefined) return { doing: 'Waiting for mains power to return' }
-  const due = Number.isFinite(next.inMs) ? ({ what: 'starting', atMs: now.wallMs + next.inMs } as const) : undefined
+  const due = Number.isFinite(next.dueInMs)
+    ? ({ what: 'starting', atMs: now.wallMs + next.dueInMs } as const)
+    : undefined
   return { doing: `The next stage will shut down ${formatStageTargets(next.stage.plan)}`, due }
 }
 

@@ -5,16 +5,17 @@ import type { State } from '../state/types.ts'
 import { elapsedMs, type Instant } from '../time.ts'
 import { findUpsHostPolicy } from './supply.ts'
 
-/** A possible return of power. `what` describes it for a message, such as `UPS rack came back`. */
-export type PowerRestoration = { readonly at: Instant; readonly what: string }
+/** A possible return of power. `description` describes it for a message, such as `UPS rack came back`. */
+export type PowerRestoration = { readonly at: Instant; readonly description: string }
 
 /** Returns the times at which a host may have regained power after a blackout that the watchdog did not observe. */
 export function listPossiblePowerRestorations(state: State, host: HostPolicy): readonly PowerRestoration[] {
   const { rebootedAt } = getMeta(state)
-  const restorations = rebootedAt === undefined ? [] : [{ at: rebootedAt, what: 'the watchdog’s machine booted' }]
+  const restorations =
+    rebootedAt === undefined ? [] : [{ at: rebootedAt, description: 'the watchdog’s machine booted' }]
   for (const unit of findUpsHostPolicy(state.policy.ups, host.name)?.units ?? []) {
     const restoredAt = state.upsUnits[unit]?.restoredAt
-    if (restoredAt !== undefined) restorations.push({ at: restoredAt, what: `UPS ${unit} came back` })
+    if (restoredAt !== undefined) restorations.push({ at: restoredAt, description: `UPS ${unit} came back` })
     // upsd may start long after mains power returns. Until then, the only sign that power is back is that other nodes
     // and power devices respond again.
     const silentSince = state.upsNow[unit]?.silentSince
@@ -28,9 +29,9 @@ function listNeighbourRestorations(state: State, host: HostPolicy): readonly Pow
   const boots = Object.entries(getClusterFeeds(state).peers[host.cluster]?.boots ?? {})
   const devices = listHostOutlets(host).flatMap(({ device }) => state.devicesNow[device] ?? [])
   return [
-    ...boots.filter(([name]) => name !== host.name).map(([name, { at }]) => ({ at, what: `${name} booted` })),
+    ...boots.filter(([name]) => name !== host.name).map(([name, { at }]) => ({ at, description: `${name} booted` })),
     ...devices
       .filter(({ reachable }) => reachable === true)
-      .map(({ device, since }) => ({ at: since, what: `${device} came back` })),
+      .map(({ device, since }) => ({ at: since, description: `${device} came back` })),
   ]
 }

@@ -6,7 +6,7 @@ const BEGIN = 'kernel: [    0.000000] Linux version 6.8.12-4-pve'
 
 function newest(lines: Iterable<string>) {
   const boots = new RecentBootsCollector()
-  for (const line of lines) boots.take(line)
+  for (const line of lines) boots.addLine(line)
   return boots.boots
 }
 

@@ -99,16 +99,16 @@ export class RecentBootsCollector {
     this.#maxBoots = maxBoots
   }
 
-  take(rawText: string): void {
+  addLine(rawText: string): void {
     const text = rawText.length > MAX_LINE_LENGTH ? rawText.slice(0, MAX_LINE_LENGTH) : rawText
     const boundary = this.#boundaryDetector.inspect(text)
     if (boundary !== 'none') {
-      const earlyLines = boundary === 'before-it' ? extractNextBootLines(this.#currentBoot.end, text) : []
+      const earlyLines = boundary === 'before-it' ? extractNextBootLines(this.#currentBoot.lastLines, text) : []
       // Skip text that contains no journal lines, such as a login banner, so that it is not counted as a boot.
       if (this.#currentBoot.hasJournalLines) this.#boots = [...this.#boots, this.#currentBoot].slice(1 - this.#maxBoots)
       this.#currentBoot = new BootLineBuffer(earlyLines)
     }
-    if (boundary !== 'it') this.#currentBoot.take(text)
+    if (boundary !== 'it') this.#currentBoot.addLine(text)
   }
 
   /** Returns one non-empty list of lines per boot, oldest first. */
@@ -123,25 +123,25 @@ const cloneString = (text: string) => JSON.parse(JSON.stringify(text)) as string
 class BootLineBuffer {
   readonly #firstLines: string[] = []
   #olderHaLines: string[] = []
-  end: string[]
+  lastLines: string[]
 
   constructor(lines: string[]) {
-    this.end = lines
+    this.lastLines = lines
   }
 
   get hasJournalLines(): boolean {
-    return firstJournalLine(this.end) !== undefined
+    return firstJournalLine(this.lastLines) !== undefined
   }
 
   get lines(): readonly string[] {
-    return [...this.#firstLines, ...this.#olderHaLines, ...this.end]
+    return [...this.#firstLines, ...this.#olderHaLines, ...this.lastLines]
   }
 
-  take(text: string): void {
-    this.end.push(text)
-    if (this.end.length < 2 * MAX_LINES) return
-    const evictedLines = this.end.slice(0, MAX_LINES)
-    this.end = this.end.slice(MAX_LINES)
+  addLine(text: string): void {
+    this.lastLines.push(text)
+    if (this.lastLines.length < 2 * MAX_LINES) return
+    const evictedLines = this.lastLines.slice(0, MAX_LINES)
+    this.lastLines = this.lastLines.slice(MAX_LINES)
     if (this.#firstLines.length === 0) {
       this.#firstLines.push(...evictedLines)
       return

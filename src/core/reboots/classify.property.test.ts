@@ -53,13 +53,13 @@ const record = fc.record<BootRecord>({ lines: fc.array(line, { maxLength: 30 }),
 describe('a reboot', () => {
   it('a reboot is never explained by messages from an unrelated program', () => {
     fc.assert(
-      fc.property(fc.option(record), fc.option(record), fc.option(record), (previous, copy, current) => {
+      fc.property(fc.option(record), fc.option(record), fc.option(record), (previous, copy, currentBoot) => {
         const verdict = classifyReboot({
           node: 'pve1',
           ...(previous === null ? {} : { previous }),
           ...(copy === null ? {} : { copy }),
-          ...(current === null ? {} : { current }),
-          also: {},
+          ...(currentBoot === null ? {} : { currentBoot }),
+          external: {},
         })
         expect(['abrupt-undetermined', 'cannot-tell']).toContain(verdict.cause)
         expect(verdict.confidence).toBe('possible')
@@ -74,7 +74,7 @@ describe('a reboot', () => {
       classifyReboot({
         node: 'pve1',
         previous: { lines: [`Nov 20 19:30:00.000000 pve1 ${who}: ${text}`], endMissing: false },
-        also: {},
+        external: {},
       }).cause
     expect(from('kernel', 'Kernel panic - not syncing: x')).toBe('panic')
     expect(from('kernel[12]', 'Kernel panic - not syncing: x')).toBe('abrupt-undetermined')
@@ -105,7 +105,7 @@ describe('merging the journal and its copy', () => {
           node: 'pve1',
           previous: { lines: disk, endMissing: false },
           copy: { lines: copy, endMissing: true },
-          also: {},
+          external: {},
         })
         const expected =
           disk.length === 0 ? copy : lines.slice(0, Math.max(disk.length, Math.min(Math.max(from, to), lines.length)))

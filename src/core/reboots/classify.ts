@@ -44,7 +44,7 @@ export function classifyReboot(rawEvidence: RebootEvidence): RebootVerdict {
     )
     return { ...verdict, sentence: `${verdict.sentence} ${hungCard.sentence}` }
   }
-  const ownCycle = evidence.also.ownCycle
+  const ownCycle = evidence.external.ownCycle
   if (ownCycle !== undefined) {
     const line: EvidenceLine = { source: 'watchdog', text: `${ownCycle.reason} (operation ${ownCycle.operation})` }
     const finding: RebootDiagnosis = {
@@ -98,10 +98,10 @@ function confirmWithKernelEvidence(finding: RebootDiagnosis, kernelDiagnosis: Re
 
 /** Fills in whether HA was active on the node, using its journal or its peers. */
 function withInferredHaState(evidence: RebootEvidence, tail: BootLogTail | undefined): RebootEvidence {
-  if (evidence.also.haActive !== undefined) return evidence
+  if (evidence.external.haActive !== undefined) return evidence
   const wasOpen = tail !== undefined && !tail.endMissing && wasWatchdogOpen(tail)
   if (!wasOpen && findPeerFenceLine(evidence) === undefined) return evidence
-  return { ...evidence, also: { ...evidence.also, haActive: true } }
+  return { ...evidence, external: { ...evidence.external, haActive: true } }
 }
 
 /** The causes that cannot be told apart from the journal, because its last 30 seconds never reach the disk. */
@@ -122,7 +122,7 @@ function buildUndeterminedVerdict(evidence: RebootEvidence, tail: BootLogTail | 
     ...findAbruptShutdownEvidence(evidence),
     ...peerLines,
   ]
-  const couldBe = UNLOGGED_CAUSES.filter((cause) => cause !== 'watchdog-reset' || evidence.also.haActive !== false)
+  const couldBe = UNLOGGED_CAUSES.filter((cause) => cause !== 'watchdog-reset' || evidence.external.haActive !== false)
   return buildVerdict(evidence, { cause: 'abrupt-undetermined', confidence: 'possible', lines }, { couldBe })
 }
 
@@ -178,19 +178,21 @@ const formatCause = (cause: RebootCause) => cause.replaceAll('-', ' ')
  */
 function listMissingEvidence(evidence: RebootEvidence, { cause, confidence }: RebootDiagnosis): string[] {
   if (confidence === 'certain') return []
-  const { previous, copy, current, also } = evidence
+  const { previous, copy, currentBoot, external } = evidence
   const missing: string[] = []
   if (previous === undefined || previous.lines.length === 0)
     missing.push('the journal of the previous boot (is it persistent? does the token have Sys.Syslog?)')
   else if (previous.endMissing) missing.push('the end of the previous boot’s journal')
   if (copy === undefined) missing.push('the watchdog’s copy of the journal’s last lines')
-  if (also.netconsole === undefined) missing.push('netconsole, which sends the kernel’s last messages off the machine')
-  if (findLastMatch(findLogMatches(current?.lines ?? []), 'pstore') !== undefined)
+  if (external.netconsole === undefined)
+    missing.push('netconsole, which sends the kernel’s last messages off the machine')
+  if (findLastMatch(findLogMatches(currentBoot?.lines ?? []), 'pstore') !== undefined)
     missing.push('the kernel messages that pstore saved in /var/lib/systemd/pstore on the node')
   if (!isUnknownCause(cause)) return missing
-  if (current === undefined) missing.push('the start of the current boot’s journal')
-  if (also.haActive === undefined) missing.push('whether HA was active on the node')
-  if (also.upsLost === undefined && also.outletOff === undefined) missing.push('UPS or outlet history for the node')
-  if (also.controller === undefined) missing.push('the management controller’s event log')
+  if (currentBoot === undefined) missing.push('the start of the current boot’s journal')
+  if (external.haActive === undefined) missing.push('whether HA was active on the node')
+  if (external.upsLost === undefined && external.outletOff === undefined)
+    missing.push('UPS or outlet history for the node')
+  if (external.controller === undefined) missing.push('the management controller’s event log')
   return missing
 }

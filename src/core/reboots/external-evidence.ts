@@ -18,8 +18,8 @@ const NETCONSOLE_CAUSES: readonly (readonly [LogMatchKind, RebootCause, Confiden
 /**
  * Finds the cause in netconsole, which sends the kernel's last messages by UDP even if they never reach the journal.
  */
-export function diagnoseFromNetconsole({ also }: RebootEvidence): RebootDiagnosis | undefined {
-  const matches = findNetconsoleMatches(also.netconsole ?? [])
+export function diagnoseFromNetconsole({ external }: RebootEvidence): RebootDiagnosis | undefined {
+  const matches = findNetconsoleMatches(external.netconsole ?? [])
   for (const [kind, cause, confidence] of NETCONSOLE_CAUSES) {
     const found = matches.findLast((match) => match.kind === kind)
     if (found !== undefined) return { cause, confidence, lines: [{ source: 'netconsole', text: found.text }] }
@@ -28,15 +28,19 @@ export function diagnoseFromNetconsole({ also }: RebootEvidence): RebootDiagnosi
 }
 
 /** Infers the cause of a reboot from the records of outlets, UPSes, management controllers and other hosts. */
-export function diagnoseFromExternalEvidence({ also, previous, copy }: RebootEvidence): RebootDiagnosis | undefined {
-  if (previous === undefined && copy === undefined && also.netconsole === undefined) return undefined
+export function diagnoseFromExternalEvidence({
+  external,
+  previous,
+  copy,
+}: RebootEvidence): RebootDiagnosis | undefined {
+  if (previous === undefined && copy === undefined && external.netconsole === undefined) return undefined
   const buildDiagnosis = (cause: RebootCause, confidence: Confidence, text: string): RebootDiagnosis => {
     return { cause, confidence, lines: [{ source: 'watchdog', text }] }
   }
-  if (also.outletOff !== undefined) return buildDiagnosis('power-loss', 'certain', also.outletOff)
-  if (also.upsLost !== undefined) return buildDiagnosis('power-loss', 'certain', also.upsLost)
-  if (also.controller !== undefined) return buildDiagnosis('hard-reset', 'certain', also.controller)
-  const otherDownHosts = also.diedTogether ?? []
+  if (external.outletOff !== undefined) return buildDiagnosis('power-loss', 'certain', external.outletOff)
+  if (external.upsLost !== undefined) return buildDiagnosis('power-loss', 'certain', external.upsLost)
+  if (external.controller !== undefined) return buildDiagnosis('hard-reset', 'certain', external.controller)
+  const otherDownHosts = external.diedTogether ?? []
   if (otherDownHosts.length === 0) return undefined
   return buildDiagnosis(
     'power-loss',
@@ -51,8 +55,8 @@ export function diagnoseFromExternalEvidence({ also, previous, copy }: RebootEvi
  */
 const EARLY_BOOT_WINDOW_MS = 120_000
 
-export function findEarlyBootMatches({ current }: RebootEvidence): readonly LogMatch[] {
-  const lines = current?.lines ?? []
+export function findEarlyBootMatches({ currentBoot }: RebootEvidence): readonly LogMatch[] {
+  const lines = currentBoot?.lines ?? []
   const firstLine = firstJournalLine(lines)
   if (firstLine === undefined) return []
   return findLogMatches(lines).filter(({ line }) => {
@@ -89,7 +93,7 @@ const FENCE_ACKNOWLEDGED_PATTERN = /fencing: acknowledged - got agent lock for n
  * Returns the log line in which another node acquired this node's HA lock. The line shows that HA was active on this
  * node, but not why the node went down.
  */
-export function findPeerFenceLine({ also }: RebootEvidence): EvidenceLine | undefined {
-  const text = also.peerLines?.find((line) => FENCE_ACKNOWLEDGED_PATTERN.test(line))
+export function findPeerFenceLine({ external }: RebootEvidence): EvidenceLine | undefined {
+  const text = external.peerLines?.find((line) => FENCE_ACKNOWLEDGED_PATTERN.test(line))
   return text === undefined ? undefined : { source: 'peers', text }
 }

@@ -12,8 +12,8 @@ const at = (second: number, text: string) =>
   `Nov 20 19:${[Math.floor(second / 60), second % 60].map((part) => String(part).padStart(2, '0')).join(':')} pve1 ${text}`
 const hangs = (count: number, text = HANG) =>
   Array.from({ length: count }, (_, index) => [at(index * 2, text), '          TDH                  <ea>']).flat()
-const why = (lines: string[], also: ExternalEvidence = {}) =>
-  classifyReboot({ node: 'pve1', previous: { lines, endMissing: false }, also })
+const why = (lines: string[], external: ExternalEvidence = {}) =>
+  classifyReboot({ node: 'pve1', previous: { lines, endMissing: false }, external })
 
 test.each([
   [HANG, 'eno1 (e1000e)'],

@@ -33,7 +33,7 @@ function getIndirectEvidenceConfidence({ endMissing }: BootLogTail): Confidence 
  * Detects a clean stop from the last log lines. The kernel logs `watchdog did not stop` in that case too, because
  * systemd takes over the watchdog device.
  */
-function detectCleanStop(tail: BootLogTail, { current, also }: RebootEvidence): RebootDiagnosis | undefined {
+function detectCleanStop(tail: BootLogTail, { currentBoot, external }: RebootEvidence): RebootDiagnosis | undefined {
   const journalStop = matchIfAtEndOfLog(tail, findLastMatch(tail.evidence, 'journal-stopped'))
   const target = findLastMatch(tail.evidence, 'rebooting', 'powering-off')
   const isTargetRecent = target !== undefined && (tail.timeBeforeEndMs(target) ?? Infinity) < FENCE_EVIDENCE_WINDOW_MS
@@ -46,9 +46,9 @@ function detectCleanStop(tail: BootLogTail, { current, also }: RebootEvidence): 
   const confidence = journalStop === undefined ? 'probable' : 'certain'
   if (target?.kind === 'powering-off') return { cause: 'clean-shutdown', confidence, lines }
   const kernelBanner =
-    current === undefined ? undefined : findLastMatch(findLogMatches(current.lines), 'kernel-version')
-  const before = also.kernels?.before ?? parseKernelVersion(findLastMatch(tail.evidence, 'kernel-version'))
-  const after = also.kernels?.after ?? parseKernelVersion(kernelBanner)
+    currentBoot === undefined ? undefined : findLastMatch(findLogMatches(currentBoot.lines), 'kernel-version')
+  const before = external.kernels?.before ?? parseKernelVersion(findLastMatch(tail.evidence, 'kernel-version'))
+  const after = external.kernels?.after ?? parseKernelVersion(kernelBanner)
   if (before === undefined || after === undefined || before === after)
     return { cause: 'clean-reboot', confidence, lines }
   const kernelChangeLine: EvidenceLine =
@@ -155,11 +155,11 @@ export function findUnrecoveredQuorumLoss({ evidence }: BootLogTail): LogMatch |
  * Infers that the node's watchdog reset it if the node had recently lost quorum while HA was active. This is needed
  * because older versions of watchdog-mux do not flush their expiry message to disk.
  */
-function inferUnloggedSelfFence(tail: BootLogTail, { also }: RebootEvidence): RebootDiagnosis | undefined {
+function inferUnloggedSelfFence(tail: BootLogTail, { external }: RebootEvidence): RebootDiagnosis | undefined {
   const quorumLoss = findUnrecoveredQuorumLoss(tail)
   if (quorumLoss === undefined || (tail.timeBeforeEndMs(quorumLoss) ?? Infinity) > QUORUM_LOSS_WINDOW_MS)
     return undefined
-  if (!wasWatchdogOpen(tail) && also.haActive !== true) return undefined
+  if (!wasWatchdogOpen(tail) && external.haActive !== true) return undefined
   const lines = toEvidenceLines(
     tail,
     findLastMatch(tail.evidence, 'ha-active'),

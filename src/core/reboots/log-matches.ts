@@ -21,7 +21,9 @@ export function findLogMatches(lines: readonly string[]): LogMatch[] {
 }
 
 function classifyMessage(identifier: string, message: string): LogMatchKind | undefined {
-  return LOG_PATTERNS.find(({ by, says }) => by.test(identifier) && says.test(message))?.kind
+  return LOG_PATTERNS.find(
+    ({ programPattern, messagePattern }) => programPattern.test(identifier) && messagePattern.test(message),
+  )?.kind
 }
 
 /** Matches the prefix of `[ 5401.1] text`, or of `[ 5401.1][ T1] text` if the kernel is built to log the caller. */

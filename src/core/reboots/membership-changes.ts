@@ -3,7 +3,7 @@ import { parseJournalLine } from './journal-line.ts'
 /** The membership changes in one node's corosync log, by node ID. */
 export type MembershipChanges = {
   /** The nodes that sent a leave message, as in a clean stop, and had not rejoined by the next poll. */
-  readonly left: readonly number[]
+  readonly departed: readonly number[]
   readonly joined: readonly number[]
   /** The nodes that left but are not yet known to have left cleanly. Pass them in with the next lines. */
   readonly pending: readonly number[]
@@ -48,7 +48,7 @@ export function parseMembershipChanges(
       pendingIds.delete(id)
     }
   }
-  return { left: [...pendingIds], joined: [...joined], pending: [...newlyLeftIds] }
+  return { departed: [...pendingIds], joined: [...joined], pending: [...newlyLeftIds] }
 }
 
 function parseNodeIds(text: string | undefined): number[] {

@@ -44,7 +44,11 @@ export type LogMatchKind =
   | 'pstore-softdog'
   | 'kernel-version'
 
-export type LogPattern = { readonly kind: LogMatchKind; readonly by: RegExp; readonly says: RegExp }
+export type LogPattern = {
+  readonly kind: LogMatchKind
+  readonly programPattern: RegExp
+  readonly messagePattern: RegExp
+}
 
 export const KERNEL = 'kernel'
 
@@ -53,117 +57,192 @@ export const KERNEL = 'kernel'
  * kernel.
  */
 export const LOG_PATTERNS: readonly LogPattern[] = [
-  { kind: 'quorum-lost', by: /^corosync$/, says: /^\s*\[QUORUM\] This node is within the non-primary component/ },
-  { kind: 'quorum-lost', by: /^pmxcfs$/, says: /^\[status\] notice: node lost quorum$/ },
-  { kind: 'quorum-back', by: /^corosync$/, says: /^\s*\[QUORUM\] This node is within the primary component/ },
-  { kind: 'quorum-back', by: /^pmxcfs$/, says: /^\[status\] notice: node has quorum$/ },
+  {
+    kind: 'quorum-lost',
+    programPattern: /^corosync$/,
+    messagePattern: /^\s*\[QUORUM\] This node is within the non-primary component/,
+  },
+  { kind: 'quorum-lost', programPattern: /^pmxcfs$/, messagePattern: /^\[status\] notice: node lost quorum$/ },
+  {
+    kind: 'quorum-back',
+    programPattern: /^corosync$/,
+    messagePattern: /^\s*\[QUORUM\] This node is within the primary component/,
+  },
+  { kind: 'quorum-back', programPattern: /^pmxcfs$/, messagePattern: /^\[status\] notice: node has quorum$/ },
   // The node is reset only if its local resource manager (LRM) loses its lock. A cluster resource manager that loses
   // `ha_manager_lock` closes its watchdog immediately (pve-ha-manager 3.6.1 to 5.2.0, PVE/HA/CRM.pm,
   // `lost_manager_lock`).
-  { kind: 'lock-lost', by: /^pve-ha-lrm$/, says: /^(?:lost lock 'ha_agent_|status change \w+ => lost_agent_lock$)/ },
+  {
+    kind: 'lock-lost',
+    programPattern: /^pve-ha-lrm$/,
+    messagePattern: /^(?:lost lock 'ha_agent_|status change \w+ => lost_agent_lock$)/,
+  },
   {
     kind: 'lock-back',
-    by: /^pve-ha-lrm$/,
-    says: /^(?:successfully acquired lock 'ha_agent_|status change lost_agent_lock => )/,
+    programPattern: /^pve-ha-lrm$/,
+    messagePattern: /^(?:successfully acquired lock 'ha_agent_|status change lost_agent_lock => )/,
   },
-  { kind: 'ha-active', by: /^pve-ha-(?:lrm|crm)$/, says: /^watchdog active$/ },
-  { kind: 'ha-closed', by: /^pve-ha-(?:lrm|crm)$/, says: /^watchdog closed \(disabled\)$/ },
-  { kind: 'mux-started', by: /^watchdog-mux$/, says: /^Watchdog driver '/ },
-  { kind: 'mux-warned', by: /^watchdog-mux$/, says: /^client (?:\(PID \d+\) )?watchdog is about to expire$/ },
+  { kind: 'ha-active', programPattern: /^pve-ha-(?:lrm|crm)$/, messagePattern: /^watchdog active$/ },
+  { kind: 'ha-closed', programPattern: /^pve-ha-(?:lrm|crm)$/, messagePattern: /^watchdog closed \(disabled\)$/ },
+  { kind: 'mux-started', programPattern: /^watchdog-mux$/, messagePattern: /^Watchdog driver '/ },
+  {
+    kind: 'mux-warned',
+    programPattern: /^watchdog-mux$/,
+    messagePattern: /^client (?:\(PID \d+\) )?watchdog is about to expire$/,
+  },
   {
     kind: 'mux-averted',
-    by: /^watchdog-mux$/,
-    says: /^client (?:\(PID \d+\) )?watchdog was updated before expiring$/,
+    programPattern: /^watchdog-mux$/,
+    messagePattern: /^client (?:\(PID \d+\) )?watchdog was updated before expiring$/,
   },
   {
     kind: 'mux-expired',
-    by: /^watchdog-mux$/,
-    says: /^client (?:\(PID \d+\) )?watchdog expired - disable watchdog updates$/,
+    programPattern: /^watchdog-mux$/,
+    messagePattern: /^client (?:\(PID \d+\) )?watchdog expired - disable watchdog updates$/,
   },
   {
     kind: 'mux-client-died',
-    by: /^watchdog-mux$/,
-    says: /^client (?:\(PID \d+\) )?did not stop watchdog - disable watchdog updates$/,
+    programPattern: /^watchdog-mux$/,
+    messagePattern: /^client (?:\(PID \d+\) )?did not stop watchdog - disable watchdog updates$/,
   },
-  { kind: 'mux-terminate', by: /^watchdog-mux$/, says: /^got terminate request$/ },
-  { kind: 'mux-exit-active', by: /^watchdog-mux$/, says: /^exit watchdog-mux with active connections$/ },
-  { kind: 'mux-exit-clean', by: /^watchdog-mux$/, says: /^clean exit$/ },
-  { kind: 'mux-killed', by: /^systemd$/, says: /^watchdog-mux\.service: Main process exited, code=(?:killed|dumped)/ },
-  { kind: 'device-not-stopped', by: /^kernel$/, says: /^watchdog: watchdog\d+: watchdog did not stop!$/ },
-  { kind: 'softdog-fired', by: /^kernel$/, says: /^softdog: (?:Initiating system reboot|Triggered)/ },
-  { kind: 'panic', by: /^kernel$/, says: /^Kernel panic - not syncing/ },
-  { kind: 'stall', by: /^kernel$/, says: /^INFO: task \S+ blocked for more than \d+ seconds/ },
-  { kind: 'stall', by: /^kernel$/, says: /^watchdog: BUG: soft lockup - CPU#\d+ stuck/ },
-  { kind: 'stall', by: /^kernel$/, says: /^(?:NMI )?watchdog: Watchdog detected hard LOCKUP on cpu/ },
-  { kind: 'stall', by: /^kernel$/, says: /^rcu: INFO: rcu_\w+ (?:self-)?detected stall/ },
-  { kind: 'stall', by: /^kernel$/, says: /^(?:blk_update_request: |critical )?(?:I\/O|medium|target) error, dev \w+/ },
-  { kind: 'stall', by: /^kernel$/, says: /^nvme nvme\d+: (?:I\/O \d+ .*timeout|controller is down)/ },
+  { kind: 'mux-terminate', programPattern: /^watchdog-mux$/, messagePattern: /^got terminate request$/ },
+  {
+    kind: 'mux-exit-active',
+    programPattern: /^watchdog-mux$/,
+    messagePattern: /^exit watchdog-mux with active connections$/,
+  },
+  { kind: 'mux-exit-clean', programPattern: /^watchdog-mux$/, messagePattern: /^clean exit$/ },
+  {
+    kind: 'mux-killed',
+    programPattern: /^systemd$/,
+    messagePattern: /^watchdog-mux\.service: Main process exited, code=(?:killed|dumped)/,
+  },
+  {
+    kind: 'device-not-stopped',
+    programPattern: /^kernel$/,
+    messagePattern: /^watchdog: watchdog\d+: watchdog did not stop!$/,
+  },
+  {
+    kind: 'softdog-fired',
+    programPattern: /^kernel$/,
+    messagePattern: /^softdog: (?:Initiating system reboot|Triggered)/,
+  },
+  { kind: 'panic', programPattern: /^kernel$/, messagePattern: /^Kernel panic - not syncing/ },
+  { kind: 'stall', programPattern: /^kernel$/, messagePattern: /^INFO: task \S+ blocked for more than \d+ seconds/ },
+  { kind: 'stall', programPattern: /^kernel$/, messagePattern: /^watchdog: BUG: soft lockup - CPU#\d+ stuck/ },
+  {
+    kind: 'stall',
+    programPattern: /^kernel$/,
+    messagePattern: /^(?:NMI )?watchdog: Watchdog detected hard LOCKUP on cpu/,
+  },
+  { kind: 'stall', programPattern: /^kernel$/, messagePattern: /^rcu: INFO: rcu_\w+ (?:self-)?detected stall/ },
+  {
+    kind: 'stall',
+    programPattern: /^kernel$/,
+    messagePattern: /^(?:blk_update_request: |critical )?(?:I\/O|medium|target) error, dev \w+/,
+  },
+  {
+    kind: 'stall',
+    programPattern: /^kernel$/,
+    messagePattern: /^nvme nvme\d+: (?:I\/O \d+ .*timeout|controller is down)/,
+  },
   // igb and igc log only the bus address, and older kernels log the port name after `NETDEV WATCHDOG:`.
-  { kind: 'card-hang', by: /^kernel$/, says: /^(?:\S+ ){1,2}\S+: Detected (?:Hardware|Tx) Unit Hang/ },
   {
     kind: 'card-hang',
-    by: /^kernel$/,
-    says: /^(?:(?:\S+ ){0,2}\S+: )?NETDEV WATCHDOG: .*transmit queue \d+ timed out/,
+    programPattern: /^kernel$/,
+    messagePattern: /^(?:\S+ ){1,2}\S+: Detected (?:Hardware|Tx) Unit Hang/,
   },
-  { kind: 'link-up', by: /^kernel$/, says: /^(?:\S+ ){1,4}(?:NIC )?Link is Up/ },
-  { kind: 'sysrq-reset', by: /^kernel$/, says: /^sysrq: Resetting$/ },
-  { kind: 'shutdown-asked', by: /^pve-ha-lrm$/, says: /^got shutdown request with shutdown policy/ },
-  { kind: 'lrm-reboots', by: /^pve-ha-lrm$/, says: /^reboot LRM, / },
-  { kind: 'lrm-shuts-down', by: /^pve-ha-lrm$/, says: /^shutdown LRM, / },
-  { kind: 'rebooting', by: /^systemd-logind$/, says: /^(?:The system will reboot now|System is rebooting)/ },
+  {
+    kind: 'card-hang',
+    programPattern: /^kernel$/,
+    messagePattern: /^(?:(?:\S+ ){0,2}\S+: )?NETDEV WATCHDOG: .*transmit queue \d+ timed out/,
+  },
+  { kind: 'link-up', programPattern: /^kernel$/, messagePattern: /^(?:\S+ ){1,4}(?:NIC )?Link is Up/ },
+  { kind: 'sysrq-reset', programPattern: /^kernel$/, messagePattern: /^sysrq: Resetting$/ },
+  {
+    kind: 'shutdown-asked',
+    programPattern: /^pve-ha-lrm$/,
+    messagePattern: /^got shutdown request with shutdown policy/,
+  },
+  { kind: 'lrm-reboots', programPattern: /^pve-ha-lrm$/, messagePattern: /^reboot LRM, / },
+  { kind: 'lrm-shuts-down', programPattern: /^pve-ha-lrm$/, messagePattern: /^shutdown LRM, / },
+  {
+    kind: 'rebooting',
+    programPattern: /^systemd-logind$/,
+    messagePattern: /^(?:The system will reboot now|System is rebooting)/,
+  },
   {
     kind: 'powering-off',
-    by: /^systemd-logind$/,
-    says: /^(?:The system will power off now|System is powering down|System is halting)/,
+    programPattern: /^systemd-logind$/,
+    messagePattern: /^(?:The system will power off now|System is powering down|System is halting)/,
   },
-  { kind: 'rebooting', by: /^systemd$/, says: /^Reached target (?:reboot\.target|(?:System )?Reboot\.$)/ },
+  {
+    kind: 'rebooting',
+    programPattern: /^systemd$/,
+    messagePattern: /^Reached target (?:reboot\.target|(?:System )?Reboot\.$)/,
+  },
   {
     kind: 'powering-off',
-    by: /^systemd$/,
-    says: /^Reached target (?:(?:poweroff|halt)\.target|(?:System )?(?:Power[- ]Off|Halt)\.$)/,
+    programPattern: /^systemd$/,
+    messagePattern: /^Reached target (?:(?:poweroff|halt)\.target|(?:System )?(?:Power[- ]Off|Halt)\.$)/,
   },
-  { kind: 'kernel-restarts', by: /^kernel$/, says: /^reboot: Restarting system/ },
-  { kind: 'kernel-powers-off', by: /^kernel$/, says: /^reboot: (?:Power down|System halted)/ },
-  { kind: 'journal-stopped', by: /^systemd-journald$/, says: /^Journal stopped$/ },
-  { kind: 'syslog-stopped', by: /^rsyslogd$/, says: /^\[origin .*\] exiting on signal 15\.?$/ },
+  { kind: 'kernel-restarts', programPattern: /^kernel$/, messagePattern: /^reboot: Restarting system/ },
+  { kind: 'kernel-powers-off', programPattern: /^kernel$/, messagePattern: /^reboot: (?:Power down|System halted)/ },
+  { kind: 'journal-stopped', programPattern: /^systemd-journald$/, messagePattern: /^Journal stopped$/ },
+  { kind: 'syslog-stopped', programPattern: /^rsyslogd$/, messagePattern: /^\[origin .*\] exiting on signal 15\.?$/ },
   {
     kind: 'recovered-disk',
-    by: /^kernel$/,
-    says: /^(?:EXT4-fs \(\S+\): (?:recovery complete|INFO: recovery required)|XFS \(\S+\): (?:Starting|Ending) recovery|BTRFS info \(device \S+\): start tree-log replay|FAT-fs \(\S+\): Volume was not properly unmounted)/,
+    programPattern: /^kernel$/,
+    messagePattern:
+      /^(?:EXT4-fs \(\S+\): (?:recovery complete|INFO: recovery required)|XFS \(\S+\): (?:Starting|Ending) recovery|BTRFS info \(device \S+\): start tree-log replay|FAT-fs \(\S+\): Volume was not properly unmounted)/,
   },
-  { kind: 'recovered-disk', by: /^systemd-fsck$/, says: /(?:: recovering journal$|not properly unmounted)/ },
+  {
+    kind: 'recovered-disk',
+    programPattern: /^systemd-fsck$/,
+    messagePattern: /(?:: recovering journal$|not properly unmounted)/,
+  },
   // The first hex digit of a machine check status shows whether the error was uncorrected (2) and enabled for reporting
   // (1). Other entries are ignored, because firmware leaves them at every boot (Linux 6.14, arch/x86/include/asm/mce.h,
   // MCI_STATUS_UC and _EN).
   {
     kind: 'hardware-failed',
-    by: /^kernel$/,
-    says: /^mce: \[Hardware Error\]: CPU \d+: Machine Check(?: Exception)?: [0-9a-f]+ Bank \d+: [bf][0-9a-f]{15}/,
+    programPattern: /^kernel$/,
+    messagePattern:
+      /^mce: \[Hardware Error\]: CPU \d+: Machine Check(?: Exception)?: [0-9a-f]+ Bank \d+: [bf][0-9a-f]{15}/,
   },
   {
     kind: 'hardware-failed',
-    by: /^kernel$/,
-    says: /^(?:\{\d+\})?\[Hardware Error\]: (?:event severity: fatal|System Fatal error)/,
+    programPattern: /^kernel$/,
+    messagePattern: /^(?:\{\d+\})?\[Hardware Error\]: (?:event severity: fatal|System Fatal error)/,
   },
   {
     kind: 'hardware-harmless',
-    by: /^kernel$/,
-    says: /^(?:mce: )?(?:\{\d+\})?\[Hardware Error\]: (?:CPU \d+: Machine Check(?: Exception)?: [0-9a-f]+ Bank \d+: |event severity: |Corrected error)/,
+    programPattern: /^kernel$/,
+    messagePattern:
+      /^(?:mce: )?(?:\{\d+\})?\[Hardware Error\]: (?:CPU \d+: Machine Check(?: Exception)?: [0-9a-f]+ Bank \d+: |event severity: |Corrected error)/,
   },
   {
     kind: 'hardware-logged',
-    by: /^kernel$/,
+    programPattern: /^kernel$/,
     // BERT holds the errors that the firmware saved from the previous boot (Linux 6.14, drivers/acpi/apei/bert.c).
-    says: /^(?:mce: \[Hardware Error\]: Machine check events logged|BERT: Error records from previous boot:)/,
+    messagePattern: /^(?:mce: \[Hardware Error\]: Machine check events logged|BERT: Error records from previous boot:)/,
   },
   {
     kind: 'journal-unclean',
-    by: /^systemd-journald$/,
-    says: /corrupted or uncleanly shut down, renaming and replacing/,
+    programPattern: /^systemd-journald$/,
+    messagePattern: /corrupted or uncleanly shut down, renaming and replacing/,
   },
-  { kind: 'pstore', by: /^systemd-pstore$/, says: /^PStore dmesg-\S+ moved to / },
+  { kind: 'pstore', programPattern: /^systemd-pstore$/, messagePattern: /^PStore dmesg-\S+ moved to / },
   // The node package logs these lines after it reads pstore (deploy/node/lib/witnesses.sh).
-  { kind: 'pstore-panic', by: /^proxmox-watchdog-node$/, says: /^pstore: Kernel panic - not syncing/ },
-  { kind: 'pstore-softdog', by: /^proxmox-watchdog-node$/, says: /^pstore: softdog: Initiating system reboot/ },
-  { kind: 'kernel-version', by: /^kernel$/, says: /^Linux version \S+/ },
+  {
+    kind: 'pstore-panic',
+    programPattern: /^proxmox-watchdog-node$/,
+    messagePattern: /^pstore: Kernel panic - not syncing/,
+  },
+  {
+    kind: 'pstore-softdog',
+    programPattern: /^proxmox-watchdog-node$/,
+    messagePattern: /^pstore: softdog: Initiating system reboot/,
+  },
+  { kind: 'kernel-version', programPattern: /^kernel$/, messagePattern: /^Linux version \S+/ },
 ]

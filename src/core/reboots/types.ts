@@ -94,11 +94,11 @@ export type RebootEvidence = {
   readonly node: string
   readonly previous?: BootRecord
   /** The first journal lines of the current boot. */
-  readonly current?: BootRecord
+  readonly currentBoot?: BootRecord
   /**
    * The last journal lines of the previous boot, as the watchdog collected them at the time. They may include lines
    * that never reached the node's disk.
    */
   readonly copy?: BootRecord
-  readonly also: ExternalEvidence
+  readonly external: ExternalEvidence
 }

@@ -36,7 +36,7 @@ const ROWS: Record<keyof typeof STORED_FIELD_NAMES, { isCommitted: object; code:
     isCommitted: { personOffSince: 1, offOnPurpose: { claim: 2 } },
     code: { manuallyOffSince: 1, offOnPurpose: { request: 2 } },
   },
-  upsUnits: { isCommitted: { heardAt: 1 }, code: { lastReplyAt: 1 } },
+  upsUnits: { isCommitted: { lastSeenAt: 1 }, code: { lastReplyAt: 1 } },
   powerOutages: {
     isCommitted: {
       phase: 'over',

@@ -386,8 +386,8 @@ export type Input =
    * first batch arrives once all have been read.
    */
   | { readonly kind: 'marks-found'; readonly breadcrumbs: readonly FoundBreadcrumb[] }
-  /** A new configuration. `moved` lists the hosts whose address or probes have changed. */
-  | { readonly kind: 'configured'; readonly policy: Policy; readonly moved?: readonly string[] }
+  /** A new configuration. `readdressedHosts` lists the hosts whose address or probes have changed. */
+  | { readonly kind: 'configured'; readonly policy: Policy; readonly readdressedHosts?: readonly string[] }
   | { readonly kind: 'round'; readonly round: number; readonly evidence: readonly Evidence[] }
   /** The results of a probe outside the rounds, such as the final probe before an OFF or a mapping check. */
   | { readonly kind: 'probed'; readonly evidence: readonly Evidence[] }

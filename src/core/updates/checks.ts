@@ -28,9 +28,9 @@ export function powerFailureBlocker(state: State, now: Instant): Hold | undefine
  * further out of service.
  */
 export function clusterBlockers(state: State, context: HostContext, now: Instant): Hold[] {
-  const { site, node } = context
-  const { uncertaintyReason, ha, tasks } = site
-  const lockedGuests = runningGuestsOnNode(site, node.node).filter((guest) => guest.locked)
+  const { clusterState, node } = context
+  const { uncertaintyReason, ha, tasks } = clusterState
+  const lockedGuests = runningGuestsOnNode(clusterState, node.node).filter((guest) => guest.locked)
   return [
     ...nodeBlockers(state, context),
     ...quorumBlockers(state, context),
@@ -43,14 +43,14 @@ export function clusterBlockers(state: State, context: HostContext, now: Instant
     ),
     ...tasks.map((sentence) => ({ code: 'task-running', sentence })),
     ...lockedGuests.map(({ name, lock }) => ({ code: 'guest-locked', sentence: `${name} is locked (${lock}).` })),
-    ...cephBlockers(site),
+    ...cephBlockers(clusterState),
     ...listActiveHolds(state, 'update-take-out', {}, now, ['battery']),
   ]
 }
 
-function nodeBlockers(state: State, { site, node: ownNode }: HostContext): Hold[] {
+function nodeBlockers(state: State, { clusterState, node: ownNode }: HostContext): Hold[] {
   const switchingTargets = Object.values(state.operations).map(({ target }) => target)
-  return site.nodes.flatMap(({ node, host = '', online, stopping, inMaintenance }) => {
+  return clusterState.nodes.flatMap(({ node, host = '', online, stopping, inMaintenance }) => {
     if (!online) return [{ code: 'node-offline', sentence: `${node} is offline.` }]
     return [
       // Corosync takes seconds to notice a failed node, so the probes may detect it first.
@@ -71,12 +71,12 @@ function isDisarmedByUpdate(state: State): boolean {
 }
 
 /** Checks that the cluster keeps quorum and stays observable without this node. A single node is exempt. */
-function quorumBlockers(state: State, { site, node: { node } }: HostContext): Hold[] {
-  const { margin, nodes, ha } = site
+function quorumBlockers(state: State, { clusterState, node: { node } }: HostContext): Hold[] {
+  const { margin, nodes, ha } = clusterState
   if (nodes.length === 1) return []
-  const isTwoNodeCluster = findTwoNodePeer(site, node) !== undefined
+  const isTwoNodeCluster = findTwoNodePeer(clusterState, node) !== undefined
   if (isTwoNodeCluster && state.policy.updates?.twoNodes === 'disarm-ha') {
-    const needsDisarm = ha.inUse || ha.holding.length > 0
+    const needsDisarm = ha.inUse || ha.nodesHoldingWatchdog.length > 0
     return stopIf(
       needsDisarm && ha.disarmBlocker !== undefined,
       'privileges',
@@ -94,19 +94,19 @@ function quorumBlockers(state: State, { site, node: { node } }: HostContext): Ho
     return [{ code: 'quorum-cost', sentence: lasting ? `${sentence} ${remedy}` : sentence, lasting }]
   }
   // The margin treats the QDevice as independent of the nodes.
-  if (site.qdeviceNode === node && margin.presentVotes - 1 - margin.qdeviceVotes < margin.neededVotes) {
+  if (clusterState.qdeviceNode === node && margin.presentVotes - 1 - margin.qdeviceVotes < margin.neededVotes) {
     const sentence = `${node} runs the QDevice of its own cluster, so the cluster would lose quorum without it. Move the QDevice to another machine.`
     return [{ code: 'quorum-cost', sentence, lasting: true }]
   }
   return waitIf(
-    !nodes.some((other) => other.node !== node && other.answers),
+    !nodes.some((other) => other.node !== node && other.isResponding),
     'single-endpoint',
     `Only ${node} responds to API calls, so the cluster could not be monitored while it reboots. Add more endpoints to the proxmox section of the configuration.`,
   )
 }
 
 export function cephBlockers({ ceph }: UpdateClusterState): Hold[] {
-  const healthIssues = ceph?.troubles ?? []
+  const healthIssues = ceph?.failingChecks ?? []
   return waitIf(healthIssues.length > 0, 'ceph', `Ceph is not healthy: ${formatList(healthIssues)}.`)
 }
 
@@ -115,10 +115,10 @@ export function cephBlockers({ ceph }: UpdateClusterState): Hold[] {
  * alerts and delays replication.
  */
 export function updateStartBlockers(state: State, policy: UpdatesPolicy, context: HostContext, now: Instant): Hold[] {
-  const { site, node, alerts, patching } = context
+  const { clusterState, node, alerts, isPatching } = context
   // Another watchdog instance may go down with this host, which could cost etcd its majority.
   const isDegraded = state.alerts['WatchdogPairDegraded/']?.raised?.holds === true
-  const { missingPrivileges: missing, replication } = site
+  const { missingPrivileges: missing, replication } = clusterState
   const staleJobs = replication.filter(({ isStale }) => isStale).map(({ job }) => job)
   const lowChargeUnits = (state.policy.ups?.units ?? [])
     .map(({ name }) => name)
@@ -133,7 +133,7 @@ export function updateStartBlockers(state: State, policy: UpdatesPolicy, context
       `UPS ${formatList(lowChargeUnits)} has less than ${policy.minChargePercent} % charge.`,
     ),
     ...waitIf(isDegraded, 'pair-degraded', 'Not all watchdog instances are healthy.'),
-    ...listActiveHolds(state, 'update-take-out', { patching }, now, ['work']),
+    ...listActiveHolds(state, 'update-take-out', { patching: isPatching }, now, ['work']),
     ...waitIf(alerts.length > 0, 'blocking-alert', `A blocking alert is firing: ${formatList(alerts)}.`),
   ]
 }

@@ -58,7 +58,7 @@ export function buildUpdateClusterState(
   const jobsByGuest = Map.groupBy(model.replication, ({ guest }) => guest)
   const failures = findFailedHaTasks(model)
   const hasCephTimedOut = model.nodes.some(({ errors }) => errors.ceph?.code === 'timeout')
-  const troubles = (isFresh('ceph') ? cephTroubles : undefined) ?? ['its status is unavailable']
+  const failingChecks = (isFresh('ceph') ? cephTroubles : undefined) ?? ['its status is unavailable']
   return {
     margin,
     qdeviceNode: model.nodes.find((node) => runsQdevice(model, toServer(node)))?.name,
@@ -84,13 +84,13 @@ export function buildUpdateClusterState(
       disarmed: ha.disarmed === true,
       busy: ha.busy,
       services: ha.services,
-      holding: ha.holding ?? [],
+      nodesHoldingWatchdog: ha.holding ?? [],
       canDisarm: ha.way === 'disarm',
       disarmBlocker: ha.why,
     },
     tasks: Object.values(describeCriticalTasksByNode(model)),
     replication: jobs.map((job) => ({ job: job.id, isStale: isReplicationStale(job, model.at) })),
-    ceph: ceph || hasCephTimedOut ? { noout: cephFlags?.includes('noout') === true, troubles } : undefined,
+    ceph: ceph || hasCephTimedOut ? { noout: cephFlags?.includes('noout') === true, failingChecks } : undefined,
     missingPrivileges: listMissingPrivileges(model, sources.permissions, ceph),
   }
 }
@@ -113,12 +113,12 @@ export function findFailedHaTasks({ tasks, ha, at }: ClusterModel): ReadonlyMap<
 
 function buildUpdateNodes(model: ClusterModel, { findHostName, storagesByNode }: UpdateClusterSources): UpdateNode[] {
   return toPlacementNodes(model).map((placementNode, index) => {
-    const { name, standing, row } = model.nodes[index] as NodeModel
+    const { name, viewQuality, resourceRow } = model.nodes[index] as NodeModel
     return {
       ...placementNode,
       host: findHostName(name),
-      uptimeS: row?.uptimeS ?? 0,
-      answers: standing === 'fresh',
+      uptimeS: resourceRow?.uptimeS ?? 0,
+      isResponding: viewQuality === 'fresh',
       isStartingGuests: model.tasks.some((task) => task.node === name && task.type === 'startall' && isRunning(task)),
       storages:
         storagesByNode?.[name]

@@ -20,10 +20,10 @@ export const MAX_OBSERVATION_AGE_MS = 2 * 60_000
 /** The part of an observation that concerns one host. */
 export type HostContext = HostObservation & {
   readonly host: string
-  readonly site: UpdateClusterState
+  readonly clusterState: UpdateClusterState
   readonly node: UpdateNode
   readonly alerts: readonly string[]
-  readonly patching: boolean
+  readonly isPatching: boolean
   readonly runsWatchdog: boolean
 }
 
@@ -37,13 +37,13 @@ export function buildHostContext(
   observation: UpdateObservation,
   { host, cluster }: HostUpdate,
 ): HostContextResult<HostContext> {
-  const site = observation.clusterStates[cluster]
+  const clusterState = observation.clusterStates[cluster]
   const hostObservation = observation.hosts[host]
-  if (site === undefined || hostObservation === undefined) {
+  if (clusterState === undefined || hostObservation === undefined) {
     const sentence = `No node with quorum is responding in cluster ${cluster}. Run proxmox-watchdog cluster to see why.`
     return { ok: false, code: 'cluster-unknown', sentence }
   }
-  const node = site.nodes.find((candidate) => candidate.host === host)
+  const node = clusterState.nodes.find((candidate) => candidate.host === host)
   if (node === undefined) {
     const sentence = `${host} is not a node of cluster ${cluster}. List the hosts to update in updates.hosts.`
     return { ok: false, code: 'not-a-node', sentence, lasting: true }
@@ -53,10 +53,10 @@ export function buildHostContext(
     context: {
       ...hostObservation,
       host,
-      site,
+      clusterState,
       node,
       alerts: observation.alerts,
-      patching: observation.patching,
+      isPatching: observation.isPatching,
       runsWatchdog: isWatchdogHost(state, host),
     },
   }
@@ -69,11 +69,11 @@ export function buildInspectedHostContext(
 ): HostContextResult<InspectedHostContext> {
   const result = buildHostContext(state, observation, host)
   if (!result.ok) return result
-  const { inspected } = result.context
-  if (inspected.ok) return { ok: true, context: { ...result.context, facts: inspected.facts } }
+  const { inspection } = result.context
+  if (inspection.ok) return { ok: true, context: { ...result.context, facts: inspection.facts } }
   // Once work on the host has begun, an SSH failure counts as temporary, so that a lost connection does not leave the
   // host out of service.
-  return { ok: false, code: 'ssh', sentence: inspected.sentence, lasting: host.startedAt === undefined }
+  return { ok: false, code: 'ssh', sentence: inspection.sentence, lasting: host.startedAt === undefined }
 }
 
 export function isWatchdogHost(state: State, name: string): boolean {

@@ -20,20 +20,23 @@ export type PlacementResult = { readonly placements: readonly Placement[]; reado
  * the node with the most remaining memory.
  */
 export function placeGuests(policy: UpdatesPolicy, context: HostContext, willReboot: boolean): PlacementResult {
-  const { site, node } = context
-  const guests = runningGuestsOnNode(site, node.node)
+  const { clusterState, node } = context
+  const guests = runningGuestsOnNode(clusterState, node.node)
   const computeFreeBytes = (candidate: UpdateNode) =>
     availableMemoryBytes(
       candidate,
-      totalMemoryBytes(runningGuestsOnNode(site, candidate.node)),
+      totalMemoryBytes(runningGuestsOnNode(clusterState, candidate.node)),
       policy.maxMemoryPercent,
     )
-  const freeBytes = new Map(site.nodes.map((candidate) => [candidate, computeFreeBytes(candidate)]))
+  const freeBytes = new Map(clusterState.nodes.map((candidate) => [candidate, computeFreeBytes(candidate)]))
   const freeBytesOn = (target: UpdateNode) => freeBytes.get(target) ?? 0
   const haBytes = totalMemoryBytes(guests.filter(({ ha }) => ha))
   const initialFreeBytes = new Map(freeBytes)
   const haServiceCounts = new Map(
-    site.nodes.map((candidate) => [candidate, guestsOnNode(site, candidate.node).filter(({ ha }) => ha).length]),
+    clusterState.nodes.map((candidate) => [
+      candidate,
+      guestsOnNode(clusterState, candidate.node).filter(({ ha }) => ha).length,
+    ]),
   )
   const countHaServices = (target: UpdateNode) => haServiceCounts.get(target) ?? 0
   const placementByGuest = new Map<UpdateGuest, Placement>()
@@ -48,7 +51,7 @@ export function placeGuests(policy: UpdatesPolicy, context: HostContext, willReb
       })
       continue
     }
-    const otherNodes = site.nodes.filter((other) => other.node !== node.node)
+    const otherNodes = clusterState.nodes.filter((other) => other.node !== node.node)
     const findRejection = (target: UpdateNode) =>
       findTargetRejection(guest, constraints.value, target, freeBytesOn(target))
     const [target] = otherNodes
@@ -105,8 +108,8 @@ function findUnmovableReason(
 ): string | undefined {
   const tag = findShutdownTag(policy, guest)
   if (tag !== undefined) return `it has the tag ${tag}`
-  if (context.site.nodes.length === 1) return 'there is no other node'
-  if (constraints.ties.length > 0) return `it uses ${formatList(constraints.ties)}`
+  if (context.clusterState.nodes.length === 1) return 'there is no other node'
+  if (constraints.localResources.length > 0) return `it uses ${formatList(constraints.localResources)}`
   const [refusal] = (constraints.volumes ?? []).flatMap(
     (volume) => findVolumeMigrationBlocker(guest, volume, context.node) ?? [],
   )

@@ -54,12 +54,12 @@ export class UpdateRunEditor {
     return currentHost(this.run) as HostUpdate
   }
 
-  sinceMs(at: Instant): number {
+  elapsedMs(at: Instant): number {
     return elapsedSinceMs(this.draft.state, at, this.draft.now)
   }
 
   isDeadlineExceeded(since: Instant, deadlineMs: number): boolean {
-    return this.sinceMs(since) >= deadlineMs && processUptimeMs(this.draft.state, this.draft.now) >= STARTUP_GRACE_MS
+    return this.elapsedMs(since) >= deadlineMs && processUptimeMs(this.draft.state, this.draft.now) >= STARTUP_GRACE_MS
   }
 
   set(patch: Partial<UpdateRun>): void {
@@ -136,7 +136,7 @@ export class UpdateRunEditor {
   }
 
   /** Waits without a deadline, for a condition that ends by itself or has its own alert. */
-  rest(code: string, sentence: string): void {
+  waitWithoutDeadline(code: string, sentence: string): void {
     if (this.run.waiting?.sentence !== sentence) this.set({ waiting: { code, sentence } })
   }
 

@@ -157,7 +157,7 @@ export function advanceHostUpdate(editor: UpdateRunEditor, observation: UpdateOb
     return hostObservation && watchUpgrade(editor, host.upgrade, hostObservation)
   }
   if (isRunSuspended(editor.run, host) || editor.host.step !== host.step) return
-  if (powerBlocker !== undefined) return editor.rest(powerBlocker.code, powerBlocker.sentence)
+  if (powerBlocker !== undefined) return editor.waitWithoutDeadline(powerBlocker.code, powerBlocker.sentence)
   if (!run.surveyed) return checkAllHosts(editor, observation)
   switch (host.step) {
     case 'pending':

@@ -66,7 +66,7 @@ export class OutageEditor {
     return this.outage.clusters[cluster] ?? newClusterProgress(cluster)
   }
 
-  site(cluster: string): PowerPlanCluster | undefined {
+  getClusterState(cluster: string): PowerPlanCluster | undefined {
     return this.state.powerSites[cluster]
   }
 

@@ -180,7 +180,7 @@ function catchUpReplication(edit: OutageEditor): boolean {
   if (elapsedMs(since, now) >= REPLICATION_CATCH_UP_MS) return true
   let isDone = true
   for (const cluster of clustersWithShutDownNodes(edit)) {
-    const site = edit.site(cluster)
+    const site = edit.getClusterState(cluster)
     const overdueJobs = site?.replication.filter(({ lastSyncMs }) => lastSyncMs < outage.startedAt.wallMs) ?? []
     if (overdueJobs.length === 0) continue
     isDone = false

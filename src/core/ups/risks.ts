@@ -32,8 +32,8 @@ export type WakeOnLanCluster = {
 
 /** The method that restarts a host after the plan has shut it down, or the reason why no method is reliable. */
 export type RestartMethod =
-  | { readonly by: 'outlet' | 'packet' | 'node' | 'itself' }
-  | { readonly by: 'nothing'; readonly sentence: string; readonly remedy: string }
+  | { readonly kind: 'outlet' | 'packet' | 'node' | 'itself' }
+  | { readonly kind: 'nothing'; readonly sentence: string; readonly remedy: string }
 
 /** Returns the current risks of all clusters, hosts and UPSes. */
 export function listPlanRisks(state: State, policy: UpsPolicy): readonly PlanRisk[] {
@@ -61,9 +61,14 @@ function haRisks(site: PowerPlanCluster, policy: UpsPolicy): readonly PlanRisk[]
     stoppedNodes.push(...stageNodes)
     const remainingNodes = site.nodes.filter(({ node }) => !stoppedNodes.includes(node))
     const votes = countRemainingVotes(site, stoppedNodes)
-    if (stageNodes.length === 0 || remainingNodes.length === 0 || votes === undefined || votes.left >= votes.needed)
+    if (
+      stageNodes.length === 0 ||
+      remainingNodes.length === 0 ||
+      votes === undefined ||
+      votes.remaining >= votes.required
+    )
       continue
-    const sentence = `Cluster ${cluster} would lose quorum without ${formatList(stageNodes)} in stage ${name} (${votes.left} of ${votes.needed} required votes), and HA cannot be disarmed: ${asClause(ha.why ?? 'no method is available')}. That stage will be delayed until the last one, so all nodes will shut down together.`
+    const sentence = `Cluster ${cluster} would lose quorum without ${formatList(stageNodes)} in stage ${name} (${votes.remaining} of ${votes.required} required votes), and HA cannot be disarmed: ${asClause(ha.why ?? 'no method is available')}. That stage will be delayed until the last one, so all nodes will shut down together.`
     return [{ code: 'ha-stays-armed', subject: cluster, sentence, grave: true }]
   }
   return []
@@ -98,7 +103,7 @@ function hostRisks(
   if (runsWatchdog(state, { host })) {
     const sentence = `${host} runs the watchdog, so it will shut down last. Only its firmware can start it again, and only after a power cut. Configure the primary upsmon to turn off the UPS after the shutdown (POWERDOWNFLAG), and set the firmware to boot when power returns.`
     risks.push({ code: 'carries-us', subject: host, sentence, grave: false })
-  } else if (restartMethod?.by === 'nothing') {
+  } else if (restartMethod?.kind === 'nothing') {
     risks.push({
       code: 'no-way-up',
       subject: host,
@@ -146,9 +151,9 @@ export function computeRestartMethods(
       fed: hostPlan,
       by: independentStartMethod(hostPlan, hosts, runsHere(hostPlan.host)),
     }))
-    for (const { fed: hostPlan, by } of independentMethods) {
-      if (by === undefined) continue
-      found.set(hostPlan.host, { by })
+    for (const { fed: hostPlan, by: kind } of independentMethods) {
+      if (kind === undefined) continue
+      found.set(hostPlan.host, { kind })
       runningHosts.add(hostPlan.host)
     }
     const peerWakeMethods = independentMethods
@@ -156,7 +161,7 @@ export function computeRestartMethods(
       .map(({ fed: hostPlan }) => [hostPlan.host, wakeByPeerMethod(hostPlan, sites, runningHosts)] as const)
     for (const [host, restartMethod] of peerWakeMethods) {
       found.set(host, restartMethod)
-      if (restartMethod.by === 'node') runningHosts.add(host)
+      if (restartMethod.kind === 'node') runningHosts.add(host)
     }
   }
   return found
@@ -178,7 +183,7 @@ function wakeByPeerMethod(
   sites: readonly WakeOnLanCluster[],
   runningHosts: ReadonlySet<string>,
 ): RestartMethod {
-  const noMethod = (sentence: string): RestartMethod => ({ by: 'nothing', sentence, remedy: NO_START_METHOD_REMEDY })
+  const noMethod = (sentence: string): RestartMethod => ({ kind: 'nothing', sentence, remedy: NO_START_METHOD_REMEDY })
   if (!startBy.includes('wake')) {
     return noMethod(
       `${host} can only be started by its firmware, and only if it loses power. It will stay off if mains returns before the battery is empty.`,
@@ -197,7 +202,7 @@ function wakeByPeerMethod(
   const hasRunningPeer = site.nodes.some(
     (node) => node !== hostNode && runningHosts.has(node.host ?? `node ${node.node}`),
   )
-  if (hasRunningPeer) return { by: 'node' }
+  if (hasRunningPeer) return { kind: 'node' }
   return noMethod(
     `${host} cannot be started by Wake-on-LAN: no other node of its cluster would be running to send the packet.`,
   )

@@ -49,12 +49,12 @@ function runStage(edit: OutageEditor, index: number): void {
   if (stage === undefined || !mayStageBegin(edit, index)) return
   const due = edit
     .hosts()
-    .map((host) => ({ host, due: stageDueReasonForHost(edit, host, index) }))
-    .filter((entry): entry is { host: HostProgress; due: DueReason } => entry.due !== undefined)
+    .map((host) => ({ host, dueReason: stageDueReasonForHost(edit, host, index) }))
+    .filter((entry): entry is { host: HostProgress; dueReason: DueReason } => entry.dueReason !== undefined)
   const dueStageHosts = due.filter(({ host }) => host.stage === index && host.step === 'running')
   const isShedding = stage.plan.shedTags.length > 0 && due.length > 0 && stage.begunAt === undefined
   if (dueStageHosts.length === 0 && !isShedding) return
-  const dueReason = dueStageHosts[0]?.due ?? due[0]?.due
+  const dueReason = dueStageHosts[0]?.dueReason ?? due[0]?.dueReason
   if (dueReason !== undefined && stage.begunAt === undefined) {
     // A plan that began in dry-run mode still steps through its stages, so that they are reported.
     const holds = edit.outage.dryRun ? [] : listActiveHolds(edit.state, 'power-stage', {}, edit.now, ['dry-run'])

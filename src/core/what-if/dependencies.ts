@@ -9,7 +9,7 @@ import type { PredictionLine, WhatIfInput } from './types.ts'
 /** The failed host or one of its guests. `isRestartedByHa` is set for a guest that HA restarts on another node. */
 export type FailedMachine = Server & { readonly title: string; readonly id?: string; readonly isRestartedByHa: boolean }
 
-const ROLE_DESCRIPTIONS: Readonly<Record<AlertingDependency['what'], (name: string) => string>> = {
+const ROLE_DESCRIPTIONS: Readonly<Record<AlertingDependency['kind'], (name: string) => string>> = {
   'name-server': () => 'is this watchdog’s name server',
   gateway: () => 'is this watchdog’s gateway',
   'power-device': (name) => `runs the power device ${name}`,
@@ -28,21 +28,21 @@ export function describeDependencies(
   const findOwner = ({ addresses }: AlertingDependency) =>
     failedMachines.find((machine) => addresses.some((address) => machine.addresses.includes(address)))
   const statements = relied.flatMap((dependency): PredictionLine[] => {
-    const { what, name } = dependency
+    const { kind, name } = dependency
     const owner = findOwner(dependency)
     if (owner === undefined) return []
     const hasSpare =
-      what === 'name-server' && relied.some((other) => other.what === what && findOwner(other) === undefined)
+      kind === 'name-server' && relied.some((other) => other.kind === kind && findOwner(other) === undefined)
     const suffix = owner.isRestartedByHa
       ? ', and would be unavailable until HA restarts it'
       : hasSpare
         ? ', but another one is available'
         : ''
-    const sentence = `${owner.title} ${ROLE_DESCRIPTIONS[what](name)}${suffix}.`
+    const sentence = `${owner.title} ${ROLE_DESCRIPTIONS[kind](name)}${suffix}.`
     if (suffix !== '') return [{ topic: 'watchdog', severity: 'info', sentence }]
     return [{ topic: 'watchdog', severity: 'warning', sentence, brief: 'the watchdog depends on it' }]
   })
-  const lostChannels = relied.filter((other) => other.what === 'channel' && findOwner(other)?.isRestartedByHa === false)
+  const lostChannels = relied.filter((other) => other.kind === 'channel' && findOwner(other)?.isRestartedByHa === false)
   if (channels.length > 0 && channels.every((channel) => lostChannels.some(({ name }) => name === channel))) {
     const sentence = 'No notification channel would be available, so no alerts would be sent.'
     statements.push({ topic: 'watchdog', severity: 'critical', sentence, brief: 'no alerts are sent' })
@@ -61,7 +61,7 @@ function describeWatchdogFailure(
     return buildLine('info', '. Another instance would take over as long as etcd keeps quorum')
   if (isRestartedByHa) return buildLine('info', ', and would be unavailable until HA restarts it')
   const brief = 'the watchdog stops'
-  if (path.heartbeats.length > 0 || path.relay)
+  if (path.heartbeats.length > 0 || path.hasRelay)
     return buildLine('warning', ' and would stop. Its heartbeat or relay would report the outage', brief)
   return buildLine('critical', ' and would stop, so you would get no alerts', brief)
 }

@@ -20,7 +20,7 @@ import type { PredictionLine, RecoveryPrediction, WhatIfCluster, WhatIfInput } f
 /** A hypothetical host failure, including everything that is unavailable while the host is down. */
 export type SimulatedFailure = {
   readonly host: HostPolicy
-  readonly place?: { readonly cluster: WhatIfCluster; readonly node: string; readonly keepsQuorum: boolean }
+  readonly membership?: { readonly cluster: WhatIfCluster; readonly node: string; readonly keepsQuorum: boolean }
   readonly isLost: (address: string) => boolean
   /** Whether the watchdog runs in a guest of the host, and HA restarts that guest on another node. */
   readonly relocatesWatchdog: boolean
@@ -74,8 +74,8 @@ function simulateFailure({ state, now, path }: WhatIfInput, failure: SimulatedFa
     (other) => other === host || (other.address !== host.address && isLost(other.address)),
   )
   for (const other of failedHosts) markDown(draft, other)
-  for (const { what, name, addresses } of path.relied) {
-    const device = what === 'power-device' ? state.devicesNow[name] : undefined
+  for (const { kind, name, addresses } of path.relied) {
+    const device = kind === 'power-device' ? state.devicesNow[name] : undefined
     if (device === undefined || !addresses.some(isLost)) continue
     const lastError = { code: 'unreachable', sentence: `it would fail together with ${host.name}` }
     draft.put('devicesNow', name, { ...device, reachable: false, lastError })
@@ -139,13 +139,13 @@ function markDown(draft: Draft, { name, channels, rescueWaitMs = 0 }: HostPolicy
 }
 
 /** Replaces the nodes' reports with what they would report after the host has failed. */
-function removeFromCluster(draft: Draft, { host, place, relocatesWatchdog }: SimulatedFailure): void {
+function removeFromCluster(draft: Draft, { host, membership, relocatesWatchdog }: SimulatedFailure): void {
   const feeds = getClusterFeeds(draft.state)
   const before = feeds.peers[host.cluster]
-  if (place === undefined || before === undefined) return
-  const { views, model } = place.cluster
+  if (membership === undefined || before === undefined) return
+  const { views, model } = membership.cluster
   const hosts = before.nodes.map((name) => ({ name, address: '', node: before.nodeNames?.[name] ?? name }))
-  const rest = viewsAfterNodeFailure(views, place.node, place.keepsQuorum)
+  const rest = viewsAfterNodeFailure(views, membership.node, membership.keepsQuorum)
   const after = buildPeerView(rest, hosts, [], draft.now, { pollMs: model.pollMs })
   const view = {
     ...before,

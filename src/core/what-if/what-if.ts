@@ -50,7 +50,8 @@ export function predictHostFailure(input: WhatIfInput, host: HostPolicy): WhatIf
   )
   const failure: SimulatedFailure = {
     host,
-    place: cluster && node !== undefined ? { cluster, node, keepsQuorum: prediction?.quorum !== 'lost' } : undefined,
+    membership:
+      cluster && node !== undefined ? { cluster, node, keepsQuorum: prediction?.quorum !== 'lost' } : undefined,
     isLost: (address) => lostAddresses.has(address),
     relocatesWatchdog: watchdogMachine?.isRestartedByHa === true,
   }

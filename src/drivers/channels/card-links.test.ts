@@ -9,7 +9,7 @@ import { sampleAlert, sampleMessage } from './testing/sample-message.ts'
 
 const CARD = 'https://dog.example.org/#/alerts/7'
 const message = sampleMessage({ alerts: [sampleAlert({ pageUrl: CARD })] })
-const layout = { message, plain: false, mention: [] }
+const layout = { message, isPlainText: false, mention: [] }
 const mail = async () => String(await composeMail(message, { from: 'a@example.org', to: ['b@example.org'] }, true))
 
 test.each<[string, () => unknown, string]>([
@@ -20,7 +20,7 @@ test.each<[string, () => unknown, string]>([
   ['a webhook or command', () => JSON.parse(serializePayload(message)), `"pageUrl":"${CARD}"`],
   [
     'Alertmanager',
-    () => toPostableAlerts(message, { nowMs: message.createdMs, firingTtlMs: 1, plain: false }),
+    () => toPostableAlerts(message, { nowMs: message.createdMs, firingTtlMs: 1, isMinimal: false }),
     `"generatorURL":"${CARD}"`,
   ],
 ])('a notification by %s links to the card of its alert', async (_, render, link) => {

@@ -20,7 +20,7 @@ describe('an address', () => {
 
   it('a value that is not a web URL stays text', () => {
     const alert = sampleAlert({ runbookUrl: 'see wiki', link: 'https://example.org/graph' })
-    expect(alertLinks(alert)).toEqual([{ word: 'Source', address: 'https://example.org/graph' }])
+    expect(alertLinks(alert)).toEqual([{ label: 'Source', address: 'https://example.org/graph' }])
     const lines = linesWithoutLinks(alert, sampleMessage())
     expect(lines).toContain('Runbook: see wiki')
     expect(lines.join()).not.toContain('graph')

@@ -4,13 +4,13 @@ import { alertLines } from './format.ts'
 const MAX_URL_LENGTH = 400
 
 /** Returns the alert's URLs that can be shown as links, each with a label. */
-export function alertLinks(alert: MessageAlert): { readonly word: string; readonly address: string }[] {
+export function alertLinks(alert: MessageAlert): { readonly label: string; readonly address: string }[] {
   const found = [
     { word: 'Open', address: safeWebUrl(alert.pageUrl) },
     { word: 'Runbook', address: safeWebUrl(alert.runbookUrl) },
     { word: 'Source', address: safeWebUrl(alert.link) },
   ]
-  return found.flatMap(({ word, address }) => (address === undefined ? [] : [{ word, address }]))
+  return found.flatMap(({ word: label, address }) => (address === undefined ? [] : [{ label, address }]))
 }
 
 /**

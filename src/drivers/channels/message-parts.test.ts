@@ -14,9 +14,9 @@ import {
 import { sendFailure } from './outcome.ts'
 
 const PARTS = [
-  { alerts: 2, body: 'a' },
-  { alerts: 1, body: 'b' },
-  { alerts: 3, body: 'c' },
+  { alertCount: 2, body: 'a' },
+  { alertCount: 1, body: 'b' },
+  { alertCount: 3, body: 'c' },
 ]
 const signal = new AbortController().signal
 
@@ -51,7 +51,7 @@ describe('sending in parts', () => {
       way(),
     )
     expect(end.progress).toEqual({ alerts: 2, ids: ['a'] })
-    const stopped = failureWithProgress(end.stopped!, end.progress)
+    const stopped = failureWithProgress(end.failure!, end.progress)
     const before = readProgress(stopped.progress)
     expect(before).toEqual(end.progress)
     const indexes: number[] = []
@@ -85,10 +85,10 @@ describe('sending in parts', () => {
     const end = await sendParts(PARTS, NO_PROGRESS, post(1234.5), way())
     expect(end).toMatchObject({
       progress: { alerts: 2 },
-      stopped: { code: 'rate-limited', retryAdvice: 'later', retryAfterMs: 1235, mayHaveArrived: false },
+      failure: { code: 'rate-limited', retryAdvice: 'later', retryAfterMs: 1235, mayHaveArrived: false },
     })
     // There is no wait after the last part.
-    expect((await sendParts(PARTS.slice(2), NO_PROGRESS, post(99_999), way())).stopped).toBeUndefined()
+    expect((await sendParts(PARTS.slice(2), NO_PROGRESS, post(99_999), way())).failure).toBeUndefined()
   })
 
   it('no further post starts after the time limit or an abort', async () => {
@@ -98,16 +98,16 @@ describe('sending in parts', () => {
       return { ok: true, id: body } as const
     }
     const end = await sendParts(PARTS, NO_PROGRESS, slow, way({ now: () => now }))
-    expect(end).toMatchObject({ progress: { alerts: 2 }, stopped: { code: 'timeout', retryAfterMs: 0 } })
+    expect(end).toMatchObject({ progress: { alerts: 2 }, failure: { code: 'timeout', retryAfterMs: 0 } })
     const abort = new AbortController()
     const aborting = async (body: string) => {
       abort.abort()
       return { ok: true, id: body, rateLimitWaitMs: body === 'b' ? 900 : 0 } as const
     }
     const given = await sendParts(PARTS, NO_PROGRESS, aborting, way({ signal: abort.signal }))
-    expect(given).toMatchObject({ progress: { alerts: 2 }, stopped: { code: 'aborted' } })
+    expect(given).toMatchObject({ progress: { alerts: 2 }, failure: { code: 'aborted' } })
     const resting = await sendParts(PARTS.slice(1), NO_PROGRESS, aborting, way({ signal: abort.signal }))
-    expect(resting).toMatchObject({ progress: { alerts: 1 }, stopped: { code: 'aborted' } })
+    expect(resting).toMatchObject({ progress: { alerts: 1 }, failure: { code: 'aborted' } })
   })
 })
 

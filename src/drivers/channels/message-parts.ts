@@ -8,7 +8,7 @@ import { sendFailure } from './outcome.ts'
  * One post of a message that is split into several posts. Each post holds whole alerts in order, so a retry can resume
  * from the number of alerts already sent, with or without formatting.
  */
-export type MessagePart<Body> = { readonly alerts: number; readonly body: Body }
+export type MessagePart<Body> = { readonly alertCount: number; readonly body: Body }
 
 /** The number of alerts that have been sent, and the ID of each post in order. */
 export type Progress = { readonly alerts: number; readonly ids: readonly string[] }
@@ -42,19 +42,19 @@ export async function sendParts<Body>(
   initialProgress: Progress,
   post: (body: Body, index: number) => Promise<PostResult>,
   { timeLimitMs, signal, now }: SendPartsOptions,
-): Promise<{ readonly progress: Progress; readonly stopped?: PostFailure }> {
+): Promise<{ readonly progress: Progress; readonly failure?: PostFailure }> {
   const startedAt = now()
   let progress = initialProgress
   let restMs = 0
   for (const part of parts) {
     if (progress !== initialProgress) {
-      const stopped =
+      const failure =
         (await waitForRateLimit(restMs, signal)) ?? (now() - startedAt > timeLimitMs ? slowServiceFailure() : undefined)
-      if (stopped !== undefined) return { progress, stopped }
+      if (failure !== undefined) return { progress, failure }
     }
     const result = await post(part.body, progress.ids.length)
-    if (!result.ok) return { progress, stopped: result }
-    progress = { alerts: progress.alerts + part.alerts, ids: [...progress.ids, result.id] }
+    if (!result.ok) return { progress, failure: result }
+    progress = { alerts: progress.alerts + part.alertCount, ids: [...progress.ids, result.id] }
     restMs = result.rateLimitWaitMs ?? 0
   }
   return { progress }

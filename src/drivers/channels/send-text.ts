@@ -15,11 +15,11 @@ export async function sendText(
   let currentProgress = readProgress(progress)
   if (!isAllSent(currentProgress, message.alerts.length)) {
     const parts = splitIntoTextParts(message, limits, currentProgress.alerts).map((part) => ({
-      alerts: part.alerts.length,
+      alertCount: part.alerts.length,
       body: part,
     }))
     const result = await sendParts(parts, currentProgress, post, { ...options, now: () => performance.now() })
-    if (result.stopped !== undefined) return failureWithProgress(result.stopped, result.progress)
+    if (result.failure !== undefined) return failureWithProgress(result.failure, result.progress)
     currentProgress = result.progress
   }
   return { ok: true, ref: currentProgress.ids.at(-1) }

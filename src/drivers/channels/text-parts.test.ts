@@ -4,11 +4,11 @@ import { hostileMessage, missingAlertIndexes } from './testing/hostile-message.t
 import { sampleAlert, sampleMessage } from './testing/sample-message.ts'
 import { splitIntoTextParts, type TextLimits } from './text-parts.ts'
 
-const characters: TextLimits = { maxTitle: 100, maxText: 1000, size: (text) => text.length }
+const characters: TextLimits = { maxTitle: 100, maxText: 1000, measure: (text) => text.length }
 const bytes: TextLimits = {
   maxTitle: 250,
   maxText: 4096,
-  size: (text) => Buffer.byteLength(JSON.stringify(text)) - 2,
+  measure: (text) => Buffer.byteLength(JSON.stringify(text)) - 2,
 }
 
 const many = (count: number, description = 'No probe has answered.') =>
@@ -34,8 +34,8 @@ describe('text parts', () => {
           '',
           '— watchdog',
         ].join('\n'),
-        first: 0,
-        next: 1,
+        startIndex: 0,
+        endIndex: 1,
       },
     ])
   })
@@ -47,7 +47,7 @@ describe('text parts', () => {
 
   it('a post without alerts still names the sender', () => {
     expect(splitIntoTextParts(sampleMessage({ alerts: [], title: 'a test' }), characters)).toEqual([
-      { title: '🔥 CRITICAL a test', text: '— watchdog', first: 0, next: 0, alerts: [] },
+      { title: '🔥 CRITICAL a test', text: '— watchdog', startIndex: 0, endIndex: 0, alerts: [] },
     ])
   })
 
@@ -80,8 +80,8 @@ describe('text parts', () => {
       fc.property(hostileMessage, (message) => {
         const parts = splitIntoTextParts(message, limits)
         for (const { title, text } of parts) {
-          expect(limits.size(title)).toBeLessThanOrEqual(limits.maxTitle)
-          expect(limits.size(text)).toBeLessThanOrEqual(limits.maxText)
+          expect(limits.measure(title)).toBeLessThanOrEqual(limits.maxTitle)
+          expect(limits.measure(text)).toBeLessThanOrEqual(limits.maxText)
           expect(text.trim()).not.toBe('')
           expect(title).not.toMatch(/[\r\n]/)
           expect(title.isWellFormed() && text.isWellFormed()).toBe(true)
@@ -92,8 +92,11 @@ describe('text parts', () => {
             message,
           ),
         ).toEqual([])
-        expect(parts.map(({ first }) => first)).toEqual([0, ...parts.slice(0, -1).map(({ next }) => next)])
-        expect(parts.at(-1)?.next).toBe(message.alerts.length)
+        expect(parts.map(({ startIndex }) => startIndex)).toEqual([
+          0,
+          ...parts.slice(0, -1).map(({ endIndex }) => endIndex),
+        ])
+        expect(parts.at(-1)?.endIndex).toBe(message.alerts.length)
       }),
       { numRuns: 150, interruptAfterTimeLimit: 30_000 },
     )
@@ -104,7 +107,7 @@ describe('text parts', () => {
       fc.property(hostileMessage, (message) => {
         const [first, ...rest] = splitIntoTextParts(message, characters)
         if (first !== undefined && rest.length > 0)
-          expect(splitIntoTextParts(message, characters, first.next)).toEqual(rest)
+          expect(splitIntoTextParts(message, characters, first.endIndex)).toEqual(rest)
       }),
       { numRuns: 100, interruptAfterTimeLimit: 30_000 },
     )

@@ -9,15 +9,15 @@ import { alertLines, oneLine, severityLabel, titleContainsSummary, titleLine } f
 export type TextLimits = {
   readonly maxTitle: number
   readonly maxText: number
-  size(text: string): number
+  measure(text: string): number
 }
 
 /** One post, which holds the message's alerts from `first` (inclusive) to `next` (exclusive). */
 export type TextPart = {
   readonly title: string
   readonly text: string
-  readonly first: number
-  readonly next: number
+  readonly startIndex: number
+  readonly endIndex: number
   readonly alerts: readonly MessageAlert[]
 }
 
@@ -35,25 +35,27 @@ const PARAGRAPH_SEPARATOR = '\n\n'
  * post yields the same remaining posts.
  */
 export function splitIntoTextParts(message: Message, limits: TextLimits, startIndex = 0): readonly TextPart[] {
-  const { size, maxText } = limits
-  const footer = truncateToSize(oneLine(`— ${message.sender}`), Math.floor(maxText / 8), size)
-  const delayNote = truncateToSize(oneLine(message.late ?? ''), Math.floor(maxText / 4), size)
-  const availableSize = maxText - size(footer) - size(PARAGRAPH_SEPARATOR)
-  const blocks = renderAlertBlocks(message, availableSize - size(delayNote) - size(PARAGRAPH_SEPARATOR), size).slice(
-    startIndex,
-  )
+  const { measure, maxText } = limits
+  const footer = truncateToSize(oneLine(`— ${message.sender}`), Math.floor(maxText / 8), measure)
+  const delayNote = truncateToSize(oneLine(message.late ?? ''), Math.floor(maxText / 4), measure)
+  const availableSize = maxText - measure(footer) - measure(PARAGRAPH_SEPARATOR)
+  const blocks = renderAlertBlocks(
+    message,
+    availableSize - measure(delayNote) - measure(PARAGRAPH_SEPARATOR),
+    measure,
+  ).slice(startIndex)
   const parts: TextPart[] = []
   let first = startIndex
   let texts = delayNote === '' || startIndex > 0 ? [] : [delayNote]
-  const flushPart = (next: number) => {
-    const alerts = message.alerts.slice(first, next)
+  const flushPart = (endIndex: number) => {
+    const alerts = message.alerts.slice(first, endIndex)
     const text = [...texts, footer].join(PARAGRAPH_SEPARATOR)
-    parts.push({ title: formatPartTitle(message, first, next, limits), text, first, next, alerts })
+    parts.push({ title: formatPartTitle(message, first, endIndex, limits), text, startIndex: first, endIndex, alerts })
     texts = []
-    first = next
+    first = endIndex
   }
   for (const [index, block] of blocks.entries()) {
-    if (first < startIndex + index && size([...texts, block].join(PARAGRAPH_SEPARATOR)) > availableSize)
+    if (first < startIndex + index && measure([...texts, block].join(PARAGRAPH_SEPARATOR)) > availableSize)
       flushPart(startIndex + index)
     texts.push(block)
   }
@@ -62,7 +64,7 @@ export function splitIntoTextParts(message: Message, limits: TextLimits, startIn
 }
 
 /** Renders each alert as a block of lines that fits in one post. */
-function renderAlertBlocks(message: Message, availableSize: number, size: TextLimits['size']): string[] {
+function renderAlertBlocks(message: Message, availableSize: number, size: TextLimits['measure']): string[] {
   const blocks = message.alerts.map((alert) => renderAlertLines(alert, message))
   const total = blocks.reduce((sum, lines) => sum + size(lines.join('\n')) + size(PARAGRAPH_SEPARATOR), 0)
   const share = Math.floor((availableSize * TARGET_POST_COUNT) / Math.max(1, blocks.length)) - size(PARAGRAPH_SEPARATOR)
@@ -70,7 +72,7 @@ function renderAlertBlocks(message: Message, availableSize: number, size: TextLi
   return blocks.map((lines) => fitLines(lines, max, size))
 }
 
-function fitLines(lines: readonly string[], max: number, size: TextLimits['size']): string {
+function fitLines(lines: readonly string[], max: number, size: TextLimits['measure']): string {
   let text = ''
   for (const line of lines) {
     const candidate = text === '' ? line : `${text}\n${line}`
@@ -88,12 +90,12 @@ function renderAlertLines(alert: MessageAlert, message: Message): string[] {
   return titleContainsSummary(message) ? lines : [oneLine(`${severityLabel(alert)} ${alert.summary}`), ...lines]
 }
 
-function formatPartTitle(message: Message, first: number, next: number, { maxTitle, size }: TextLimits): string {
+function formatPartTitle(message: Message, first: number, next: number, { maxTitle, measure }: TextLimits): string {
   const alertCount = message.alerts.length
   const rangeSuffix = first === 0 && next === alertCount ? '' : ` (${first + 1}–${next} of ${alertCount})`
-  return `${truncateToSize(titleLine(message), maxTitle - size(rangeSuffix), size)}${rangeSuffix}`
+  return `${truncateToSize(titleLine(message), maxTitle - measure(rangeSuffix), measure)}${rangeSuffix}`
 }
 
-function truncateToSize(text: string, max: number, size: TextLimits['size']): string {
+function truncateToSize(text: string, max: number, size: TextLimits['measure']): string {
   return escapeAndTruncate(text, max, noEscape, size)
 }

@@ -6,7 +6,7 @@ import type { HeartbeatReport } from '../../ports/heartbeat.ts'
 import { deadMansSnitchDriver, schema } from './dead-mans-snitch.ts'
 
 const never = new AbortController().signal
-const HEALTHY: HeartbeatReport = { well: true, reasons: [], sender: 'pve-watch' }
+const HEALTHY: HeartbeatReport = { isHealthy: true, reasons: [], sender: 'pve-watch' }
 
 let server: ChannelServer
 let checkIns: LabCheckIn[]
@@ -25,9 +25,9 @@ const snitch = (token = 'c2354d53d2') =>
   })
 
 test('a snitch check-in carries a non-zero exit status when the watchdog is unhealthy', async () => {
-  expect(await (await snitch()).beat(HEALTHY, never)).toEqual({ ok: true })
+  expect(await (await snitch()).send(HEALTHY, never)).toEqual({ ok: true })
   const reasons = ['The outbox is stuck.', 'x'.repeat(1_000)]
-  expect(await (await snitch()).beat({ ...HEALTHY, well: false, reasons }, never)).toEqual({ ok: true })
+  expect(await (await snitch()).send({ ...HEALTHY, isHealthy: false, reasons }, never)).toEqual({ ok: true })
   expect(checkIns).toEqual([
     { ok: true, message: 'pve-watch: healthy' },
     { ok: false, message: expect.stringMatching(/^pve-watch: The outbox is stuck\. x+…$/) },
@@ -37,17 +37,17 @@ test('a snitch check-in carries a non-zero exit status when the watchdog is unhe
 })
 
 test('an unknown snitch token is explained, and a token cannot alter the URL', async () => {
-  expect(await (await snitch('other')).beat(HEALTHY, never)).toMatchObject({
+  expect(await (await snitch('other')).send(HEALTHY, never)).toMatchObject({
     code: 'not-found',
     sentence: expect.stringMatching(/no snitch/),
   })
-  await (await snitch('../x?y#z')).beat(HEALTHY, never)
+  await (await snitch('../x?y#z')).send(HEALTHY, never)
   expect(server.requests.at(-1)?.path).toBe('/..%2Fx%3Fy%23z')
 })
 
 test('a snitch heartbeat passes on the retry delay that the service requests', async () => {
   server.mode = 'ratelimit'
-  expect(await (await snitch()).beat(HEALTHY, never)).toMatchObject({ code: 'rate-limited', retryAfterMs: 30_000 })
+  expect(await (await snitch()).send(HEALTHY, never)).toMatchObject({ code: 'rate-limited', retryAfterMs: 30_000 })
 })
 
 test('the snitch server defaults to nosnch.in', () => {

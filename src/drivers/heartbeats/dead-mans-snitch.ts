@@ -54,7 +54,7 @@ class DeadMansSnitch implements HeartbeatSender {
     this.#call = call
   }
 
-  beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
+  send(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
     return catchMissingSecret(async () => {
       const { base, token, timeout, tls } = this.#settings
       const server = parseSecretUrl(base)
@@ -62,7 +62,7 @@ class DeadMansSnitch implements HeartbeatSender {
         return heartbeatFailure('bad-address', 'the configured URL does not begin with https:// or http://')
       const url = appendPath(server, token.reveal())
       url.searchParams.set('m', truncateUtf8(formatHeartbeatLine(report), MAX_MESSAGE_BYTES))
-      url.searchParams.set('s', report.well ? '0' : '1')
+      url.searchParams.set('s', report.isHealthy ? '0' : '1')
       const response = await this.#call({
         url: url.href,
         timeoutMs: timeout,

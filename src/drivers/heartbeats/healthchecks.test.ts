@@ -13,8 +13,8 @@ const UUID = '5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278'
 const RUN = '11111111-2222-4333-8444-555555555555'
 const KEY = 'fqOOd6-F4MMNuCEnzTU01w'
 const never = new AbortController().signal
-const HEALTHY: HeartbeatReport = { well: true, reasons: [], sender: 'pve-watch' }
-const unhealthy = (...reasons: string[]): HeartbeatReport => ({ ...HEALTHY, well: false, reasons })
+const HEALTHY: HeartbeatReport = { isHealthy: true, reasons: [], sender: 'pve-watch' }
+const unhealthy = (...reasons: string[]): HeartbeatReport => ({ ...HEALTHY, isHealthy: false, reasons })
 
 let server: ChannelServer
 let manners: HealthchecksEmulator
@@ -55,12 +55,12 @@ const bySlug = (slug: string, more: Record<string, unknown> = {}, key = KEY) =>
 describe('a check', () => {
   test('Healthchecks receives a success ping when healthy and the reasons when unhealthy', async () => {
     const outside = await byUuid()
-    expect(await outside.beat(HEALTHY, never)).toEqual({ ok: true })
+    expect(await outside.send(HEALTHY, never)).toEqual({ ok: true })
     expect(check).toMatchObject({
       status: 'up',
       pings: [{ action: 'success', body: 'pve-watch: healthy' }],
     })
-    expect(await outside.beat(unhealthy('The outbox\nis stuck.', 'No drill arrived.'), never)).toEqual({ ok: true })
+    expect(await outside.send(unhealthy('The outbox\nis stuck.', 'No drill arrived.'), never)).toEqual({ ok: true })
     expect(check).toMatchObject({ status: 'down' })
     expect(check.pings.at(-1)).toMatchObject({
       action: 'fail',
@@ -72,19 +72,19 @@ describe('a check', () => {
     const outside = await byUuid()
     expect(await outside.start?.(HEALTHY, never)).toEqual({ ok: true })
     expect(check).toMatchObject({ status: 'new', activeRunId: '' })
-    await outside.beat(HEALTHY, never)
+    await outside.send(HEALTHY, never)
     expect(check.activeRunId).toBeUndefined()
     // An older version started this run and was then killed.
     check.activeRunId = RUN
-    await outside.beat(HEALTHY, never)
+    await outside.send(HEALTHY, never)
     expect(check.activeRunId).toBeUndefined()
   })
 
   test('a check is pinged by its slug and created on the first ping if configured', async () => {
-    expect(await (await bySlug('watchdog')).beat(HEALTHY, never)).toEqual({ ok: true })
+    expect(await (await bySlug('watchdog')).send(HEALTHY, never)).toEqual({ ok: true })
     expect(check.status).toBe('up')
-    expect(await (await bySlug('new-one', { create: true })).beat(HEALTHY, never)).toEqual({ ok: true })
-    expect(await (await bySlug('new-one', { create: true })).beat(unhealthy('x'), never)).toEqual({ ok: true })
+    expect(await (await bySlug('new-one', { create: true })).send(HEALTHY, never)).toEqual({ ok: true })
+    expect(await (await bySlug('new-one', { create: true })).send(unhealthy('x'), never)).toEqual({ ok: true })
     expect(manners.checks.map(({ slug, status }) => [slug, status])).toEqual([
       ['watchdog', 'up'],
       ['new-one', 'down'],
@@ -96,7 +96,7 @@ describe('a check', () => {
       ...schema.parse({ url: { env: 'UNUSED' } }),
       url: new InMemorySecret(`${server.url}/${KEY}/made/?create=1\n`),
     })
-    expect(await outside.beat(unhealthy('x'), never)).toEqual({ ok: true })
+    expect(await outside.send(unhealthy('x'), never)).toEqual({ ok: true })
     expect(server.requests.at(-1)?.path).toBe(`/${KEY}/made/fail`)
     expect(server.requests.at(-1)?.query.get('create')).toBe('1')
   })
@@ -108,20 +108,20 @@ describe('the body', () => {
 
   test('the ping body is cut at a character boundary to 10 kB or to the limit that the server announces', async () => {
     const outside = await byUuid()
-    await outside.beat(long, never)
+    await outside.send(long, never)
     expect(sentBytes()).toBeLessThanOrEqual(10_000)
     expect(sentBytes()).toBeGreaterThan(9_900)
     expect(server.requests.at(-1)?.text.endsWith('…')).toBe(true)
     expect(server.requests.at(-1)?.text).not.toContain('\uFFFD')
     await reopen({ bodyLimit: 500 })
     const elsewhere = await byUuid()
-    await elsewhere.beat(HEALTHY, never)
-    await elsewhere.beat(long, never)
+    await elsewhere.send(HEALTHY, never)
+    await elsewhere.send(long, never)
     expect(sentBytes()).toBeLessThanOrEqual(500)
     await reopen({ bodyLimit: 100_000 })
     const hosted = await byUuid()
-    await hosted.beat(HEALTHY, never)
-    await hosted.beat(long, never)
+    await hosted.send(HEALTHY, never)
+    await hosted.send(long, never)
     expect(sentBytes()).toBeGreaterThan(50_000)
     expect(sentBytes()).toBeLessThanOrEqual(100_000)
   })
@@ -129,13 +129,13 @@ describe('the body', () => {
   test('the ping body keeps the default limit if the server announces none or an invalid one', async () => {
     await reopen({ bodyLimit: undefined })
     const outside = await byUuid()
-    await outside.beat(HEALTHY, never)
-    await outside.beat(long, never)
+    await outside.send(HEALTHY, never)
+    await outside.send(long, never)
     expect(sentBytes()).toBeLessThanOrEqual(10_000)
     await reopen({ bodyLimit: 0 })
     const none = await byUuid()
-    await none.beat(HEALTHY, never)
-    await none.beat(long, never)
+    await none.send(HEALTHY, never)
+    await none.send(long, never)
     expect(sentBytes()).toBe(0)
   })
 })
@@ -150,30 +150,30 @@ describe('rejected pings', () => {
     'a ping that does not count is reported with a remedy (server responds OK anyway: %s)',
     async (returnsOkOnError, status) => {
       await reopen({ returnsOkOnError })
-      expect(await (await byUuid(unknown)).beat(HEALTHY, never)).toEqual({
+      expect(await (await byUuid(unknown)).send(HEALTHY, never)).toEqual({
         ok: false,
         code: 'not-found',
         sentence: `Healthchecks has no check with this address (${status}): copy the check’s ping URL again`,
       })
-      expect(await (await bySlug('nobody')).beat(HEALTHY, never)).toEqual({
+      expect(await (await bySlug('nobody')).send(HEALTHY, never)).toEqual({
         ok: false,
         code: 'not-found',
         sentence: `Healthchecks has no check with this ping key and slug (${status}): create the check, or set \`create: true\``,
       })
       const outside = await byUuid()
-      for (let ping = 0; ping < 5; ping += 1) expect(await outside.beat(HEALTHY, never)).toEqual({ ok: true })
-      expect(await outside.beat(HEALTHY, never)).toMatchObject({
+      for (let ping = 0; ping < 5; ping += 1) expect(await outside.send(HEALTHY, never)).toEqual({ ok: true })
+      expect(await outside.send(HEALTHY, never)).toMatchObject({
         code: 'rate-limited',
         sentence: expect.stringMatching(/at most 5 pings/),
       })
       nowMs += 60_000
-      expect(await outside.beat(HEALTHY, never)).toEqual({ ok: true })
+      expect(await outside.send(HEALTHY, never)).toEqual({ ok: true })
     },
   )
 
   test('a slug that several checks share is reported as ambiguous', async () => {
     manners.addCheck(unknown, 'watchdog')
-    const outcome = await (await bySlug('watchdog')).beat(HEALTHY, never)
+    const outcome = await (await bySlug('watchdog')).send(HEALTHY, never)
     expect(outcome).toMatchObject({
       code: 'ambiguous',
       sentence: expect.stringMatching(/several checks .* have this slug \(409\)/),
@@ -182,17 +182,17 @@ describe('rejected pings', () => {
   })
 
   test('an invalid ping URL or one that leads to another service is reported', async () => {
-    expect(await (await byUuid('not-a-uuid')).beat(HEALTHY, never)).toMatchObject({
+    expect(await (await byUuid('not-a-uuid')).send(HEALTHY, never)).toMatchObject({
       code: 'rejected',
       sentence: expect.stringMatching(/\(400\)/),
     })
     server.mode = 'garbage'
-    expect(await (await byUuid()).beat(HEALTHY, never)).toMatchObject({
+    expect(await (await byUuid()).send(HEALTHY, never)).toMatchObject({
       code: 'malformed-answer',
       sentence: expect.stringMatching(/^the response \(HTTP 200\) is not from Healthchecks/),
     })
     server.mode = 'error'
-    expect(await (await byUuid()).beat(HEALTHY, never)).toEqual({
+    expect(await (await byUuid()).send(HEALTHY, never)).toEqual({
       ok: false,
       code: 'server-error',
       sentence: 'the server returned HTTP 500',

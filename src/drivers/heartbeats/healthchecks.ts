@@ -85,8 +85,8 @@ export class Healthchecks implements HeartbeatSender {
     this.#call = call
   }
 
-  beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
-    return this.#ping(report.well ? [] : ['fail'], formatHeartbeatText(report), signal)
+  send(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
+    return this.#ping(report.isHealthy ? [] : ['fail'], formatHeartbeatText(report), signal)
   }
 
   start(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {

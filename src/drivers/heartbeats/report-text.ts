@@ -1,14 +1,14 @@
 import type { HeartbeatReport } from '../../ports/heartbeat.ts'
 
 /** Formats the report as `pve-watch: healthy`, or with one line for each problem. */
-export function formatHeartbeatText({ well, reasons, sender }: HeartbeatReport): string {
-  if (well) return `${oneLine(sender)}: healthy`
+export function formatHeartbeatText({ isHealthy, reasons, sender }: HeartbeatReport): string {
+  if (isHealthy) return `${oneLine(sender)}: healthy`
   return [`${oneLine(sender)}: not healthy`, ...reasons.map((reason) => `- ${oneLine(reason)}`)].join('\n')
 }
 
 /** Formats the report as a single line for use in a query string. */
-export function formatHeartbeatLine({ well, reasons, sender }: HeartbeatReport): string {
-  return oneLine(well ? `${sender}: healthy` : `${sender}: ${reasons.join(' ') || 'not healthy'}`)
+export function formatHeartbeatLine({ isHealthy, reasons, sender }: HeartbeatReport): string {
+  return oneLine(isHealthy ? `${sender}: healthy` : `${sender}: ${reasons.join(' ') || 'not healthy'}`)
 }
 
 /** Truncates the text to `max` bytes of UTF-8 at a character boundary, and ends truncated text with an ellipsis. */

@@ -13,7 +13,7 @@ import { urlDriver } from './url.ts'
 import { watchdogDriver } from './watchdog.ts'
 
 const SECRET = 'hunter2-hunter2'
-const REPORT: HeartbeatReport = { well: true, reasons: [], sender: 'pve-watch' }
+const REPORT: HeartbeatReport = { isHealthy: true, reasons: [], sender: 'pve-watch' }
 
 // This server echoes everything that it receives, and none of that may appear in an error message.
 let server: ChannelServer
@@ -40,7 +40,7 @@ const FORMS: readonly (readonly [HeartbeatDriver, Form])[] = [
 
 async function outcomeOf(driver: HeartbeatDriver, settings: Record<string, unknown>): Promise<unknown> {
   const sender = await driver.create('outside', { timeout: 300, ...settings } as never)
-  return sender.beat(REPORT, new AbortController().signal)
+  return sender.send(REPORT, new AbortController().signal)
 }
 
 function expectNoSecret(outcome: unknown): void {
@@ -106,7 +106,7 @@ describe.each(FORMS)('%o', (driver, form) => {
     server.mode = 'hang'
     const giveUp = new AbortController()
     const sender = await driver.create('outside', { timeout: 60_000, ...form(server.url, disclosed) } as never)
-    const beating = sender.beat(REPORT, giveUp.signal)
+    const beating = sender.send(REPORT, giveUp.signal)
     giveUp.abort()
     expect(await beating).toMatchObject({ ok: false, code: 'aborted' })
     server.mode = 'up'

@@ -6,7 +6,7 @@ import type { HeartbeatReport } from '../../ports/heartbeat.ts'
 import { schema, uptimeKumaDriver } from './uptime-kuma.ts'
 
 const never = new AbortController().signal
-const HEALTHY: HeartbeatReport = { well: true, reasons: [], sender: 'pve-watch' }
+const HEALTHY: HeartbeatReport = { isHealthy: true, reasons: [], sender: 'pve-watch' }
 
 let server: ChannelServer
 let manners: UptimeKumaEmulator
@@ -27,9 +27,9 @@ const kuma = (path = '/api/push/tOkEn?status=up&msg=OK&ping=') =>
 
 test('Uptime Kuma receives the status, the message and the duration of the previous request', async () => {
   const outside = await kuma()
-  expect(await outside.beat(HEALTHY, never)).toEqual({ ok: true })
-  const report = { ...HEALTHY, well: false, reasons: ['The outbox is stuck & more.', 'No\ndrill.'] }
-  expect(await outside.beat(report, never)).toEqual({ ok: true })
+  expect(await outside.send(HEALTHY, never)).toEqual({ ok: true })
+  const report = { ...HEALTHY, isHealthy: false, reasons: ['The outbox is stuck & more.', 'No\ndrill.'] }
+  expect(await outside.send(report, never)).toEqual({ ok: true })
   expect(pushes).toEqual([
     { up: true, msg: 'pve-watch: healthy', ping: undefined },
     { up: false, msg: 'pve-watch: The outbox is stuck & more. No drill.', ping: expect.any(Number) },
@@ -38,7 +38,7 @@ test('Uptime Kuma receives the status, the message and the duration of the previ
 
 test('the Uptime Kuma message is truncated to fit in a URL', async () => {
   const reasons = Array.from({ length: 5_000 }, () => 'ünï 💥')
-  expect(await (await kuma()).beat({ ...HEALTHY, well: false, reasons }, never)).toEqual({ ok: true })
+  expect(await (await kuma()).send({ ...HEALTHY, isHealthy: false, reasons }, never)).toEqual({ ok: true })
   expect(Buffer.byteLength(pushes[0]?.msg ?? '')).toBeLessThanOrEqual(1_000)
   expect(pushes[0]?.msg.endsWith('…')).toBe(true)
 })
@@ -46,25 +46,25 @@ test('the Uptime Kuma message is truncated to fit in a URL', async () => {
 test.each([404, 500, 200])('a paused or unknown monitor is reported as not found (status %i)', async (status) => {
   manners.unknownTokenStatus = status
   const sentence = `Uptime Kuma has no active Push monitor with this URL (${status}): check whether it is paused or deleted`
-  expect(await (await kuma('/api/push/other')).beat(HEALTHY, never)).toEqual({ ok: false, code: 'not-found', sentence })
+  expect(await (await kuma('/api/push/other')).send(HEALTHY, never)).toEqual({ ok: false, code: 'not-found', sentence })
   manners.monitors.set('tOkEn', { active: false, pushes })
-  expect(await (await kuma()).beat(HEALTHY, never)).toEqual({ ok: false, code: 'not-found', sentence })
+  expect(await (await kuma()).send(HEALTHY, never)).toEqual({ ok: false, code: 'not-found', sentence })
 })
 
 test('a response that is not from Uptime Kuma is a failure', async () => {
   server.mode = 'garbage'
-  expect(await (await kuma()).beat(HEALTHY, never)).toMatchObject({ code: 'malformed-answer' })
+  expect(await (await kuma()).send(HEALTHY, never)).toMatchObject({ code: 'malformed-answer' })
   server.mode = 'error'
-  expect(await (await kuma()).beat(HEALTHY, never)).toMatchObject({ code: 'server-error' })
+  expect(await (await kuma()).send(HEALTHY, never)).toMatchObject({ code: 'server-error' })
   server.mode = 'ratelimit'
-  expect(await (await kuma()).beat(HEALTHY, never)).toMatchObject({ code: 'rate-limited' })
+  expect(await (await kuma()).send(HEALTHY, never)).toMatchObject({ code: 'rate-limited' })
 })
 
 test('an Uptime Kuma response with ok: false is a failure', async () => {
   const refusing = { status: 200, body: '{"ok":false,"msg":"database is locked"}' }
   await server.stop()
   server = await ChannelServer.open({ name: 'kuma', reply: () => refusing, rateLimitReply: () => refusing })
-  expect(await (await kuma()).beat(HEALTHY, never)).toEqual({
+  expect(await (await kuma()).send(HEALTHY, never)).toEqual({
     ok: false,
     code: 'rejected',
     sentence: 'Uptime Kuma rejected the heartbeat (ok: false)',

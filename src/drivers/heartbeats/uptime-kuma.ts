@@ -62,12 +62,12 @@ class UptimeKuma implements HeartbeatSender {
     this.#call = call
   }
 
-  beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
+  send(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
     return catchMissingSecret(async () => {
       const url = parseSecretUrl(this.#settings.url.reveal())
       if (url === undefined) return heartbeatFailure('bad-address', INVALID_URL_MESSAGE)
       // The URL that Kuma displays already contains these parameters, so they are overwritten.
-      url.searchParams.set('status', report.well ? 'up' : 'down')
+      url.searchParams.set('status', report.isHealthy ? 'up' : 'down')
       url.searchParams.set('msg', truncateUtf8(formatHeartbeatLine(report), MAX_MESSAGE_BYTES))
       url.searchParams.set('ping', this.#lastDurationMs === undefined ? '' : String(Math.round(this.#lastDurationMs)))
       const startedMs = performance.now()

@@ -6,8 +6,8 @@ import type { HeartbeatReport } from '../../ports/heartbeat.ts'
 import { schema, urlDriver } from './url.ts'
 
 const never = new AbortController().signal
-const HEALTHY: HeartbeatReport = { well: true, reasons: [], sender: 'pve-watch' }
-const UNHEALTHY: HeartbeatReport = { ...HEALTHY, well: false, reasons: ['The outbox is stuck.'] }
+const HEALTHY: HeartbeatReport = { isHealthy: true, reasons: [], sender: 'pve-watch' }
+const UNHEALTHY: HeartbeatReport = { ...HEALTHY, isHealthy: false, reasons: ['The outbox is stuck.'] }
 
 let server: Server
 let got: { readonly line: string; readonly body: string; readonly authorization: string | undefined }[]
@@ -41,22 +41,22 @@ function call(more: Record<string, unknown> = {}, settings: Record<string, unkno
 }
 
 test('the heartbeat URL is requested only while the watchdog is healthy', async () => {
-  expect(await (await call()).beat(HEALTHY, never)).toEqual({ ok: true })
-  expect(await (await call()).beat(UNHEALTHY, never)).toEqual({ ok: true, skipped: true })
+  expect(await (await call()).send(HEALTHY, never)).toEqual({ ok: true })
+  expect(await (await call()).send(UNHEALTHY, never)).toEqual({ ok: true, skipped: true })
   expect(got).toEqual([{ line: 'GET /beat?key=1', body: '', authorization: undefined }])
 })
 
 test('failUrl is requested while the watchdog is unhealthy', async () => {
-  expect(await (await call({ failUrl: at('/fail') })).beat(UNHEALTHY, never)).toEqual({ ok: true })
+  expect(await (await call({ failUrl: at('/fail') })).send(UNHEALTHY, never)).toEqual({ ok: true })
   expect(got.map(({ line }) => line)).toEqual(['GET /fail'])
 })
 
 test('a URL heartbeat sends a body and a token if configured', async () => {
   const settings = { method: 'POST' }
   const more = { token: new InMemorySecret('hunter2'), failUrl: at('/fail') }
-  await (await call(more, settings)).beat(HEALTHY, never)
-  await (await call(more, settings)).beat(UNHEALTHY, never)
-  await (await call({}, { method: 'HEAD' })).beat(HEALTHY, never)
+  await (await call(more, settings)).send(HEALTHY, never)
+  await (await call(more, settings)).send(UNHEALTHY, never)
+  await (await call({}, { method: 'HEAD' })).send(HEALTHY, never)
   expect(got).toEqual([
     { line: 'POST /beat?key=1', body: 'pve-watch: healthy', authorization: 'Bearer hunter2' },
     { line: 'POST /fail', body: 'pve-watch: not healthy\n- The outbox is stuck.', authorization: 'Bearer hunter2' },
@@ -74,6 +74,6 @@ test.each([
 ])('a URL heartbeat fails on status %i', async (status, code, sentence) => {
   answer = { status, headers: { location: '/elsewhere', 'retry-after': '7' } }
   const waits = status === 429 || status === 503 ? { retryAfterMs: 7_000 } : {}
-  expect(await (await call()).beat(HEALTHY, never)).toEqual({ ok: false, code, sentence, ...waits })
+  expect(await (await call()).send(HEALTHY, never)).toEqual({ ok: false, code, sentence, ...waits })
   expect(got).toHaveLength(1)
 })

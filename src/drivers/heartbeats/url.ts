@@ -61,9 +61,9 @@ class UrlHeartbeat implements HeartbeatSender {
     this.#call = call
   }
 
-  beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
+  send(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
     const { url, failUrl, method, token, timeout, tls } = this.#settings
-    const secret = report.well ? url : failUrl
+    const secret = report.isHealthy ? url : failUrl
     if (secret === undefined) return Promise.resolve({ ok: true, skipped: true })
     return catchMissingSecret(async () => {
       const address = parseSecretUrl(secret.reveal())

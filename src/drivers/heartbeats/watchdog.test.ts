@@ -9,7 +9,7 @@ import type { HeartbeatReport } from '../../ports/heartbeat.ts'
 import { schema, watchdogDriver } from './watchdog.ts'
 
 const never = new AbortController().signal
-const HEALTHY: HeartbeatReport = { well: true, reasons: [], sender: 'pve-watch' }
+const HEALTHY: HeartbeatReport = { isHealthy: true, reasons: [], sender: 'pve-watch' }
 const { cert, key } = selfSigned('other')
 const { fingerprint256 } = new X509Certificate(cert)
 
@@ -46,9 +46,9 @@ function other(tls: Record<string, unknown>, path = '') {
 
 test('the other watchdog receives the health, the sender and the token', async () => {
   const pinned = await other({ fingerprint: fingerprint256 })
-  expect(await pinned.beat(HEALTHY, never)).toEqual({ ok: true })
+  expect(await pinned.send(HEALTHY, never)).toEqual({ ok: true })
   const reasons = Array.from({ length: 30 }, (_, index) => `${index} ${'ü'.repeat(1_000)}`)
-  expect(await pinned.beat({ ...HEALTHY, well: false, reasons }, never)).toEqual({ ok: true })
+  expect(await pinned.send({ ...HEALTHY, isHealthy: false, reasons }, never)).toEqual({ ok: true })
   expect(got[0]).toMatchObject({
     line: 'POST /heartbeats/site.a',
     headers: { authorization: 'Bearer hunter2', 'content-type': 'application/json' },
@@ -61,13 +61,13 @@ test('the other watchdog receives the health, the sender and the token', async (
 })
 
 test('the other watchdog can be behind a proxy with a base path', async () => {
-  await (await other({ verify: false }, '/watch/')).beat(HEALTHY, never)
+  await (await other({ verify: false }, '/watch/')).send(HEALTHY, never)
   expect(got.map(({ line }) => line)).toEqual(['POST /watch/heartbeats/site.a'])
 })
 
 test('nothing is sent to a watchdog whose certificate does not match the pin', async () => {
   const fingerprint = fingerprint256.replace(/^../, fingerprint256.startsWith('00') ? '11' : '00')
-  expect(await (await other({ fingerprint })).beat(HEALTHY, never)).toMatchObject({ code: 'tls' })
+  expect(await (await other({ fingerprint })).send(HEALTHY, never)).toMatchObject({ code: 'tls' })
   expect(got).toEqual([])
 })
 
@@ -77,7 +77,7 @@ test.each([
   [503, 'server-error', /503/],
 ])('status %i from the other watchdog is explained', async (answered, code, sentence) => {
   status = answered
-  expect(await (await other({ verify: false })).beat(HEALTHY, never)).toMatchObject({
+  expect(await (await other({ verify: false })).send(HEALTHY, never)).toMatchObject({
     ok: false,
     code,
     sentence: expect.stringMatching(sentence),

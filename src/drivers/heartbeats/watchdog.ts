@@ -62,7 +62,7 @@ class WatchdogHeartbeat implements HeartbeatSender {
     this.#call = call
   }
 
-  beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
+  send(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
     return catchMissingSecret(async () => {
       const { url, expectedAs, token, timeout, tls } = this.#settings
       const server = parseSecretUrl(url)
@@ -71,7 +71,7 @@ class WatchdogHeartbeat implements HeartbeatSender {
       const response = await this.#call({
         url: appendPath(server, 'heartbeats', expectedAs).href,
         body: JSON.stringify({
-          status: report.well ? 'well' : 'ill',
+          status: report.isHealthy ? 'well' : 'ill',
           reasons: report.reasons.slice(0, MAX_REASONS).map((reason) => truncateUtf8(reason, MAX_REASON_BYTES)),
           sender: report.sender,
         }),

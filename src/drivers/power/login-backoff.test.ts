@@ -6,14 +6,14 @@ test('refused logins are spaced out, until the credentials change or one is acce
   const pause = new LoginBackoff(() => minute * 60_000)
   const tried: number[] = []
   for (; minute < 50; minute += 1) {
-    while (tried.length < 100 && pause.holds('wrong') === undefined) {
+    while (tried.length < 100 && pause.getBlockReason('wrong') === undefined) {
       tried.push(minute)
-      pause.refused('wrong')
+      pause.recordRejection('wrong')
     }
   }
   expect(tried).toEqual([0, 0, 0, 1, 3, 7, 15, 30, 45])
-  expect(pause.holds('wrong')).toContain('the next login attempt will be in 10 min')
-  expect(pause.holds('corrected')).toBeUndefined()
-  pause.accepted()
-  expect(pause.holds('wrong')).toBeUndefined()
+  expect(pause.getBlockReason('wrong')).toContain('the next login attempt will be in 10 min')
+  expect(pause.getBlockReason('corrected')).toBeUndefined()
+  pause.recordSuccess()
+  expect(pause.getBlockReason('wrong')).toBeUndefined()
 })

@@ -21,7 +21,7 @@ export class LoginBackoff {
   }
 
   /** Returns why these credentials must not be tried now, or undefined if they may be. */
-  holds(credentials: string): string | undefined {
+  getBlockReason(credentials: string): string | undefined {
     const rejection = this.#lastRejection
     if (rejection?.digest !== hash('sha256', credentials) || rejection.count < LOGINS_BEFORE_BACKOFF) return undefined
     const backoffMs = Math.min(MAX_BACKOFF_MS, INITIAL_BACKOFF_MS * 2 ** (rejection.count - LOGINS_BEFORE_BACKOFF))
@@ -30,13 +30,13 @@ export class LoginBackoff {
     return `the device has rejected the username and password ${rejection.count} times. To avoid a lockout, the next login attempt will be in ${minutes} min, or as soon as the credentials change`
   }
 
-  refused(credentials: string): void {
+  recordRejection(credentials: string): void {
     const digest = hash('sha256', credentials)
     const previousCount = this.#lastRejection?.digest === digest ? this.#lastRejection.count : 0
     this.#lastRejection = { digest, count: previousCount + 1, atMonoMs: this.#monoMs() }
   }
 
-  accepted(): void {
+  recordSuccess(): void {
     this.#lastRejection = undefined
   }
 }

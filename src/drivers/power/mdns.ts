@@ -24,7 +24,7 @@ export function searchMdns(
   recognise: (announcement: Announcement) => Omit<FoundDevice, 'address' | 'port'> | undefined,
 ): Promise<DeviceOutcome<readonly FoundDevice[]>> {
   return searchByUdp({
-    what: 'mDNS services',
+    targetDescription: 'mDNS services',
     bindAddress,
     address: mdns.address,
     waitMs,
@@ -50,10 +50,11 @@ export function parseAnnouncements(datagram: Buffer, service: string, sender: st
     const records = readRecords(datagram)
     const findRecords = (type: number, name: string) =>
       records.filter((record) => record.type === type && record.name === name.toLowerCase())
-    return findRecords(RECORD_TYPES.ptr, service).map(({ at }) => {
-      const { name } = readName(datagram, at)
+    return findRecords(RECORD_TYPES.ptr, service).map(({ dataOffset }) => {
+      const { name } = readName(datagram, dataOffset)
       const [srv] = findRecords(RECORD_TYPES.srv, name)
-      const addressRecords = srv === undefined ? [] : findRecords(RECORD_TYPES.a, readName(datagram, srv.at + 6).name)
+      const addressRecords =
+        srv === undefined ? [] : findRecords(RECORD_TYPES.a, readName(datagram, srv.dataOffset + 6).name)
       const addresses = addressRecords.filter(({ data }) => data.length === 4).map(({ data }) => data.join('.'))
       return {
         instance: sanitizeDeviceText(name.slice(0, -service.length - 1)) ?? '',
@@ -69,7 +70,12 @@ export function parseAnnouncements(datagram: Buffer, service: string, sender: st
   }
 }
 
-type ResourceRecord = { readonly name: string; readonly type: number; readonly at: number; readonly data: Buffer }
+type ResourceRecord = {
+  readonly name: string
+  readonly type: number
+  readonly dataOffset: number
+  readonly data: Buffer
+}
 
 /** Parses the resource records (RFC 1035, 4.1). It throws `RangeError` if the datagram is truncated. */
 function readRecords(datagram: Buffer): ResourceRecord[] {
@@ -85,7 +91,7 @@ function readRecords(datagram: Buffer): ResourceRecord[] {
     records.push({
       name: name.toLowerCase(),
       type: datagram.readUInt16BE(end),
-      at: dataStart,
+      dataOffset: dataStart,
       data: datagram.subarray(dataStart, offset),
     })
   }

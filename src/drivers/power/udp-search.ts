@@ -11,7 +11,7 @@ const MAX_DEVICES = 1024
 
 export type UdpSearchOptions<Found> = {
   /** The name of the search target in error messages, such as `Kasa devices`. */
-  readonly what: string
+  readonly targetDescription: string
   /** The source address, which also selects the interface. */
   readonly bindAddress?: string
   /** The destination, which is a broadcast or multicast address or the address of one device. */
@@ -54,5 +54,5 @@ export async function searchByUdp<Found extends { readonly address: string }>(
   signal?.removeEventListener('abort', end)
   socket.close()
   if (error === undefined) return { ok: true, value: [...found.values()] }
-  return failed('unreachable', `searching ${address} for ${search.what} failed: ${error.code}`)
+  return failed('unreachable', `searching ${address} for ${search.targetDescription} failed: ${error.code}`)
 }

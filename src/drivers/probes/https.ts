@@ -39,7 +39,7 @@ export const https: ProbeDriver<HttpsSettings, ProbeDeps> = {
       deps,
       async ({ address: name, settings }, address, timeoutMs, signal) => {
         const pin = loadCachedPin(pins, settings.tls)
-        if (!pin.ok) return { says: 'probe-broken', proves: 'none', durationMs: 0, detail: pin.sentence }
+        if (!pin.ok) return { outcome: 'probe-broken', proves: 'none', durationMs: 0, detail: pin.sentence }
         return runSocketExchange({
           address,
           port: settings.port,

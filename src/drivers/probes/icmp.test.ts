@@ -85,32 +85,32 @@ describe.skipIf(missing('fping'))('with the real fping', () => {
   test('the real fping gets replies from IPv4 and IPv6 loopback addresses', async () => {
     const answers = await round(['127.0.0.1', '127.0.0.2', '127.3.2.1', '::1'])
     for (const address of ['127.0.0.1', '127.0.0.2', '127.3.2.1']) {
-      expect(answers.get(address)).toMatchObject({ says: 'life', proves: 'kernel' })
+      expect(answers.get(address)).toMatchObject({ outcome: 'life', proves: 'kernel' })
       expect(answers.get(address)?.detail).toMatch(/^[\d.]+ ms$/)
     }
     // A machine without IPv6 cannot probe an IPv6 address.
-    expect(['life', 'probe-broken']).toContain(answers.get('::1')?.says)
+    expect(['life', 'probe-broken']).toContain(answers.get('::1')?.outcome)
   })
 
   test('the real fping probes two thousand addresses in one round', async () => {
     const addresses = Array.from({ length: 2000 }, (_, i) => `127.9.${i >> 8}.${i & 255}`)
     const answers = await round(addresses, { deadlineMs: 30_000 })
-    expect([...answers.values()].filter(({ says }) => says !== 'life')).toEqual([])
+    expect([...answers.values()].filter(({ outcome }) => outcome !== 'life')).toEqual([])
   })
 
   test('an address that fping rejects is reported as broken without affecting the others', async () => {
     const answers = await round(['fe80::1%nosuchlink', '127.0.0.1'])
-    expect(answers.get('fe80::1%nosuchlink')?.says).toBe('probe-broken')
-    expect(answers.get('127.0.0.1')?.says).toBe('life')
+    expect(answers.get('fe80::1%nosuchlink')?.outcome).toBe('probe-broken')
+    expect(answers.get('127.0.0.1')?.outcome).toBe('life')
   })
 
   test('names are resolved, and an unresolvable one is reported as broken with a reason', async () => {
     const resolve: Resolver = async (name) =>
       name === 'pve1' ? { ok: true, address: '127.0.0.5' } : { ok: false, sentence: `no ${name}` }
     const answers = await round(['pve1', 'pve2', '127.0.0.5'], { resolve })
-    expect(answers.get('pve1')).toMatchObject({ says: 'life', proves: 'kernel' })
-    expect(answers.get('127.0.0.5')?.says).toBe('life')
-    expect(answers.get('pve2')).toMatchObject({ says: 'probe-broken', detail: 'no pve2' })
+    expect(answers.get('pve1')).toMatchObject({ outcome: 'life', proves: 'kernel' })
+    expect(answers.get('127.0.0.5')?.outcome).toBe('life')
+    expect(answers.get('pve2')).toMatchObject({ outcome: 'probe-broken', detail: 'no pve2' })
   })
 
   test('two targets with the same address both get a result', async () => {
@@ -118,7 +118,7 @@ describe.skipIf(missing('fping'))('with the real fping', () => {
     const settings = icmp.schema.parse({ timeout: '500ms' })
     const targets = ['a/icmp', 'b/icmp'].map((id) => ({ id, address: '127.0.0.1', settings }))
     const answers = await probe.round(targets, 10_000, never)
-    expect(answers.map(({ id, says }) => `${id} ${says}`)).toEqual(['a/icmp life', 'b/icmp life'])
+    expect(answers.map(({ id, outcome }) => `${id} ${outcome}`)).toEqual(['a/icmp life', 'b/icmp life'])
   })
 })
 
@@ -130,7 +130,7 @@ test('an empty round runs no program', async () => {
 describe('an fping that fails', () => {
   const broken = (answers: Map<string, ProbeResult>, detail: RegExp) => {
     for (const answer of answers.values()) {
-      expect(answer).toMatchObject({ says: 'probe-broken', proves: 'none' })
+      expect(answer).toMatchObject({ outcome: 'probe-broken', proves: 'none' })
       expect(answer.detail).toMatch(detail)
     }
   }
@@ -141,10 +141,13 @@ describe('an fping that fails', () => {
       inspect: "echo '127.0.0.1 is alive (0.05 ms)'; echo '127.0.0.2 is unreachable'; kill -9 $$",
     })
     const answers = await round(['127.0.0.1', '127.0.0.2', '127.0.0.3', '127.0.0.4'], { env: onlyTools() })
-    expect(answers.get('127.0.0.1')?.says).toBe('life')
-    expect(answers.get('127.0.0.2')).toMatchObject({ says: 'probe-broken', detail: expect.stringMatching(/SIGKILL/) })
-    expect(answers.get('127.0.0.3')?.says).toBe('probe-broken')
-    expect(answers.get('127.0.0.4')?.says).toBe('life')
+    expect(answers.get('127.0.0.1')?.outcome).toBe('life')
+    expect(answers.get('127.0.0.2')).toMatchObject({
+      outcome: 'probe-broken',
+      detail: expect.stringMatching(/SIGKILL/),
+    })
+    expect(answers.get('127.0.0.3')?.outcome).toBe('probe-broken')
+    expect(answers.get('127.0.0.4')?.outcome).toBe('life')
   })
 
   test('the probe is broken if fping dies before its summary', async () => {
@@ -198,8 +201,11 @@ describe('an fping that fails', () => {
     const script = "echo '127.0.0.1 is unreachable'; echo '127.0.0.2 is unreachable'; echo '127.0.0.3 is alive (1 ms)'"
     fping({ inspect: `${script}; exit 1` })
     const answers = await round(['127.0.0.2', '127.0.0.3'], { env: onlyTools() })
-    expect(answers.get('127.0.0.2')).toMatchObject({ says: 'probe-broken', detail: expect.stringMatching(/loopback/) })
-    expect(answers.get('127.0.0.3')).toMatchObject({ says: 'life', durationMs: 1 })
+    expect(answers.get('127.0.0.2')).toMatchObject({
+      outcome: 'probe-broken',
+      detail: expect.stringMatching(/loopback/),
+    })
+    expect(answers.get('127.0.0.3')).toMatchObject({ outcome: 'life', durationMs: 1 })
   })
 
   test('a loopback reply in the first fping run does not validate the second', async () => {
@@ -208,7 +214,10 @@ describe('an fping that fails', () => {
       inspect: "echo '127.0.0.1 is unreachable'; echo '127.0.0.2 is unreachable'; exit 1",
     })
     const answers = await round(['127.0.0.2'], { env: onlyTools() })
-    expect(answers.get('127.0.0.2')).toMatchObject({ says: 'probe-broken', detail: expect.stringMatching(/loopback/) })
+    expect(answers.get('127.0.0.2')).toMatchObject({
+      outcome: 'probe-broken',
+      detail: expect.stringMatching(/loopback/),
+    })
   })
 
   test('only the addresses that did not reply are pinged again', async () => {
@@ -217,22 +226,22 @@ describe('an fping that fails', () => {
       inspect: `cat > ${dir}/looked; echo '127.0.0.1 is alive (0.05 ms)'; echo '127.0.0.33 is alive (2 ms)'`,
     })
     const answers = await round(['127.0.0.2', '127.0.0.33'], { env: onlyTools() })
-    expect(answers.get('127.0.0.2')).toMatchObject({ says: 'life', durationMs: 12.5, detail: '12.5 ms' })
-    expect(answers.get('127.0.0.33')).toMatchObject({ says: 'life', durationMs: 2 })
+    expect(answers.get('127.0.0.2')).toMatchObject({ outcome: 'life', durationMs: 12.5, detail: '12.5 ms' })
+    expect(answers.get('127.0.0.33')).toMatchObject({ outcome: 'life', durationMs: 2 })
     expect(readFileSync(join(dir, 'looked'), 'utf8')).toBe('127.0.0.1\n127.0.0.33\n')
   })
 
   test('a missing reply counts if the loopback address replied', async () => {
     fping({ inspect: "echo '127.0.0.1 is alive (0.05 ms)'; echo '127.0.0.2 is unreachable'; exit 1" })
     const answers = await round(['127.0.0.2'], { env: onlyTools() })
-    expect(answers.get('127.0.0.2')).toMatchObject({ says: 'silence', proves: 'none', detail: 'no answer in 500ms' })
+    expect(answers.get('127.0.0.2')).toMatchObject({ outcome: 'silence', proves: 'none', detail: 'no answer in 500ms' })
   })
 
   test('a missing IPv6 reply only counts if the IPv6 loopback address replied', async () => {
     const alive = "echo '127.0.0.1 is alive (0.05 ms)'"
     fping({ inspect: `${alive}; echo '::1 is unreachable'; echo 'fd00::2 is unreachable'; exit 1` })
     const answers = await round(['fd00::2'], { env: onlyTools() })
-    expect(answers.get('fd00::2')).toMatchObject({ says: 'probe-broken', detail: expect.stringMatching(/::1/) })
+    expect(answers.get('fd00::2')).toMatchObject({ outcome: 'probe-broken', detail: expect.stringMatching(/::1/) })
   })
 
   test('an unreachable host counts as not responding, but a local send error as broken', async () => {
@@ -242,9 +251,12 @@ describe('an fping that fails', () => {
       "echo '127.0.0.3: error while sending ping: Operation not permitted' >&2"
     fping({ inspect: `echo '127.0.0.1 is alive (0.05 ms)'; ${lines}; ${refusals}; exit 1` })
     const answers = await round(['127.0.0.2', '127.0.0.3'], { env: onlyTools() })
-    expect(answers.get('127.0.0.2')).toMatchObject({ says: 'silence', detail: 'unreachable (Network is unreachable)' })
+    expect(answers.get('127.0.0.2')).toMatchObject({
+      outcome: 'silence',
+      detail: 'unreachable (Network is unreachable)',
+    })
     expect(answers.get('127.0.0.3')).toMatchObject({
-      says: 'probe-broken',
+      outcome: 'probe-broken',
       detail: expect.stringMatching(/Operation not permitted/),
     })
   })
@@ -253,7 +265,7 @@ describe('an fping that fails', () => {
     fping({ sweep: "sed 's/$/ : 1.5/' >&2" })
     const addresses = Array.from({ length: 9000 }, (_, i) => `127.9.${i >> 8}.${i & 255}`)
     const answers = await round(addresses, { env: onlyTools(), deadlineMs: 2000 })
-    const says = [...answers.values()].map((answer) => answer.says)
+    const says = [...answers.values()].map((answer) => answer.outcome)
     expect(says.indexOf('probe-broken')).toBeGreaterThan(1000)
     expect(answers.get(addresses.at(-1) as string)?.detail).toMatch(/increase the interval/)
   })
@@ -276,7 +288,7 @@ describe('without fping', () => {
   test('the probe is broken with a reason if both fping and ping are missing', async () => {
     const answers = await round(['127.0.0.2'], { env: onlyTools() })
     expect(answers.get('127.0.0.2')).toMatchObject({
-      says: 'probe-broken',
+      outcome: 'probe-broken',
       detail: expect.stringMatching(/neither fping nor ping/),
     })
   })
@@ -312,7 +324,7 @@ esac`
     program('ping', script)
     const addresses = [2, 3, 4, 5, 6, 7].map((last) => `127.0.0.${last}`)
     const answers = await round(addresses, { env: onlyTools() })
-    expect(addresses.map((address) => answers.get(address)?.says)).toEqual([
+    expect(addresses.map((address) => answers.get(address)?.outcome)).toEqual([
       'life',
       'silence',
       'silence',
@@ -327,7 +339,10 @@ esac`
   test('the loopback self-test also applies to ping', async () => {
     program('ping', `echo '${LOST}'; exit 1`)
     const answers = await round(['127.0.0.2'], { env: onlyTools() })
-    expect(answers.get('127.0.0.2')).toMatchObject({ says: 'probe-broken', detail: expect.stringMatching(/loopback/) })
+    expect(answers.get('127.0.0.2')).toMatchObject({
+      outcome: 'probe-broken',
+      detail: expect.stringMatching(/loopback/),
+    })
   })
 
   test('ping replaces an fping that receives no replies', async () => {
@@ -335,11 +350,11 @@ esac`
     const probe = await icmp.create({ env: onlyTools() })
     const targets = [{ id: 'a', address: '127.0.0.2', settings: icmp.schema.parse({ timeout: '500ms' }) }]
     const next = async () => (await probe.round(targets, 10_000, never))[0]
-    expect(await next()).toMatchObject({ says: 'probe-broken', detail: expect.stringMatching(/loopback/) })
+    expect(await next()).toMatchObject({ outcome: 'probe-broken', detail: expect.stringMatching(/loopback/) })
     program('ping', `echo '${ANSWERED}'`)
-    expect(await next()).toMatchObject({ says: 'life', proves: 'kernel' })
+    expect(await next()).toMatchObject({ outcome: 'life', proves: 'kernel' })
     program('fping', `touch ${dir}/asked`)
-    expect(await next()).toMatchObject({ says: 'life' })
+    expect(await next()).toMatchObject({ outcome: 'life' })
     expect(existsSync(join(dir, 'asked'))).toBe(false)
   })
 
@@ -347,7 +362,7 @@ esac`
     program('ping', 'sleep 600')
     const addresses = Array.from({ length: 64 }, (_, i) => `127.9.0.${i}`)
     const answers = await round(addresses, { env: onlyTools(), deadlineMs: 6000 })
-    expect([...answers.values()].every(({ says }) => says === 'probe-broken')).toBe(true)
+    expect([...answers.values()].every(({ outcome }) => outcome === 'probe-broken')).toBe(true)
   })
 })
 
@@ -357,7 +372,7 @@ describe.skipIf(missing('ping'))('with the real ping', () => {
     const found = peer('ping')
     if ('path' in found) symlinkSync(found.path, join(dir, 'ping'))
     const answers = await round(['127.0.0.1', '127.0.0.8'], { env })
-    expect(answers.get('127.0.0.8')).toMatchObject({ says: 'life', proves: 'kernel' })
+    expect(answers.get('127.0.0.8')).toMatchObject({ outcome: 'life', proves: 'kernel' })
     expect(answers.get('127.0.0.8')?.detail).toMatch(/^[\d.]+ ms$/)
   })
 })

@@ -59,10 +59,10 @@ async function ask<S>(kind: ProbeDriver<S, ProbeDeps>, settings: object, options
 const answering = (text: string) => (socket: Socket) => {
   socket.once('data', () => socket.end(text))
 }
-const alive = (detail: RegExp) => ({ says: 'life', proves: 'userland', detail: expect.stringMatching(detail) })
-const kernel = (detail: RegExp) => ({ says: 'life', proves: 'kernel', detail: expect.stringMatching(detail) })
-const broken = (detail: RegExp) => ({ says: 'probe-broken', proves: 'none', detail: expect.stringMatching(detail) })
-const silence = (detail: RegExp) => ({ says: 'silence', proves: 'none', detail: expect.stringMatching(detail) })
+const alive = (detail: RegExp) => ({ outcome: 'life', proves: 'userland', detail: expect.stringMatching(detail) })
+const kernel = (detail: RegExp) => ({ outcome: 'life', proves: 'kernel', detail: expect.stringMatching(detail) })
+const broken = (detail: RegExp) => ({ outcome: 'probe-broken', proves: 'none', detail: expect.stringMatching(detail) })
+const silence = (detail: RegExp) => ({ outcome: 'silence', proves: 'none', detail: expect.stringMatching(detail) })
 
 describe('settings', () => {
   test('the socket probe settings have defaults', () => {
@@ -299,13 +299,13 @@ describe.each([
 
   test('a missing reply counts as broken if the self-test also fails', async () => {
     const port = await kept(blackhole())
-    const dead: Canary = { ask: async () => 'no answer in 5s', close: async () => {} }
+    const dead: Canary = { probe: async () => 'no answer in 5s', close: async () => {} }
     const answer = await ask(any, { port }, { deps: { openCanary: () => dead } })
     expect(answer).toMatchObject(broken(/connection test failed, so the result is unknown: no answer in 5s/))
   })
 
   test('a failed self-test does not invalidate a reply', async () => {
-    const dead: Canary = { ask: async () => 'no answer in 5s', close: async () => {} }
+    const dead: Canary = { probe: async () => 'no answer in 5s', close: async () => {} }
     const answer = await ask(any, { port: await closedPort() }, { deps: { openCanary: () => dead } })
     expect(answer).toMatchObject(kernel(/refused/))
   })
@@ -355,8 +355,8 @@ describe('a round with many targets', () => {
     await probe.close()
     expect(new Set(answers.map(({ id }) => id)).size).toBe(400)
     expect(answers).toHaveLength(400)
-    expect(answers.filter(({ says }) => says === 'life')).toHaveLength(100)
-    expect(answers.filter(({ says }) => says === 'silence')).toHaveLength(300)
+    expect(answers.filter(({ outcome }) => outcome === 'life')).toHaveLength(100)
+    expect(answers.filter(({ outcome }) => outcome === 'silence')).toHaveLength(300)
     // This checks the concurrency rather than the speed. Probing one at a time, or 64 at once, would take far longer.
     expect(tookMs).toBeLessThan(30_000)
   })
@@ -373,8 +373,8 @@ describe('a round with many targets', () => {
     expect(answers).toHaveLength(200)
     const starved = answers.filter(({ detail }) => /EMFILE/.test(detail))
     expect(starved.length).toBeGreaterThan(0)
-    expect(starved.every(({ says }) => says === 'probe-broken')).toBe(true)
-    expect(answers.some(({ says }) => says === 'life')).toBe(false)
+    expect(starved.every(({ outcome }) => outcome === 'probe-broken')).toBe(true)
+    expect(answers.some(({ outcome }) => outcome === 'life')).toBe(false)
   })
 
   test('replies that arrived while the event loop was blocked are read before the timeout', async () => {
@@ -385,7 +385,7 @@ describe('a round with many targets', () => {
     await new Promise((resolve) => setImmediate(resolve))
     const until = performance.now() + 500
     while (performance.now() < until);
-    expect((await answering)[0]).toMatchObject({ says: 'life' })
+    expect((await answering)[0]).toMatchObject({ outcome: 'life' })
     await probe.close()
   })
 })

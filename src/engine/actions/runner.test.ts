@@ -45,7 +45,7 @@ class Shell implements NodeShell {
   readonly acts: string[] = []
   outcome: { ok: true } | ShellFailure = { ok: true }
 
-  reaches(node: string): boolean {
+  hasAccess(node: string): boolean {
     return node !== 'pve3'
   }
 
@@ -53,7 +53,7 @@ class Shell implements NodeShell {
     throw new Error('nobody looks')
   }
 
-  async act(node: string, act: NodeCommand) {
+  async runCommand(node: string, act: NodeCommand) {
     this.acts.push(`${act} ${node}`)
     return this.outcome
   }
@@ -64,12 +64,12 @@ function bench() {
   const cluster = new Bench()
   const shell = new Shell()
   const sent: string[] = []
-  const wake = async (mac: string) => {
+  const sendWakeOnLan = async (mac: string) => {
     sent.push(mac)
     return { ok: true }
   }
   const watches = () => [cluster as unknown as ClusterWatch]
-  const runner = createTestRunner({ clock, watches, shells: () => [shell], wake })
+  const runner = createTestRunner({ clock, watches, shells: () => [shell], sendWakeOnLan })
   const run = (work: PowerPlanClusterAction, limitMs = 60_000) => runner.run({ id: 'action-1', limitMs, ...work })
   return { clock, cluster, shell, sent, run }
 }
@@ -154,10 +154,10 @@ test('the runner waits for the guest to stop if the task only asked HA to stop i
   const running = run(stop).then((ended) => {
     result = ended
   })
-  await clock.pass(10_000)
+  await clock.advance(10_000)
   expect(result).toBeUndefined()
   cluster.next = viewsWith({ stopped: 'qemu/100' })
-  await clock.pass(2_000)
+  await clock.advance(2_000)
   await running
   expect(result?.outcome).toBe('done')
 })
@@ -171,13 +171,13 @@ describe('HA', () => {
     const running = run(quiet).then((ended) => {
       result = ended
     })
-    await clock.pass(10_000)
+    await clock.advance(10_000)
     expect([cluster.acts, result]).toMatchObject([[quiet], undefined])
     cluster.next = viewsWith({ ha: { armed: 'disarmed' } })
-    await clock.pass(10_000)
+    await clock.advance(10_000)
     expect(result).toBeUndefined()
     cluster.next = viewsWith({ ha: { armed: 'disarmed', lrms: [] } })
-    await clock.pass(2_000)
+    await clock.advance(2_000)
     await running
     expect(result?.outcome).toBe('done')
   })
@@ -185,7 +185,7 @@ describe('HA', () => {
   test('the outcome is unclear if HA does not apply the change in time', async () => {
     const { clock, run } = bench()
     const running = run(quiet)
-    await clock.pass(60_000)
+    await clock.advance(60_000)
     expect((await running).outcome).toBe('unclear')
   })
 
@@ -196,15 +196,15 @@ describe('HA', () => {
     cluster.next = viewsWith({ ha: { services: [kept] as unknown as HaStatus['services'] } })
     // The manager still restarts stopped guests at this point.
     const ignoring = run({ ...quiet, method: 'ignore', services })
-    await clock.pass(4_000)
+    await clock.advance(4_000)
     cluster.next = viewsWith({ ha: { services: [service] as unknown as HaStatus['services'] } })
-    await clock.pass(2_000)
+    await clock.advance(2_000)
     expect((await ignoring).outcome).toBe('done')
     const running = run({ do: 'arm-ha', cluster: 'home', method: 'ignore', services })
-    await clock.pass(4_000)
+    await clock.advance(4_000)
     const started = { ...service, state: 'started', requestState: 'started' }
     cluster.next = viewsWith({ ha: { services: [started] as unknown as HaStatus['services'] } })
-    await clock.pass(2_000)
+    await clock.advance(2_000)
     expect((await running).outcome).toBe('done')
     expect(cluster.acts).toMatchObject([
       { do: 'quiet-ha', method: 'ignore', services },
@@ -301,7 +301,7 @@ describe('any action', () => {
     const { clock, cluster, run } = bench()
     cluster.answer = () => new Promise(() => {}) as never
     const running = run(stop, 30_000)
-    await clock.pass(30_000)
+    await clock.advance(30_000)
     expect(await running).toEqual({ outcome: 'unclear', code: 'timeout', sentence: 'The action timed out.' })
   })
 
@@ -337,12 +337,12 @@ describe('the gate', () => {
     const clients = () => [client as never]
     const clock = new ManualClock()
     const runner = createTestRunner({ clock, state, gate, watches: clients, shells: clients, updaters: clients })
-    const perform = (purpose: Action['purpose'], work: Action['work']) =>
-      runner.perform({ purpose, cluster: 'home', work })
+    const perform = (purpose: Action['purpose'], request: Action['request']) =>
+      runner.perform({ purpose, cluster: 'home', request })
     return { runner, write, perform }
   }
 
-  test.each<[Action['purpose'], Action['work']]>([
+  test.each<[Action['purpose'], Action['request']]>([
     ['missed-start', START],
     ['guest-recovery', { do: 'reset-vm', ...VM }],
     ['patching', SNAPSHOT],
@@ -359,7 +359,7 @@ describe('the gate', () => {
     }
   })
 
-  test.each<[Action['purpose'], Action['work']]>([
+  test.each<[Action['purpose'], Action['request']]>([
     ['disarm', { do: 'quiet-ha', method: 'disarm' }],
     ['arm-ha', { do: 'arm-ha', method: 'disarm' }],
     ['order', { do: 'on-node', node: 'pve2', act: 'start-mux' }],
@@ -376,14 +376,14 @@ describe('the gate', () => {
       state = paused()
       return { ok: true } as const
     }
-    const { perform, write } = gated(() => state, { refusal: () => undefined, permit })
+    const { perform, write } = gated(() => state, { getRefusalReason: () => undefined, permit })
     expect(await perform('missed-start', START)).toMatchObject({ outcome: 'failed', code: 'paused' })
     expect(write).not.toHaveBeenCalled()
   })
 
   test('the runner on a follower still serves Ansible', async () => {
     const { perform } = gated(healthySiteState, {
-      refusal: () => NO_LONGER_LEADER.sentence,
+      getRefusalReason: () => NO_LONGER_LEADER.sentence,
       permit: async () => NO_LONGER_LEADER,
     })
     expect(await perform('patching', SNAPSHOT)).toMatchObject({ outcome: 'done' })

@@ -39,7 +39,7 @@ export type ActionRunnerDeps = {
   readonly shells?: () => readonly WritableShell[]
   readonly updaters?: () => readonly WritableUpdater[]
   /** Sends a Wake-on-LAN packet from this machine. */
-  readonly wake?: (mac: string) => Promise<{ readonly ok: boolean; readonly sentence?: string }>
+  readonly sendWakeOnLan?: (mac: string) => Promise<{ readonly ok: boolean; readonly sentence?: string }>
   /** Signals shutdown, which cancels any wait for the result of an action. */
   readonly closeSignal?: AbortSignal
 }
@@ -66,13 +66,19 @@ export class ActionRunner implements Actions {
   run(action: PlanAction | UpdateAction): Promise<ActionResult> {
     const { cluster, limitMs } = action
     if (!('work' in action)) {
-      return this.perform({ purpose: 'power-failure', cluster, work: action, target: { isCommitted: true }, limitMs })
+      return this.perform({
+        purpose: 'power-failure',
+        cluster,
+        request: action,
+        target: { isCommitted: true },
+        limitMs,
+      })
     }
     const purpose = activeUpdateRun(this.#deps.state())?.abortedBy === undefined ? 'update' : 'update-undo'
     return this.perform({
       purpose,
       cluster,
-      work: action.work,
+      request: action.work,
       target: { host: action.host, isCommitted: true },
       limitMs,
     })
@@ -100,22 +106,22 @@ export class ActionRunner implements Actions {
    * Returns the reason why an action is blocked, if any. The state is checked last, because it may change while etcd
    * confirms the leadership.
    */
-  async #findHold({ purpose, cluster, work, target }: Action): Promise<Hold | undefined> {
+  async #findHold({ purpose, cluster, request, target }: Action): Promise<Hold | undefined> {
     const { gate, state, findHostName, clock } = this.#deps
     const permit = HOLD_RULES_BY_PURPOSE[purpose].leadership.length > 0 ? await gate?.permit() : undefined
     if (permit?.ok === false) return permit
-    const location = 'node' in work ? { node: work.node, host: findHostName(cluster, work.node) } : {}
+    const location = 'node' in request ? { node: request.node, host: findHostName(cluster, request.node) } : {}
     return listActiveHolds(state(), purpose, { cluster, ...location, ...target }, clock.now())[0]
   }
 
-  async #send({ cluster, work, target, limitMs }: Action, signal: AbortSignal): Promise<ActionResult> {
+  async #send({ cluster, request, target, limitMs }: Action, signal: AbortSignal): Promise<ActionResult> {
     const watch = this.#deps.watches().find((candidate) => candidate.cluster === cluster)
     const notConfiguredResult = failedResult('not-configured', `No Proxmox cluster is configured for ${cluster}.`)
-    switch (work.do) {
+    switch (request.do) {
       case 'on-node':
-        return this.#runOnNode(cluster, work.node, work.act, signal)
+        return this.#runOnNode(cluster, request.node, request.act, signal)
       case 'wake':
-        return this.#wake(watch, work, signal)
+        return this.#wake(watch, request, signal)
       case 'maintenance':
       case 'upgrade':
       case 'try-kernel':
@@ -125,7 +131,7 @@ export class ActionRunner implements Actions {
       case 'reboot': {
         const updater = this.#deps.updaters?.().find((candidate) => candidate.cluster === cluster)
         if (updater === undefined || target?.host === undefined) return sshNotConfiguredResult(target?.host ?? cluster)
-        return shellToActionResult(await updater.act(target.host, work, signal))
+        return shellToActionResult(await updater.runAction(target.host, request, signal))
       }
       case 'reset-vm':
       case 'resume-vm':
@@ -133,34 +139,36 @@ export class ActionRunner implements Actions {
       case 'set-up-feeding':
       case 'hang-vm': {
         if (watch?.vms === undefined) return notConfiguredResult
-        const outcome = await changeVm(watch.vms(signal), work)
+        const outcome = await changeVm(watch.vms(signal), request)
         return outcome.ok ? DONE : failureToActionResult(outcome)
       }
       case 'take-snapshot':
       case 'roll-back':
       case 'remove-snapshot': {
         if (watch?.restorePoints === undefined) return notConfiguredResult
-        const outcome = await changeSnapshots(watch.restorePoints(work, signal), work)
+        const outcome = await changeSnapshots(watch.restorePoints(request, signal), request)
         if (!outcome.ok) return failureToActionResult(outcome)
         return outcome.value.ok ? DONE : failedResult('task-failed', `${outcome.value.exitStatus}.`)
       }
     }
-    if (work.do === 'shutdown-node' && work.by === 'ssh')
-      return this.#runOnNode(cluster, work.node, 'shut-down', signal)
+    if (request.do === 'shutdown-node' && request.by === 'ssh')
+      return this.#runOnNode(cluster, request.node, 'shut-down', signal)
     if (watch === undefined) return notConfiguredResult
-    const outcome = await watch.act(work, signal)
+    const outcome = await watch.runAction(request, signal)
     if (signal.aborted) return TIMED_OUT
-    if (work.do === 'stop-guest') return this.#verifyStopped(watch, work.guest, outcome, signal)
-    if (work.do === 'start-guest') return verifyStarted(watch, work.guest, outcome)
+    if (request.do === 'stop-guest') return this.#verifyStopped(watch, request.guest, outcome, signal)
+    if (request.do === 'start-guest') return verifyStarted(watch, request.guest, outcome)
     if (!outcome.ok) return failureToActionResult(outcome)
-    if (work.do === 'migrate-guest' && outcome.value?.ok !== true)
+    if (request.do === 'migrate-guest' && outcome.value?.ok !== true)
       return taskFailedResult('not-migrated', outcome.value)
-    return 'method' in work && limitMs !== undefined ? this.#verifyHa(watch, work, signal) : DONE
+    return 'method' in request && limitMs !== undefined ? this.#verifyHa(watch, request, signal) : DONE
   }
 
   async #runOnNode(cluster: string, node: string, act: NodeCommand, signal: AbortSignal): Promise<ActionResult> {
-    const shell = this.#deps.shells?.().find((candidate) => candidate.cluster === cluster && candidate.reaches(node))
-    return shell === undefined ? sshNotConfiguredResult(node) : shellToActionResult(await shell.act(node, act, signal))
+    const shell = this.#deps.shells?.().find((candidate) => candidate.cluster === cluster && candidate.hasAccess(node))
+    return shell === undefined
+      ? sshNotConfiguredResult(node)
+      : shellToActionResult(await shell.runCommand(node, act, signal))
   }
 
   async #wake(
@@ -168,8 +176,8 @@ export class ActionRunner implements Actions {
     action: ClusterActionByKind<'wake'>,
     signal: AbortSignal,
   ): Promise<ActionResult> {
-    const localResult = action.mac === undefined ? undefined : await this.#deps.wake?.(action.mac)
-    const clusterResult = await watch?.act(action, signal)
+    const localResult = action.mac === undefined ? undefined : await this.#deps.sendWakeOnLan?.(action.mac)
+    const clusterResult = await watch?.runAction(action, signal)
     if (localResult?.ok === true || clusterResult?.ok === true) return DONE
     if (clusterResult !== undefined) return failureToActionResult(clusterResult)
     return failedResult(
@@ -223,7 +231,7 @@ function changeVm(vms: WritableVmApi, work: VmActionRequest & Vm): Promise<VmOut
     case 'set-up-feeding':
       return vms.setUpWatchdogFeeder(work)
     case 'hang-vm':
-      return vms.hang(work, work.fallbackS)
+      return vms.triggerKernelPanic(work, work.fallbackS)
   }
 }
 
@@ -239,7 +247,7 @@ function changeSnapshots(
   restorePoints: WritableRestorePoints,
   work: SnapshotActionRequest,
 ): Promise<ApiOutcome<TaskOutcome>> {
-  if (work.do === 'take-snapshot') return restorePoints.take(work.snapshot, work.description)
+  if (work.do === 'take-snapshot') return restorePoints.createSnapshot(work.snapshot, work.description)
   return work.do === 'roll-back' ? restorePoints.rollBack(work.snapshot) : restorePoints.remove(work.snapshot)
 }
 

@@ -110,7 +110,7 @@ export class AlertPath implements Alerting {
     this.#drills = new DrillRunner(
       {
         clock,
-        ledger: transactions,
+        transactions,
         setup,
         testMessageSender: this.#testMessageSender,
         random,
@@ -123,27 +123,27 @@ export class AlertPath implements Alerting {
       clock,
       store,
       setup,
-      ledger: transactions,
+      transactions,
       random,
       observe,
       log,
-      elsewhere: {
+      otherPaths: {
         relay: this.#relay,
         wasSentDirectly: (channel, event) => this.#directDelivery.wasSent(channel, event),
       },
       onOutcome: (channel, outcome) => {
-        const observation = this.#uplink.note(channel, outcome, clock.now().monoMs)
+        const observation = this.#uplink.recordAttempt(channel, outcome, clock.now().monoMs)
         if (observation !== undefined) observe(observation)
       },
-      gone: this.#removedChannels,
+      removedChannels: this.#removedChannels,
       onChannelRemoved: () => this.#dispatcher.wake(),
     })
     this.#dispatcher = new Dispatcher({
       clock,
-      ledger: transactions,
+      transactions,
       relay: this.#relay,
       sweep: this.#mutingSweep,
-      gone: this.#removedChannels,
+      removedChannels: this.#removedChannels,
       firstChannelBackfill: this.#firstChannelBackfill,
       observe,
       log,
@@ -171,14 +171,14 @@ export class AlertPath implements Alerting {
   reconfigure(changes: ReloadableAlertDeps): void {
     this.#deps = { ...this.#deps, ...changes }
     this.#setup = buildAlertingSetup(this.#deps)
-    this.#muting.forget()
+    this.#muting.invalidate()
     this.#relay.usePeer(this.#deps.peer)
-    this.#uplink.forget(this.#setup.isPresent)
+    this.#uplink.pruneChannels(this.#setup.isPresent)
     // Nothing is sent before startup has finished, because the deliveries of the previous process have not been
     // recovered yet.
     if (this.#started) this.#workers.applySetup(this.#setup, new Map())
     this.#drills.applySettings(this.#deps.drill)
-    this.#mutingSweep.ask('firing')
+    this.#mutingSweep.schedule('firing')
     this.#firstChannelBackfill.inspect()
     this.#dispatcher.wake()
   }
@@ -190,7 +190,7 @@ export class AlertPath implements Alerting {
 
   /** Re-evaluates muting after the silences in the store were replaced by those of another instance. */
   handleSilencesChanged(): void {
-    this.#mutingSweep.ask('firing')
+    this.#mutingSweep.schedule('firing')
     this.#dispatcher.wake()
   }
 
@@ -202,7 +202,7 @@ export class AlertPath implements Alerting {
   async accept(incoming: readonly InboxItem[]): Promise<CommitOutcome> {
     const { store, heartbeatsIn } = this.#deps
     const nowMs = this.#transactions.nowMs()
-    this.#stormDetector.note(this.#deps.clock.now().monoMs)
+    this.#stormDetector.recordArrival(this.#deps.clock.now().monoMs)
     // Alerts that serve as heartbeats are handled at once. Only the others are stored.
     const itemsToStore = incoming.filter(
       (item) => item.kind === 'note' || heartbeatsIn?.consumeHeartbeatAlert(item, nowMs) !== true,
@@ -215,24 +215,24 @@ export class AlertPath implements Alerting {
     return outcomes.find(({ ok }) => !ok) ?? { ok: true }
   }
 
-  async heartbeat(name: string, beat: IncomingHeartbeat): Promise<AlertingResponse> {
-    const response = this.#deps.heartbeatsIn?.take(name, beat, this.#transactions.nowMs())
+  async receiveHeartbeat(name: string, beat: IncomingHeartbeat): Promise<AlertingResponse> {
+    const response = this.#deps.heartbeatsIn?.recordHeartbeat(name, beat, this.#transactions.nowMs())
     return response ?? { ok: false, code: 'unknown', sentence: `No incoming heartbeat named ${name} is configured.` }
   }
 
   status(): AlertingStatus {
     const { store, heartbeatsIn, heartbeatsOut } = this.#deps
-    const { last, lastSuccessMs: okMs, dueMs } = this.#drills
+    const { lastReport, lastSuccessMs: okMs, dueMs } = this.#drills
     return {
       channels: listChannelStatuses(this.#setup, this.#workers, store.queues()),
       inbox: store.inboxSize(),
       firing: this.#muting.countFiring(),
-      drill: last,
+      drill: lastReport,
       lastSuccessfulDrillMs: okMs,
       drillDueMs: dueMs,
       heartbeatsOut: heartbeatsOut?.() ?? [],
       heartbeatsIn: heartbeatsIn?.status() ?? [],
-      hooks: this.#hookCounts.all(),
+      hookRequestCounts: this.#hookCounts.all(),
     }
   }
 
@@ -246,7 +246,7 @@ export class AlertPath implements Alerting {
     return result.ok ? result.value : {}
   }
 
-  show(id: number): IncidentDetail | undefined {
+  getIncident(id: number): IncidentDetail | undefined {
     const { store } = this.#deps
     const result = this.#transactions.run(({ rows }) => {
       const [incident] = rows.incidents([id])
@@ -254,7 +254,7 @@ export class AlertPath implements Alerting {
         incident && {
           incident,
           timeline: rows.timeline(id, MAX_SHOWN_TIMELINE_ENTRIES),
-          folded: rows.countInhibitedBy(id),
+          inhibitedCount: rows.countInhibitedBy(id),
         }
       )
     })
@@ -277,7 +277,7 @@ export class AlertPath implements Alerting {
     return result.ok ? result.value : []
   }
 
-  silence(request: SilenceRequest): AlertingResponse & { readonly id?: number } {
+  createSilence(request: SilenceRequest): AlertingResponse & { readonly id?: number } {
     return unwrapCommandResult(this.#transactions.run((tx) => executeSilence(tx, request)))
   }
 
@@ -289,7 +289,7 @@ export class AlertPath implements Alerting {
     return executeReplay(
       {
         store: this.#deps.store,
-        ledger: this.#transactions,
+        transactions: this.#transactions,
         setup: this.#setup,
         observe: this.#healthReporter.observe,
       },
@@ -315,7 +315,7 @@ export class AlertPath implements Alerting {
   }
 
   countWebhookResult(hook: string, result: string): void {
-    this.#hookCounts.count(hook, result)
+    this.#hookCounts.increment(hook, result)
   }
 
   async #run(): Promise<void> {
@@ -367,7 +367,7 @@ export class AlertPath implements Alerting {
       wakeChannel: (channel, urgent) => this.#workers.wake(channel, urgent),
       observe: (observation) => this.#healthReporter.observe(observation),
       reevaluateMuting: (offset) => {
-        this.#mutingSweep.ask(offset)
+        this.#mutingSweep.schedule(offset)
         this.#dispatcher.wake()
       },
       onDrillAlertReceived: (update: AlertUpdate) => this.#testMessageSender.handleReturnedAlert(update),
@@ -392,7 +392,7 @@ function recoverState(
     const { rows, nowMs } = tx
     rows.requeueInFlightDeliveries(nowMs)
     rows.clampDueTimes(nowMs, computeDueTimeLimits(tx))
-    return { channels: new Map(rows.kept('channel')), drill: rows.kept('drill')[0]?.[1], setup: tx.setup }
+    return { channels: new Map(rows.listRecords('channel')), drill: rows.listRecords('drill')[0]?.[1], setup: tx.setup }
   })
   if (!result.ok) return undefined
   const { channels, drill, setup } = result.value
@@ -410,8 +410,8 @@ function computeDueTimeLimits({ setup }: AlertTransaction): DueTimeLimits {
   const { policy, relayWaitMs } = setup
   return {
     deliveryMs: 0,
-    heldMs: Math.max(policy.groupWaitMs, relayWaitMs),
-    quietMs: MAX_QUIET_HOURS_MS + relayWaitMs,
+    groupingDelayMs: Math.max(policy.groupWaitMs, relayWaitMs),
+    quietHoursDelayMs: MAX_QUIET_HOURS_MS + relayWaitMs,
     stepMs: Math.max(0, ...policy.receivers.map(({ escalateAfterMs }) => escalateAfterMs)),
     reminderMs: Math.max(MAX_QUIET_HOURS_MS, 2 * policy.remindEveryMs),
   }
@@ -439,7 +439,7 @@ function listChannelStatuses(
         failingSinceMs: worker?.health.failingSinceMs,
         lastError: worker?.health.lastError,
         ...(worker?.counts ?? { delivered: 0, failures: {} }),
-        servers: worker?.servers,
+        servers: worker?.serverStatus,
       },
     ]
   })
@@ -453,7 +453,7 @@ const MAX_HOOK_NAMES = 50
 class HookCounts {
   readonly #counts = new Map<string, Map<string, number>>()
 
-  count(hook: string, result: string): void {
+  increment(hook: string, result: string): void {
     const results = this.#counts.get(hook) ?? new Map<string, number>()
     if (!this.#counts.has(hook) && this.#counts.size >= MAX_HOOK_NAMES) return
     if (!results.has(result) && results.size >= MAX_HOOK_NAMES) return

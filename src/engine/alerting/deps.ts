@@ -88,7 +88,7 @@ export type AlertingSetup = {
   /** Reports whether a channel is configured and has a notifier. */
   readonly isPresent: (channel: string) => boolean
   readonly loopsBack: (channel: string) => boolean
-  readonly edits: (channel: string) => Notifier['edits']
+  readonly getEditSupport: (channel: string) => Notifier['edits']
   /** Reports whether a channel expires alerts unless they are resent, as Alertmanager does. */
   readonly requiresResend: (channel: string) => boolean
   /** Returns the minute of the day in the time zone of the quiet hours. */
@@ -127,7 +127,7 @@ export function buildAlertingSetup(
     notifier: (name) => notifiers.get(name),
     isPresent: (name) => notifiers.has(name),
     loopsBack: (name) => channels.get(name)?.loopsBack === true,
-    edits: (name) => notifiers.get(name)?.edits ?? false,
+    getEditSupport: (name) => notifiers.get(name)?.edits ?? false,
     requiresResend: (name) => notifiers.get(name)?.servers !== undefined,
     quietHoursMinuteOfDay: (nowMs) => minuteOfDay(nowMs, policy.quietHours?.timeZone ?? timeZone),
   }

@@ -16,10 +16,10 @@ import { STORE_RETRY_MS, type TransactionRunner } from './transaction-runner.ts'
 
 export type DispatcherDeps = {
   readonly clock: Clock
-  readonly ledger: TransactionRunner
+  readonly transactions: TransactionRunner
   readonly relay: Relay
   readonly sweep: MutingSweep
-  readonly gone: RemovedChannels
+  readonly removedChannels: RemovedChannels
   readonly firstChannelBackfill: FirstChannelBackfill
   readonly observe: (observation: AlertObservation) => void
   readonly log: (level: LogLevel, sentence: string) => void
@@ -59,14 +59,14 @@ export class Dispatcher {
     this.#inbox = new InboxProcessor(deps.clock)
     this.#steps = [
       ['silences', (tx) => deps.sweep.readSilences(tx)],
-      ['inbox', (tx) => this.#inbox.take(tx)],
+      ['inbox', (tx) => this.#inbox.processBatch(tx)],
       ['flush', (tx) => this.#flush(tx)],
       ['next-steps', escalateDueNotifications],
       ['expiries', expireDeliveries],
       ['reminders', sendDueReminders],
       ['muted', (tx) => deps.sweep.inspect(tx)],
       ['problems', (tx) => this.#problems.inspect(tx)],
-      ['gone-channels', (tx) => deps.gone.deadLetterNextBatch(tx)],
+      ['gone-channels', (tx) => deps.removedChannels.deadLetterNextBatch(tx)],
       ['first-channel', (tx) => deps.firstChannelBackfill.report(tx)],
     ]
   }
@@ -86,7 +86,7 @@ export class Dispatcher {
    */
   drainInbox(): void {
     for (let iteration = 0; iteration < MAX_STARTUP_BATCHES; iteration += 1) {
-      if (this.#runSeparately('inbox', (tx) => this.#inbox.take(tx)) !== 'more') return
+      if (this.#runSeparately('inbox', (tx) => this.#inbox.processBatch(tx)) !== 'more') return
     }
   }
 
@@ -105,9 +105,9 @@ export class Dispatcher {
    * progress.
    */
   async #runAllSteps(): Promise<IterationResult> {
-    const { ledger } = this.#deps
+    const { transactions } = this.#deps
     try {
-      const result = await ledger.runBatched((tx) => this.#steps.map(([, step]) => step(tx)))
+      const result = await transactions.runBatched((tx) => this.#steps.map(([, step]) => step(tx)))
       if (!result.ok) return 'unwritable'
       return result.value.includes(true) ? 'more' : 'done'
     } catch {
@@ -118,11 +118,11 @@ export class Dispatcher {
 
   #runSeparately(name: string, step: DispatchStep): IterationResult {
     try {
-      const result = this.#deps.ledger.run(step)
+      const result = this.#deps.transactions.run(step)
       if (!result.ok) return 'unwritable'
       return result.value ? 'more' : 'done'
     } catch (error) {
-      const row = name === 'inbox' ? this.#inbox.failed() : undefined
+      const row = name === 'inbox' ? this.#inbox.handleBatchFailure() : undefined
       if (row !== 'looking') this.#reportInternalError(row === undefined ? name : `inbox row ${row}`, error)
       return row === undefined ? 'done' : 'more'
     }
@@ -130,21 +130,21 @@ export class Dispatcher {
 
   #flush(tx: AlertTransaction): boolean {
     const { relay } = this.#deps
-    const { ask, more }: FlushResult = flushDueGroups(tx, relay)
-    if (ask.length > 0) tx.after(() => void relay.ask(ask).then(() => this.wake()))
-    return more
+    const { relayQueryKeys, hasMore }: FlushResult = flushDueGroups(tx, relay)
+    if (relayQueryKeys.length > 0) tx.afterCommit(() => void relay.queryPeer(relayQueryKeys).then(() => this.wake()))
+    return hasMore
   }
 
   #timeUntilNextDueMs(): number {
     let dueMs: number | undefined
     try {
-      const due = this.#deps.ledger.run((tx) => tx.rows.nextDueMs(tx.nowMs))
+      const due = this.#deps.transactions.run((tx) => tx.rows.nextDueMs(tx.nowMs))
       if (!due.ok) return STORE_RETRY_MS
       dueMs = due.value
     } catch (error) {
       this.#reportInternalError('next-due', error)
     }
-    const delayMs = dueMs === undefined ? MAX_SLEEP_MS : dueMs - this.#deps.ledger.nowMs()
+    const delayMs = dueMs === undefined ? MAX_SLEEP_MS : dueMs - this.#deps.transactions.nowMs()
     return Math.max(MIN_SLEEP_MS, Math.min(MAX_SLEEP_MS, delayMs, this.#problems.sleepMs))
   }
 

@@ -10,23 +10,23 @@ describe('an internal error', () => {
     await bench.path.accept([alertUpdate('One')])
     await bench.path.accept([broken])
     await bench.path.accept([alertUpdate('Two')])
-    await bench.pass(1_000)
+    await bench.advance(1_000)
     expect(bench.channel('chat').received).toEqual(['firing One', 'firing Two'])
     expect(bench.path.status().inbox).toBe(1)
-    expect(bench.observed.filter(({ code }) => code === 'alert-path-mistake')).toHaveLength(1)
+    expect(bench.observations.filter(({ code }) => code === 'alert-path-mistake')).toHaveLength(1)
     await bench.stop()
   })
 
   test('a message that causes an internal error is set aside', async () => {
     const bench = await new AlertHarness().start()
-    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
-    await bench.take(alertUpdate('Broken'))
+    bench.channel('chat').respond = () => fakeSendFailure('unreachable')
+    await bench.submitAlerts(alertUpdate('Broken'))
     const broken = { ...bench.incident('Broken'), annotations: undefined as never }
     bench.store.transact((rows) => rows.updateIncident(broken))
-    bench.channel('chat').answer = () => undefined
-    await bench.pass(MINUTE)
-    await bench.take(alertUpdate('Two'))
-    await bench.pass(MINUTE)
+    bench.channel('chat').respond = () => undefined
+    await bench.advance(MINUTE)
+    await bench.submitAlerts(alertUpdate('Two'))
+    await bench.advance(MINUTE)
     expect(bench.channel('chat').received).toEqual(['firing Two'])
     expect(bench.store.listDeliveries({ states: ['dead'], limit: 9 })).toMatchObject([
       { lastError: { code: 'mistake' } },

@@ -63,7 +63,7 @@ export function executeSilence(tx: AlertTransaction, { matchers, forMs, by, comm
   }
   const { rows, nowMs, effects } = tx
   const { id } = rows.insertSilence({ matchers, startsMs: nowMs, endsMs: nowMs + Math.round(forMs), by, comment })
-  tx.after(() => effects.reevaluateMuting('firing'))
+  tx.afterCommit(() => effects.reevaluateMuting('firing'))
   const matcherText = matchers.join(' and ')
   return {
     ...successResponse(
@@ -80,7 +80,7 @@ export function executeEndSilence(tx: AlertTransaction, id: number, by: string):
   const found = rows.silences(nowMs).find((candidate) => candidate.id === id && candidate.endsMs > nowMs)
   if (found === undefined) return failure('unknown-silence', `There is no silence ${id}, or it has expired.`)
   rows.updateSilence({ ...found, endsMs: nowMs })
-  tx.after(() => effects.reevaluateMuting('muted'))
+  tx.afterCommit(() => effects.reevaluateMuting('muted'))
   return successResponse('silence-ended', `${by} ended silence ${id}: muted alerts that are still firing will be sent.`)
 }
 
@@ -89,7 +89,7 @@ const REPLAY_PAGE_SIZE = 200
 
 type ReplayDeps = {
   readonly store: AlertStore
-  readonly ledger: TransactionRunner
+  readonly transactions: TransactionRunner
   readonly setup: AlertingSetup
   readonly observe: (observation: AlertObservation) => void
 }
@@ -124,7 +124,7 @@ function replayByIds(
   channel: string | undefined,
   by: string,
 ): number | AlertingResponse {
-  const result = deps.ledger.run((tx) => {
+  const result = deps.transactions.run((tx) => {
     const deadLetters = tx.rows.deliveries(ids.slice(0, MAX_DEAD_LETTERS_PER_REPLAY))
     return requeueDeadLetters(
       tx,
@@ -136,7 +136,7 @@ function replayByIds(
 }
 
 function replayAll(deps: ReplayDeps, channel: string | undefined, by: string): number | AlertingResponse {
-  const { ledger, store } = deps
+  const { transactions, store } = deps
   let replayed = 0
   let beforeId: number | undefined
   for (let scannedCount = 0; scannedCount < MAX_DEAD_LETTERS_PER_REPLAY; scannedCount += REPLAY_PAGE_SIZE) {
@@ -146,7 +146,7 @@ function replayAll(deps: ReplayDeps, channel: string | undefined, by: string): n
       channel,
       beforeId,
     })
-    const result = ledger.run((tx) => requeueDeadLetters(tx, deadLetters, by))
+    const result = transactions.run((tx) => requeueDeadLetters(tx, deadLetters, by))
     if (!result.ok) return unwrapCommandResult(result)
     replayed += result.value
     beforeId = deadLetters.at(-1)?.id
@@ -181,7 +181,7 @@ function requeueDeadLetters(tx: AlertTransaction, deadLetters: readonly Delivery
     })
     const sentence = `${by} queued the message again for ${deadLetter.channel}.`
     addTimelineEntries(tx, listIncidentIds(rows.deliveryEvents(id)), [{ kind: 'note', sentence }])
-    tx.after(() => tx.effects.wakeChannel(deadLetter.channel, true))
+    tx.afterCommit(() => tx.effects.wakeChannel(deadLetter.channel, true))
     count += 1
   }
   return count

@@ -10,11 +10,11 @@ const POLICY = { channels: CHANNELS, receivers: [receiverPolicy('all', { chain: 
 describe('a reload', () => {
   test('messages queued for a removed channel escalate to the next step', async () => {
     const bench = await new AlertHarness({ policy: POLICY }).start()
-    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
-    await bench.take(alertUpdate('HostDown'))
+    bench.channel('chat').respond = () => fakeSendFailure('unreachable')
+    await bench.submitAlerts(alertUpdate('HostDown'))
     const without = { ...bench.policy, channels: CHANNELS.slice(1) }
     bench.path.reconfigure({ policy: without, channels: [bench.channel('mail'), bench.channel('siren')] })
-    await bench.pass(1_000)
+    await bench.advance(1_000)
     expect(bench.channel('mail').received).toEqual(['firing HostDown'])
     expect(bench.channel('chat').closed).toBe(true)
     expect(bench.path.deliveries({ states: ['dead'], limit: 9 })).toMatchObject([
@@ -34,28 +34,28 @@ describe('a reload', () => {
   test('removing the last channel of a receiver leaves dead letters that can be sent later', async () => {
     const bench = await new AlertHarness().start()
     bench.path.reconfigure({ policy: { ...bench.policy, channels: [] }, channels: [] })
-    await bench.take(alertUpdate('HostDown'))
+    await bench.submitAlerts(alertUpdate('HostDown'))
     expect(bench.path.deliveries({ states: ['dead'], limit: 9 })).toMatchObject([{ channel: 'chat' }])
-    expect(bench.story('HostDown').at(-1)).toContain('No channel of the receiver all is configured.')
+    expect(bench.timeline('HostDown').at(-1)).toContain('No channel of the receiver all is configured.')
     const chat = new FakeChannel('chat')
     bench.path.reconfigure({ policy: bench.policy, channels: [chat] })
     expect(bench.path.replay({}, 'anna')).toMatchObject({ ok: true })
-    await bench.pass(1_000)
+    await bench.advance(1_000)
     expect(chat.received).toEqual(['firing HostDown'])
     await bench.stop()
   })
 
   test('a channel that was removed while the daemon was down is noticed at startup', async () => {
     const bench = await new AlertHarness({ policy: POLICY }).start()
-    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
-    await bench.take(alertUpdate('HostDown'))
+    bench.channel('chat').respond = () => fakeSendFailure('unreachable')
+    await bench.submitAlerts(alertUpdate('HostDown'))
     await bench.stop()
     const next = await new AlertHarness({
       store: bench.store,
       clock: bench.clock,
       policy: { ...POLICY, channels: CHANNELS.slice(1) },
     }).start()
-    await next.pass(1_000)
+    await next.advance(1_000)
     expect(next.channel('mail').received).toEqual(['firing HostDown'])
     await next.stop()
   })
@@ -65,12 +65,12 @@ describe('a reload', () => {
     const chat = bench.channel('chat')
     chat.edits = 'end'
     await bench.start()
-    await bench.take(alertUpdate('HostDown'))
-    await bench.take(alertUpdate('Disk'))
+    await bench.submitAlerts(alertUpdate('HostDown'))
+    await bench.submitAlerts(alertUpdate('Disk'))
     const without = { ...bench.policy, channels: CHANNELS.slice(1) }
     bench.path.reconfigure({ policy: without, channels: [bench.channel('mail'), bench.channel('siren')] })
-    await bench.pass(1_000)
-    const last = chat.requests.slice(2).map(({ edit, update }) => [edit, update])
+    await bench.advance(1_000)
+    const last = chat.requests.slice(2).map(({ edit, isSilentEdit }) => [edit, isSilentEdit])
     expect(last.sort()).toEqual([
       ['chat-1', true],
       ['chat-2', true],
@@ -81,12 +81,12 @@ describe('a reload', () => {
 
   test('a reload replaces a channel between two messages and retries it at once', async () => {
     const bench = await new AlertHarness().start()
-    bench.channel('chat').answer = () => fakeSendFailure('credentials-refused')
-    await bench.take(alertUpdate('HostDown'))
-    await bench.pass(HOUR)
+    bench.channel('chat').respond = () => fakeSendFailure('credentials-refused')
+    await bench.submitAlerts(alertUpdate('HostDown'))
+    await bench.advance(HOUR)
     const fresh = new FakeChannel('chat')
     bench.path.reconfigure({ policy: bench.policy, channels: [fresh] })
-    await bench.pass(1_000)
+    await bench.advance(1_000)
     expect(fresh.received).toEqual(['firing HostDown'])
     expect(bench.channel('chat').closed).toBe(true)
     await bench.stop()
@@ -96,42 +96,42 @@ describe('a reload', () => {
   test('a reload closes a channel only after its message in flight has finished', async () => {
     const bench = await new AlertHarness().start()
     let arrive: () => void = () => undefined
-    bench.channel('chat').answer = () => new Promise((resolve) => (arrive = () => resolve(undefined)))
-    await bench.take(alertUpdate('HostDown'))
+    bench.channel('chat').respond = () => new Promise((resolve) => (arrive = () => resolve(undefined)))
+    await bench.submitAlerts(alertUpdate('HostDown'))
     const fresh = new FakeChannel('chat')
     bench.path.reconfigure({ policy: bench.policy, channels: [fresh] })
-    await bench.pass(1_000)
+    await bench.advance(1_000)
     expect(bench.channel('chat').closed).toBe(false)
     arrive()
-    await bench.pass(1_000)
+    await bench.advance(1_000)
     expect(bench.channel('chat').closed).toBe(true)
     expect([bench.channel('chat').received, fresh.received]).toEqual([['firing HostDown'], []])
-    await bench.take(alertUpdate('Disk'))
+    await bench.submitAlerts(alertUpdate('Disk'))
     expect(fresh.received).toEqual(['firing Disk'])
     await bench.stop()
   })
 
   test('events held for a removed receiver are routed to the new receiver', async () => {
     const bench = await new AlertHarness({ policy: { groupWaitMs: 30_000 } }).start()
-    await bench.take(alertUpdate('HostDown'))
+    await bench.submitAlerts(alertUpdate('HostDown'))
     const policy = alertPolicy({
       receivers: [receiverPolicy('new')],
       routes: [{ matchers: [], severities: [], receivers: ['new'], goOn: false }],
     })
     bench.path.reconfigure({ policy, channels: [...bench.channels.values()] })
-    await bench.pass(MINUTE)
+    await bench.advance(MINUTE)
     expect(bench.channel('chat').received).toEqual(['firing HostDown'])
     await bench.stop()
   })
 
   test('enabling reminders also covers alerts that already fire', async () => {
     const bench = await new AlertHarness().start()
-    await bench.take(alertUpdate('HostDown', { startsMs: bench.wallMs }))
+    await bench.submitAlerts(alertUpdate('HostDown', { startsMs: bench.wallMs }))
     bench.path.reconfigure({
       policy: { ...bench.policy, remindEveryMs: 4 * HOUR },
       channels: [...bench.channels.values()],
     })
-    await bench.pass(5 * HOUR)
+    await bench.advance(5 * HOUR)
     expect(bench.channel('chat').received).toEqual(['firing HostDown', 'reminder HostDown'])
     await bench.stop()
   })
@@ -143,28 +143,31 @@ describe('the first channel', () => {
 
   test('the first channel immediately receives each firing alert once, and no resolved ones', async () => {
     const bench = await new AlertHarness({ policy: nobody }).start()
-    await bench.take(alertUpdate('HostDown'), alertUpdate('Disk'))
-    await bench.take(alertUpdate('HostDown', { status: 'resolved' }), alertUpdate('Old', { severity: 'warning' }))
+    await bench.submitAlerts(alertUpdate('HostDown'), alertUpdate('Disk'))
+    await bench.submitAlerts(
+      alertUpdate('HostDown', { status: 'resolved' }),
+      alertUpdate('Old', { severity: 'warning' }),
+    )
     expect(configuredChannels(bench.path.status())).toEqual([])
     const chat = new FakeChannel('chat')
     bench.path.reconfigure({ policy: somebody, channels: [chat] })
-    await bench.pass(1_000)
+    await bench.advance(1_000)
     expect([...chat.received].sort()).toEqual(['reminder Disk', 'reminder Old'])
     bench.path.reconfigure({ policy: somebody, channels: [chat] })
-    await bench.pass(MINUTE)
+    await bench.advance(MINUTE)
     expect(chat.received).toHaveLength(2)
     expect(bench.path.status().channels).toMatchObject([{ channel: 'chat', dead: 0 }])
-    await bench.take(alertUpdate('Disk', { status: 'resolved' }))
+    await bench.submitAlerts(alertUpdate('Disk', { status: 'resolved' }))
     expect(chat.received.at(-1)).toBe('resolved Disk')
     await bench.stop()
   })
 
   test('a first channel that was added while the daemon was down also receives the firing alerts', async () => {
     const bench = await new AlertHarness({ policy: nobody }).start()
-    await bench.take(...Array.from({ length: 120 }, (_, index) => alertUpdate(`Disk${index}`)))
+    await bench.submitAlerts(...Array.from({ length: 120 }, (_, index) => alertUpdate(`Disk${index}`)))
     await bench.stop()
     const next = await new AlertHarness({ store: bench.store, clock: bench.clock, policy: somebody }).start()
-    await next.pass(MINUTE)
+    await next.advance(MINUTE)
     expect(new Set(next.channel('chat').received).size).toBe(120)
     expect(next.channel('chat').received).toHaveLength(120)
     await next.stop()

@@ -10,17 +10,17 @@ describe('a wall clock jump', () => {
     async (byMs) => {
       const clock = new SkewableClock()
       const bench = await new AlertHarness({ clock, policy: { groupWaitMs: 30_000, remindEveryMs: 4 * HOUR } }).start()
-      bench.channel('chat').answer = () => fakeSendFailure('unreachable')
-      await bench.take(alertUpdate('Queued', { startsMs: bench.wallMs }))
-      await bench.pass(MINUTE)
-      await bench.take(alertUpdate('Held', { startsMs: bench.wallMs }))
+      bench.channel('chat').respond = () => fakeSendFailure('unreachable')
+      await bench.submitAlerts(alertUpdate('Queued', { startsMs: bench.wallMs }))
+      await bench.advance(MINUTE)
+      await bench.submitAlerts(alertUpdate('Held', { startsMs: bench.wallMs }))
       clock.wallClockOffsetMs += byMs
-      await bench.pass(MINUTE)
+      await bench.advance(MINUTE)
       expect(bench.path.deliveries({ states: ['dead'], limit: 9 })).toEqual([])
-      bench.channel('chat').answer = () => undefined
-      await bench.pass(5 * MINUTE)
+      bench.channel('chat').respond = () => undefined
+      await bench.advance(5 * MINUTE)
       expect([...bench.channel('chat').received].sort()).toEqual(['firing Held', 'firing Queued'])
-      await bench.pass(5 * HOUR)
+      await bench.advance(5 * HOUR)
       expect([...bench.channel('chat').received].sort().slice(2)).toEqual(['reminder Held', 'reminder Queued'])
       expect(bench.logMessages).toContainEqual(expect.stringContaining('The system clock jumped'))
       await bench.stop()
@@ -33,14 +33,14 @@ describe('a wall clock jump', () => {
       const clock = new SkewableClock()
       clock.wallClockOffsetMs = byMs
       const bench = await new AlertHarness({ clock, policy: { groupWaitMs: 30_000 } }).start()
-      bench.channel('chat').answer = () => fakeSendFailure('unreachable')
-      await bench.take(alertUpdate('Queued'))
-      await bench.pass(MINUTE)
-      await bench.take(alertUpdate('Held'))
+      bench.channel('chat').respond = () => fakeSendFailure('unreachable')
+      await bench.submitAlerts(alertUpdate('Queued'))
+      await bench.advance(MINUTE)
+      await bench.submitAlerts(alertUpdate('Held'))
       await bench.stop()
       clock.wallClockOffsetMs = 0
       const next = await new AlertHarness({ clock, store: bench.store, policy: { groupWaitMs: 30_000 } }).start()
-      await next.pass(1_000)
+      await next.advance(1_000)
       expect(next.channel('chat').received).toEqual(['firing Queued', 'firing Held'])
       await next.stop()
     },
@@ -50,9 +50,9 @@ describe('a wall clock jump', () => {
 describe('storm detection', () => {
   it('a burst of payloads counts as a storm until shortly after it ends', () => {
     const inflow = new StormDetector()
-    for (let count = 0; count < 19; count += 1) inflow.note(1_000 + count)
+    for (let count = 0; count < 19; count += 1) inflow.recordArrival(1_000 + count)
     expect(inflow.isStorm(1_050)).toBe(false)
-    inflow.note(1_060)
+    inflow.recordArrival(1_060)
     expect(inflow.isStorm(1_060)).toBe(true)
     expect(inflow.isStorm(1_150)).toBe(true)
     expect(inflow.isStorm(1_400)).toBe(false)
@@ -61,7 +61,7 @@ describe('storm detection', () => {
   it('payloads that arrive one at a time do not count as a storm', () => {
     const inflow = new StormDetector()
     for (let ms = 0; ms < 10_000; ms += 10) {
-      inflow.note(ms)
+      inflow.recordArrival(ms)
       expect(inflow.isStorm(ms)).toBe(false)
     }
   })

@@ -20,7 +20,7 @@ export type AlertTransaction = {
   readonly listDeliveries: (query: DeliveryQuery) => readonly Delivery[]
   readonly effects: AfterCommitEffects
   /** Registers an effect that runs only if the transaction commits. */
-  readonly after: (effect: () => void) => void
+  readonly afterCommit: (effect: () => void) => void
 }
 
 /** The side effects that an alert transaction can trigger after it has committed. */
@@ -61,7 +61,7 @@ type Task<T> = (tx: AlertTransaction) => T
 type PendingTask = {
   readonly run: () => void
   readonly task: Task<void>
-  readonly end: (result: TransactionResult<void>) => void
+  readonly resolve: (result: TransactionResult<void>) => void
 }
 
 /**
@@ -97,8 +97,8 @@ export class TransactionRunner {
       result = store.transact((rows) => {
         if (!muting.isFresh) muting.reload(rows, setup().routing, nowMs)
         const listDeliveries: AlertTransaction['listDeliveries'] = (query) => store.listDeliveries(query)
-        const after: AlertTransaction['after'] = (effect) => afterCommit.push(effect)
-        return task({ rows, nowMs, setup: setup(), muting, listDeliveries, effects, after })
+        const after: AlertTransaction['afterCommit'] = (effect) => afterCommit.push(effect)
+        return task({ rows, nowMs, setup: setup(), muting, listDeliveries, effects, afterCommit: after })
       })
     } finally {
       if (result?.ok !== true) muting.rollBack()
@@ -127,7 +127,7 @@ export class TransactionRunner {
           reject(error)
         }
       }
-      this.#pendingTasks.push({ task: run, end, run: runAlone })
+      this.#pendingTasks.push({ task: run, resolve: end, run: runAlone })
       if (this.#pendingTasks.length === 1) this.#schedule()
     })
   }
@@ -161,7 +161,7 @@ export class TransactionRunner {
       for (const { run } of tasks) run()
       return
     }
-    for (const { end } of tasks) end(result)
+    for (const { resolve } of tasks) resolve(result)
   }
 
   /** Shifts the stored timestamps after a wall clock jump, before any decision uses the new time. */
@@ -234,7 +234,7 @@ export class StormDetector {
   #previousCount = 0
 
   /** Records the arrival of a payload at a monotonic time. */
-  note(monoMs: number): void {
+  recordArrival(monoMs: number): void {
     this.#advanceWindow(monoMs)
     this.#currentCount += 1
   }

@@ -44,7 +44,7 @@ function setUp({ spec = {}, startMissed = false, snapshot = EMPTY_SNAPSHOT, part
     clock,
     journal,
     breadcrumbs: new FakeBreadcrumbs([]),
-    probing: new FakeProber(clock),
+    prober: new FakeProber(clock),
     queues: new DeviceQueues([new FakeDevice([])], clock),
     state: initialState(snapshot, policy, clock.now()),
     onEvents: (each) => void events.push(each),
@@ -78,7 +78,7 @@ function setUp({ spec = {}, startMissed = false, snapshot = EMPTY_SNAPSHOT, part
   const live = async (next: TestClusterSpec | (() => TestClusterSpec), seconds: number) => {
     for (let passed = 0; passed < seconds; passed += 5) {
       report(typeof next === 'function' ? next() : next)
-      await clock.pass(Math.min(5, seconds - passed) * 1000)
+      await clock.advance(Math.min(5, seconds - passed) * 1000)
     }
   }
   const alerts = () => Object.fromEntries(Object.entries(engine.state.alerts).map(([key, { state }]) => [key, state]))
@@ -115,9 +115,9 @@ describe('the input for the guards', () => {
     report({ specs: { pve2: { sees: ['pve2', 'pve3'] }, pve3: { sees: ['pve2', 'pve3'] }, pve1: { noReply: true } } })
     for (let count = 0; count < 20; count += 1)
       report({ specs: { pve2: { sees: ['pve2', 'pve3'] }, pve3: { sees: ['pve2', 'pve3'] }, pve1: { noReply: true } } })
-    await clock.pass(999)
+    await clock.advance(999)
     expect(fed.length).toBe(before)
-    await clock.pass(1)
+    await clock.advance(1)
     expect(getClusterFeeds(engine.state).peers.home?.members).toEqual([])
     expect(fed.slice(before).filter(({ kind }) => kind === 'fed')).toHaveLength(1)
   })
@@ -135,7 +135,7 @@ describe('the input for the guards', () => {
     const { monitor, engine, clock } = setUp()
     monitor.start()
     expect(getClusterFeeds(engine.state).peers.home?.quorate).toBe(true)
-    await clock.pass(61_000)
+    await clock.advance(61_000)
     expect(getClusterFeeds(engine.state).peers.home).toMatchObject({ quorate: false, members: [] })
   })
 })
@@ -314,7 +314,7 @@ describe('the monitor', () => {
   it('the monitor returns an up-to-date model', async () => {
     const { monitor, clock } = setUp()
     monitor.start()
-    await clock.pass(3000)
+    await clock.advance(3000)
     expect(monitor.model('home')?.nodes[0]?.viewAgeMs).toBe(8000)
     expect(monitor.model('away')).toBeUndefined()
   })
@@ -325,7 +325,7 @@ describe('the monitor', () => {
     await monitor.close()
     const before = fed.length
     report(dead3)
-    await clock.pass(60_000)
+    await clock.advance(60_000)
     expect(fed).toHaveLength(before)
     expect(watch.listeners.size).toBe(0)
   })

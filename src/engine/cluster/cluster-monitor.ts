@@ -54,7 +54,7 @@ export class ClusterMonitor implements CheckData {
    */
   async reconfigure(clusters: readonly MonitoredCluster[]): Promise<void> {
     this.#configuredClusters = clusters
-    this.#alerts.forget()
+    this.#alerts.markAllForResend()
     if (!this.#running) return
     const previous = this.#clusters
     this.#setClusters(clusters)
@@ -144,7 +144,7 @@ export class ClusterMonitor implements CheckData {
     const peers: Record<string, ClusterPeerStatus> = {}
     for (const { name, peers: view } of evaluations) if (view !== undefined) peers[name] = view
     // Update the cluster state first, so that the safety guards are current when the alerts are processed.
-    this.#peers.put(Object.fromEntries(this.#clusters.map(({ name, endpoints }) => [name, endpoints])), peers)
+    this.#peers.put(Object.fromEntries(this.#clusters.map(({ name, endpointCount }) => [name, endpointCount])), peers)
     this.#alerts.reportFindings(
       [
         ...evaluations.flatMap(({ findings }) => findings),

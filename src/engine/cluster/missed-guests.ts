@@ -60,16 +60,16 @@ export class MissedGuestStarter {
     if (signal.aborted) return
     const verdict = reading.ok
       ? confirmGuestStart(start, reading.value, model)
-      : { is: 'unsure' as const, why: asClause(reading.sentence) }
-    if (verdict.is === 'locked' || verdict.is === 'unread' || this.#isStartBlocked(node)) {
+      : { kind: 'unsure' as const, reason: asClause(reading.sentence) }
+    if (verdict.kind === 'locked' || verdict.kind === 'unread' || this.#isStartBlocked(node)) {
       // Undo the recorded start attempt, so that the guest is considered again on the next cluster update.
       this.#state = previousState
       this.#running = undefined
       return
     }
-    if (verdict.is === 'missed') await this.#start(start)
-    if (verdict.is === 'unsure')
-      this.#feed({ kind: 'noted', code: 'guest-not-started', sentence: describeSkippedStart(start, verdict.why) })
+    if (verdict.kind === 'missed') await this.#start(start)
+    if (verdict.kind === 'unsure')
+      this.#feed({ kind: 'noted', code: 'guest-not-started', sentence: describeSkippedStart(start, verdict.reason) })
     this.#running = undefined
     if (signal.aborted) return
     await this.#watch.refresh(['resources', 'tasks'])
@@ -78,9 +78,9 @@ export class MissedGuestStarter {
 
   async #start(start: MissedStart): Promise<void> {
     const { guest, node } = start
-    const work = { do: 'start-guest', guest: guest.id, node } as const
+    const request = { do: 'start-guest', guest: guest.id, node } as const
     const { cluster } = this.#watch
-    const result = await this.#actions.perform({ purpose: 'missed-start', cluster, work }, this.#closing.signal)
+    const result = await this.#actions.perform({ purpose: 'missed-start', cluster, request }, this.#closing.signal)
     if (this.#closing.signal.aborted) return
     if (result.outcome === 'done') {
       this.#feed({ kind: 'noted', code: 'guest-started', sentence: describeLateStart(start) })

@@ -73,7 +73,7 @@ export class ObservedAlerts {
   }
 
   /** Causes all alert conditions to be reported again, because a configuration reload may have enabled an alert. */
-  forget(): void {
+  markAllForResend(): void {
     this.#keysToResend = new Set(this.#reported.keys())
   }
 }

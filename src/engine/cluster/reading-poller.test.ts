@@ -6,7 +6,7 @@ import { ManualClock } from '../testing/manual-clock.ts'
 import { ReadingPoller, type ReadTarget } from './reading-poller.ts'
 
 const MINUTE = 60_000
-const disks: Reading = { ...fansReading, name: 'disks', what: 'the disks' }
+const disks: Reading = { ...fansReading, name: 'disks', description: 'the disks' }
 const quick: Reading = { ...fansReading, name: 'quick', isSlow: false }
 
 let poller: ReadingPoller
@@ -32,7 +32,7 @@ function setUp(respond: (section: string, node?: string) => ReadResponse | undef
   })
   /** Lets time pass, and returns how often each reading was requested meanwhile. */
   const pass = async (minutes: number) => {
-    await clock.pass(minutes * MINUTE)
+    await clock.advance(minutes * MINUTE)
     const counts = [...Map.groupBy(calls.splice(0), (call) => call)].map(([call, all]) => [call, all.length])
     return Object.fromEntries(counts)
   }
@@ -82,7 +82,14 @@ it('a failed reading keeps its last value, and a later success clears the error'
 
 it('a stored reading continues from its last value after a restart, and starts afresh if that is unusable', async () => {
   const counter: Reading<number> = {
-    ...{ name: 'counter', what: 'the counter', scope: 'source', everyMs: MINUTE, needs: [], isStored: true },
+    ...{
+      name: 'counter',
+      description: 'the counter',
+      scope: 'source',
+      intervalMs: MINUTE,
+      requiredPrivileges: [],
+      isStored: true,
+    },
     *read({ previous = 0 }) {
       yield* get('/version')
       return typeof previous === 'number' ? previous + 1 : undefined
@@ -96,7 +103,7 @@ it('a stored reading continues from its last value after a restart, and starts a
       source: { get: async () => ({ ok: true, value: [] }) },
       store: { load: (key) => values.get(key), save: (key, value) => void values.set(key, value) },
     })
-    await clock.pass(ms)
+    await clock.advance(ms)
     await poller.close()
     return values.get('counter/')
   }

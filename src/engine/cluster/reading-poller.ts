@@ -50,7 +50,7 @@ export type ReadingPollerDeps = {
  */
 type PollSchedule = ReadTarget & {
   readonly dueMs: Map<Reading, number>
-  readonly hangs: Map<Reading, number>
+  readonly hangCounts: Map<Reading, number>
 }
 
 /**
@@ -99,7 +99,7 @@ export class ReadingPoller {
       const schedule =
         existing !== undefined && existing.boot === target.boot
           ? existing
-          : { ...target, dueMs: new Map(), hangs: new Map() }
+          : { ...target, dueMs: new Map(), hangCounts: new Map() }
       this.#schedules.set(target.node, schedule)
       for (const reading of this.#listReadings(schedule)) {
         const dueMs = schedule.dueMs.get(reading) ?? Number.NEGATIVE_INFINITY
@@ -121,14 +121,15 @@ export class ReadingPoller {
     if (outcome.ok) {
       this.#records.set(key, { last: { value: outcome.value, at } })
       if (reading.isStored === true && outcome.value !== NOT_APPLICABLE) this.#deps.store?.save(key, outcome.value)
-      schedule.hangs.delete(reading)
-      schedule.dueMs.set(reading, at.monoMs + reading.everyMs)
+      schedule.hangCounts.delete(reading)
+      schedule.dueMs.set(reading, at.monoMs + reading.intervalMs)
       return
     }
     const { code, sentence } = outcome
     this.#records.set(key, { ...this.#records.get(key), error: { at, code, sentence } })
     if (reading.isSlow === true && mayStillBeRunning(code)) return this.#pauseSlowReadings(reading, schedule)
-    const retryMs = code === 'forbidden' ? FORBIDDEN_RETRY_MS : Math.min(reading.everyMs, this.#retryDelayMs(reading))
+    const retryMs =
+      code === 'forbidden' ? FORBIDDEN_RETRY_MS : Math.min(reading.intervalMs, this.#retryDelayMs(reading))
     schedule.dueMs.set(reading, at.monoMs + retryMs)
   }
 
@@ -138,11 +139,11 @@ export class ReadingPoller {
 
   #pauseSlowReadings(hungReading: Reading, schedule: PollSchedule): void {
     const at = this.#deps.clock.now()
-    const { hangs, dueMs, node } = schedule
-    const count = (hangs.get(hungReading) ?? 0) + 1
-    hangs.set(hungReading, count)
-    const total = [...hangs.values()].reduce((sum, item) => sum + item, 0)
-    const sentence = `Slow requests are paused because the request for ${hungReading.what} got no response.`
+    const { hangCounts, dueMs, node } = schedule
+    const count = (hangCounts.get(hungReading) ?? 0) + 1
+    hangCounts.set(hungReading, count)
+    const total = [...hangCounts.values()].reduce((sum, item) => sum + item, 0)
+    const sentence = `Slow requests are paused because the request for ${hungReading.description} got no response.`
     for (const reading of this.#listReadings(schedule).filter(({ isSlow }) => isSlow === true)) {
       const pauseMs = Math.max(
         delayForAttempt(HUNG_NODE_PAUSE_MS, total),

@@ -40,8 +40,8 @@ export class WatchedBackupServer {
   }
 
   evaluateChecks(sharedInputs: Pick<CheckInputs, 'open' | 'settings'>): readonly AlertObservation[] {
-    const { findings, episodes } = toAlertObservations(this.check(sharedInputs), this.#occurrenceIds)
-    this.#occurrenceIds = episodes
+    const { findings, occurrenceIds } = toAlertObservations(this.check(sharedInputs), this.#occurrenceIds)
+    this.#occurrenceIds = occurrenceIds
     return findings
   }
 

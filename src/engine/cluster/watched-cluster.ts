@@ -60,7 +60,7 @@ export class WatchedCluster {
   #shutdownIndicators: CleanStopIndicators = {}
   #occurrenceIds: OccurrenceIds = {}
   readonly #knownNodeHosts = new Set<string>()
-  #ownAddresses: { readonly at: Instant; readonly value: readonly string[] } | undefined
+  #ownAddresses: { readonly cachedAt: Instant; readonly value: readonly string[] } | undefined
   #checksDueAt: Instant | undefined
   #inputs: ClusterInputs = {}
   readonly #poller: ReadingPoller | undefined
@@ -98,7 +98,7 @@ export class WatchedCluster {
   }
 
   /** The number of API endpoints that are polled. */
-  get endpoints(): number {
+  get endpointCount(): number {
     return this.#cluster.watch.endpoints().filter(({ endpoint }) => endpoint !== '').length
   }
 
@@ -140,7 +140,7 @@ export class WatchedCluster {
     this.#inputs = {
       ...sharedInputs,
       boots: this.#boots,
-      stops: withJournalShutdowns(this.#shutdownIndicators, journalStops, model),
+      cleanStops: withJournalShutdowns(this.#shutdownIndicators, journalStops, model),
       evidence: {
         ...deps.evidence?.(name),
         hosts,
@@ -161,8 +161,8 @@ export class WatchedCluster {
     }
     this.#checksDueAt = addMs(model.at, CHECK_INTERVAL_MS)
     const checkResults = runChecks('cluster', CHECKS.cluster, createClusterContext(model, this.#inputs))
-    const { findings, episodes } = toAlertObservations(checkResults, this.#occurrenceIds)
-    this.#occurrenceIds = episodes
+    const { findings, occurrenceIds } = toAlertObservations(checkResults, this.#occurrenceIds)
+    this.#occurrenceIds = occurrenceIds
     return { peers, findings, wakeAt: startAt }
   }
 
@@ -175,13 +175,15 @@ export class WatchedCluster {
   #readTargets(): readonly ReadTarget[] {
     const model = this.#model
     if (model?.trusted !== true) return []
-    const nodes = model.nodes.filter(({ name, online }) => online === true && this.#inputs.stops?.[name] === undefined)
+    const nodes = model.nodes.filter(
+      ({ name, online }) => online === true && this.#inputs.cleanStops?.[name] === undefined,
+    )
     return [{ node: '' }, ...nodes.map(({ name }) => ({ node: name, boot: this.#boots[name]?.number }))]
   }
 
   #currentOwnAddresses(now: Instant): readonly string[] {
-    if (this.#ownAddresses === undefined || elapsedMs(this.#ownAddresses.at, now) >= OWN_ADDRESSES_CACHE_MS) {
-      this.#ownAddresses = { at: now, value: this.#deps.ownAddresses() }
+    if (this.#ownAddresses === undefined || elapsedMs(this.#ownAddresses.cachedAt, now) >= OWN_ADDRESSES_CACHE_MS) {
+      this.#ownAddresses = { cachedAt: now, value: this.#deps.ownAddresses() }
     }
     return this.#ownAddresses.value
   }
@@ -209,6 +211,6 @@ function withJournalShutdowns(
   const absentNodeStops = Object.entries(journalStops).filter(([node]) => !presentNodes.has(node))
   return mergeCleanStops(
     indicators,
-    Object.fromEntries(absentNodeStops.map(([node, stop]) => [node, { ...stop, gone: true }])),
+    Object.fromEntries(absentNodeStops.map(([node, stop]) => [node, { ...stop, isDown: true }])),
   )
 }

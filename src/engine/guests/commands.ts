@@ -34,9 +34,9 @@ export class GuestCommands implements GuestWatchdogs {
   resets(): readonly GuestResets[] {
     return this.#monitors()
       .filter(({ isLeader: isLeading }) => isLeading)
-      .flatMap(({ parts, guestStates }) =>
+      .flatMap(({ deps, guestStates }) =>
         [...guestStates.all].map(([guest, { record }]) => ({
-          cluster: parts.watch.cluster,
+          cluster: deps.watch.cluster,
           guest,
           counts: record.counts,
         })),
@@ -62,7 +62,7 @@ export class GuestCommands implements GuestWatchdogs {
     const setupFailure = (reason: string) =>
       failure('refused', `The watchdog device is configured, but the guest could not be set up to feed it. ${reason}`)
     if (status.value.inside === undefined) return setupFailure(status.value.trouble ?? 'It must be a running Linux VM.')
-    const result = await monitor.parts.act('order', guest, { do: 'set-up-feeding' })
+    const result = await monitor.deps.runAction('order', guest, { do: 'set-up-feeding' })
     if (result.outcome !== 'done') return setupFailure(result.sentence)
     const sentence = `${order.by} installed feed-i6300esb.service in ${formatGuestWithNode(guest)}.`
     monitor.guestStates.report(guest, { code: 'guest-watchdog-changed', sentence })
@@ -105,18 +105,18 @@ export class GuestCommands implements GuestWatchdogs {
   }
 
   async waitForTests(): Promise<void> {
-    await Promise.all([...this.#tests.values()].map(({ ended }) => ended))
+    await Promise.all([...this.#tests.values()].map(({ completion }) => completion))
   }
 
   #find({ guest: query, cluster }: GuestSelector): GuestWatchdogResult<GuestTarget> {
     const equalsIgnoreCase = (a: string, b: string) => a.toLowerCase() === b.toLowerCase()
     const monitors = this.#monitors().filter(
-      ({ parts }) => cluster === undefined || equalsIgnoreCase(parts.watch.cluster, cluster),
+      ({ deps }) => cluster === undefined || equalsIgnoreCase(deps.watch.cluster, cluster),
     )
     if (monitors.length === 0) return failure('no-such-target', `There is no cluster named ${cluster}.`)
-    const leadershipError = monitors[0]?.parts.gate?.refusal()
+    const leadershipError = monitors[0]?.deps.gate?.getRefusalReason()
     if (leadershipError !== undefined) return failure('refused', leadershipError)
-    const candidates = monitors.flatMap((monitor) => monitor.parts.model().guests.map((guest) => ({ monitor, guest })))
+    const candidates = monitors.flatMap((monitor) => monitor.deps.model().guests.map((guest) => ({ monitor, guest })))
     if (candidates.length === 0)
       return failure('unavailable', 'No guests have been discovered yet. See `proxmox-watchdog cluster`.')
     const matches = candidates.filter(({ guest }) =>
@@ -126,7 +126,7 @@ export class GuestCommands implements GuestWatchdogs {
     if (target === undefined)
       return failure('no-such-target', `There is no guest named ${query}. See \`proxmox-watchdog guests\`.`)
     if (matches.length > 1) {
-      const names = matches.slice(0, 5).map(({ guest, monitor }) => `${guest.id} in ${monitor.parts.watch.cluster}`)
+      const names = matches.slice(0, 5).map(({ guest, monitor }) => `${guest.id} in ${monitor.deps.watch.cluster}`)
       return failure(
         'no-such-target',
         `${query} matches ${formatList(names)}. Specify the VMID, and --cluster if needed.`,
@@ -138,10 +138,10 @@ export class GuestCommands implements GuestWatchdogs {
 }
 
 async function readWatchdogStatus({ monitor, guest }: GuestTarget): WatchdogStatusPromise {
-  const { vms, watch } = monitor.parts
+  const { vms, watch } = monitor.deps
   const [facts, systemId] = await Promise.all([readWatchdogFacts(vms, guest, 'inspect'), vms.getOsId(guest)])
   if (!facts.ok) return toGuestFailure(facts)
-  const { settings, inspection, trouble } = facts.value
+  const { settings, inspection, error } = facts.value
   monitor.recordWatchdogDevice(guest.id, (settings.current ?? settings.next) !== undefined)
   const restart = restartAdvice(guest, settings)
   const value: GuestWatchdogStatus = {
@@ -153,9 +153,9 @@ async function readWatchdogStatus({ monitor, guest }: GuestTarget): WatchdogStat
     device: settings.current,
     pending: restart === undefined ? undefined : { device: settings.next, sentence: restart },
     inside: inspection,
-    trouble,
+    trouble: error,
     system: settings.isWindows ? 'windows' : guestSystemFromOsId(systemId.ok ? systemId.value : ''),
-    resets: monitor.guestStates.of(guest.id).record.counts,
+    resets: monitor.guestStates.getState(guest.id).record.counts,
     untestable: findHangTestBlocker(monitor, guest, facts.value),
   }
   return { ok: true, value }
@@ -168,11 +168,11 @@ async function changeWatchdogDevice(
   chooseDevice: (current?: WatchdogDevice) => WatchdogDevice | undefined,
 ): WatchdogStatusPromise {
   const { monitor, guest } = target
-  const settings = await monitor.parts.vms.settings(guest)
+  const settings = await monitor.deps.vms.settings(guest)
   if (!settings.ok) return toGuestFailure(settings)
   const device = chooseDevice(settings.value.next ?? settings.value.current)
   if (isSameDevice(device, settings.value.next)) return readWatchdogStatus(target)
-  const result = await monitor.parts.act('order', guest, { do: 'set-watchdog', device })
+  const result = await monitor.deps.runAction('order', guest, { do: 'set-watchdog', device })
   if (result.outcome !== 'done') return toGuestFailure(result)
   const changeText = device === undefined ? 'disabled the watchdog' : `enabled the watchdog (action: ${device.action})`
   monitor.guestStates.report(guest, {

@@ -31,7 +31,11 @@ export type GuestMonitorDeps = {
   readonly recovery: () => GuestRecoveryPolicy | undefined
   readonly findGlobalHold: (guest: GuestModel) => Hold | undefined
   /** Performs an action on a VM, such as a reset. */
-  readonly act: (purpose: 'guest-recovery' | 'order', guest: GuestModel, work: VmActionRequest) => Promise<ActionResult>
+  readonly runAction: (
+    purpose: 'guest-recovery' | 'order',
+    guest: GuestModel,
+    work: VmActionRequest,
+  ) => Promise<ActionResult>
   /**
    * Probes a guest. `known` lists addresses that replied earlier, because the agent of a hung guest no longer reports
    * them.

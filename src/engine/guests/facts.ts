@@ -15,10 +15,10 @@ export async function readWatchdogFacts(
   if (!sample.ok) return sample
   const hostSideFacts = { settings: settings.value, sample: sample.value }
   if (sample.value.state !== 'running' || settings.value.isWindows) return { ok: true, value: hostSideFacts }
-  const boot = await vms.boot(vm)
-  if (!boot.ok) return { ok: true, value: { ...hostSideFacts, trouble: boot.sentence } }
+  const boot = await vms.readBootInfo(vm)
+  if (!boot.ok) return { ok: true, value: { ...hostSideFacts, error: boot.sentence } }
   const inspected = depth === 'inspect' ? await vms.inspect(vm) : undefined
-  const guestSideFacts = inspected?.ok ? { inspection: inspected.value } : { trouble: inspected?.sentence }
+  const guestSideFacts = inspected?.ok ? { inspection: inspected.value } : { error: inspected?.sentence }
   return { ok: true, value: { ...hostSideFacts, boot: boot.value, ...guestSideFacts } }
 }
 
@@ -37,7 +37,7 @@ export async function auditGuests(
   const getBoot = ({ id }: GuestModel) => guestStates?.get(id)?.observations.boot
   const candidates = guests
     .filter((guest) => guest.running === true && (guest.watchdog !== undefined || getBoot(guest) !== undefined))
-    .filter((guest) => getBoot(guest)?.timer?.active !== true)
+    .filter((guest) => getBoot(guest)?.timer?.isActive !== true)
     .sort((a, b) => Number(getBoot(a) === undefined) - Number(getBoot(b) === undefined))
   const auditNode = async (nodeGuests: readonly GuestModel[]) => {
     const audited: AuditedGuest[] = []

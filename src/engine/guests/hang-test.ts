@@ -32,14 +32,14 @@ const NOT_RUN_CODES: readonly string[] = [
 const DOCKER_BRIDGE_ADDRESS = '172.17.0.1'
 
 export function findHangTestBlocker(
-  { parts }: GuestMonitor,
+  { deps }: GuestMonitor,
   { id }: GuestModel,
   facts: WatchdogFacts,
 ): string | undefined {
-  const model = parts.model()
+  const model = deps.model()
   const guest = model.guests.find((item) => item.id === id)
   if (guest === undefined) return 'It no longer exists.'
-  if (parts.ownAddresses().some((address) => address !== DOCKER_BRIDGE_ADDRESS && guest.addresses.includes(address))) {
+  if (deps.ownAddresses().some((address) => address !== DOCKER_BRIDGE_ADDRESS && guest.addresses.includes(address))) {
     return 'proxmox-watchdog itself runs in this VM.'
   }
   // Console sessions are ignored, because the operator may be watching the console during the test.
@@ -53,7 +53,7 @@ export function findHangTestBlocker(
  */
 export class HangTest {
   progress: GuestWatchdogTest = { state: 'running', sentence: 'The guest is being checked.' }
-  ended: Promise<void> = Promise.resolve()
+  completion: Promise<void> = Promise.resolve()
   readonly #monitor: GuestMonitor
   readonly #guest: GuestModel
 
@@ -63,10 +63,10 @@ export class HangTest {
   }
 
   async start(by: string): Promise<GuestWatchdogResult<GuestWatchdogTest>> {
-    const { parts, guestStates } = this.#monitor
+    const { deps, guestStates } = this.#monitor
     const guest = this.#guest
-    await parts.watch.refresh(['resources', 'tasks', 'storage'])
-    const facts = await readWatchdogFacts(parts.vms, guest, 'inspect')
+    await deps.watch.refresh(['resources', 'tasks', 'storage'])
+    const facts = await readWatchdogFacts(deps.vms, guest, 'inspect')
     if (!facts.ok) return this.#refuse(facts.sentence)
     const { boot, sample } = facts.value
     const reason = findHangTestBlocker(this.#monitor, guest, facts.value)
@@ -77,23 +77,26 @@ export class HangTest {
     const { timeoutS } = boot.timer
     const sentence = `${by} started a hang test on ${formatGuestWithNode(guest)}. Its watchdog should reset it in ${formatDurationText(timeoutS * 1000)}.`
     guestStates.report(guest, { code: 'guest-test-started', sentence })
-    const hangResult = await parts.act('order', guest, { do: 'hang-vm', fallbackS: timeoutS + FALLBACK_REBOOT_DELAY_S })
+    const hangResult = await deps.runAction('order', guest, {
+      do: 'hang-vm',
+      fallbackS: timeoutS + FALLBACK_REBOOT_DELAY_S,
+    })
     if (NOT_RUN_CODES.includes(hangResult.code)) {
       this.#finishTest('failed', `could not be made to hang. ${hangResult.sentence}`)
       return failure('refused', this.progress.sentence)
     }
     this.progress = { state: 'running', sentence }
-    this.ended = this.#waitForReboot(boot, (timeoutS + FALLBACK_REBOOT_DELAY_S) * 1000 + BOOT_TIMEOUT_MS)
+    this.completion = this.#waitForReboot(boot, (timeoutS + FALLBACK_REBOOT_DELAY_S) * 1000 + BOOT_TIMEOUT_MS)
     return { ok: true, value: this.progress }
   }
 
   async #waitForReboot(before: GuestBoot, limitMs: number): Promise<void> {
-    const { clock, vms, signal } = this.#monitor.parts
+    const { clock, vms, signal } = this.#monitor.deps
     const startedAt = clock.now()
     let boot: GuestBoot | undefined
     while (elapsedMs(startedAt, clock.now()) < limitMs) {
       await clock.sleep(POLL_MS, signal)
-      const bootResult = await vms.boot(this.#guest, boot)
+      const bootResult = await vms.readBootInfo(this.#guest, boot)
       if (signal.aborted)
         return this.#finishTest(
           'failed',
@@ -106,7 +109,7 @@ export class HangTest {
       )
       if (boot?.timer?.causedBoot === false)
         return this.#finishTest('failed', 'is back, but its watchdog did not reset it.')
-      if (boot?.timer?.active !== true) continue
+      if (boot?.timer?.isActive !== true) continue
       const elapsedText = formatDurationText(elapsedMs(startedAt, clock.now()))
       return this.#finishTest(
         'passed',

@@ -25,7 +25,7 @@ const PERMISSIONS_REFRESH_MS = 600_000
  * guest agents on that node.
  */
 export class GuestMonitor {
-  readonly parts: GuestMonitorDeps
+  readonly deps: GuestMonitorDeps
   readonly guestStates: GuestTracker
   #recovery: GuestRecovery
   /**
@@ -34,17 +34,17 @@ export class GuestMonitor {
    */
   readonly #vmsWithWatchdog = new Set<string>()
   readonly #unreadableNodes = new Set<string>()
-  #cachedPermissions: { readonly at: Instant; readonly mayRead: (vmid: number) => boolean } | undefined
+  #cachedPermissions: { readonly cachedAt: Instant; readonly canRead: (vmid: number) => boolean } | undefined
 
   constructor(deps: GuestMonitorDeps) {
-    this.parts = deps
+    this.deps = deps
     this.guestStates = new GuestTracker(deps)
     this.#recovery = new GuestRecovery(deps, this.guestStates)
   }
 
   /** Polls the VMs until the monitor is stopped. */
   async run(): Promise<void> {
-    const { clock, intervalMs, signal, log } = this.parts
+    const { clock, intervalMs, signal, log } = this.deps
     await clock.sleep(intervalMs, signal)
     while (!signal.aborted) {
       await this.poll().catch((error) => log('error', `Internal error while watching guests: ${error?.stack ?? error}`))
@@ -53,7 +53,7 @@ export class GuestMonitor {
   }
 
   get isLeader(): boolean {
-    return this.parts.gate?.refusal() === undefined
+    return this.deps.gate?.getRefusalReason() === undefined
   }
 
   /**
@@ -62,25 +62,25 @@ export class GuestMonitor {
    */
   handleRoleChange(): void {
     this.guestStates.reload()
-    this.#recovery = new GuestRecovery(this.parts, this.guestStates)
+    this.#recovery = new GuestRecovery(this.deps, this.guestStates)
   }
 
   async poll(): Promise<void> {
     if (!this.isLeader) return
-    const model = this.parts.model()
+    const model = this.deps.model()
     this.#pruneRemovedGuests(model)
     const watchedGuests = model.guests.filter((guest) => guest.running !== undefined && this.#isWatched(guest))
     if (watchedGuests.length > 0) await this.#readPermissions(model)
     const byNode = Map.groupBy(watchedGuests, ({ node }) => node)
     await Promise.all([...byNode].map(([node, guests]) => this.#pollNode(node, guests)))
-    if (!this.parts.signal.aborted) await this.#recovery.step()
+    if (!this.deps.signal.aborted) await this.#recovery.step()
     this.guestStates.save()
   }
 
   processJournalLines(node: string, lines: readonly string[]): void {
     const events = parseQemuEvents(lines)
     if (events.length === 0 || !this.isLeader) return
-    const { guests } = this.parts.model()
+    const { guests } = this.deps.model()
     for (const event of events) {
       const id = `qemu/${event.vmid}`
       const guest = { id, name: '', ...guests.find((candidate) => candidate.id === id), node }
@@ -100,8 +100,8 @@ export class GuestMonitor {
 
   #isWatched(guest: GuestModel): boolean {
     if (guest.type !== 'qemu' || guest.template) return false
-    const isPaused = this.guestStates.of(guest.id).record.run.paused === true
-    return isPaused || this.#hasDevice(guest) || this.parts.recovery() !== undefined
+    const isPaused = this.guestStates.getState(guest.id).record.run.paused === true
+    return isPaused || this.#hasDevice(guest) || this.deps.recovery() !== undefined
   }
 
   #pruneRemovedGuests({ guests, trusted, sections, at }: ClusterModel): void {
@@ -109,30 +109,33 @@ export class GuestMonitor {
     const existingIds = new Set(guests.map(({ id }) => id))
     for (const [id, guestState] of this.guestStates.all) {
       if (existingIds.has(id) || wasResetInLastDay(guestState, at)) continue
-      this.guestStates.forget(id)
+      this.guestStates.remove(id)
       this.recordWatchdogDevice(id, false)
     }
   }
 
   /** Reading files in guests is optional, so it is not attempted without the privilege. */
-  async #readPermissions({ nodes, at }: ClusterModel): Promise<void> {
-    if (this.#cachedPermissions !== undefined && elapsedMs(this.#cachedPermissions.at, at) < PERMISSIONS_REFRESH_MS)
+  async #readPermissions({ nodes, at: cachedAt }: ClusterModel): Promise<void> {
+    if (
+      this.#cachedPermissions !== undefined &&
+      elapsedMs(this.#cachedPermissions.cachedAt, cachedAt) < PERMISSIONS_REFRESH_MS
+    )
       return
-    const permissions = await this.parts.watch.permissions(this.parts.signal)
+    const permissions = await this.deps.watch.permissions(this.deps.signal)
     const major = oldestMajorVersion(nodes.map(({ version }) => version))
     if (permissions.ok)
       this.#cachedPermissions = {
-        at,
-        mayRead: (vmid) => hasPrivilegesOnGuest('guest-resets', vmid, permissions.value, major),
+        cachedAt,
+        canRead: (vmid) => hasPrivilegesOnGuest('guest-resets', vmid, permissions.value, major),
       }
   }
 
   async #pollNode(node: string, guests: readonly GuestModel[]): Promise<void> {
-    const { clock, intervalMs, signal, recovery } = this.parts
+    const { clock, intervalMs, signal, recovery } = this.deps
     const sampledGuests = await this.#sampleGuests(node, guests)
     const startedAt = clock.now()
     const agentCandidates = sampledGuests
-      .map((guest) => ({ guest, monitorState: this.guestStates.of(guest.id) }))
+      .map((guest) => ({ guest, monitorState: this.guestStates.getState(guest.id) }))
       .filter(
         ({ guest, monitorState: guestState }) => guest.agent === true || guestState.observations.restart !== undefined,
       )
@@ -150,11 +153,11 @@ export class GuestMonitor {
 
   /** Returns the guests that are still on the node. */
   async #sampleGuests(node: string, guests: readonly GuestModel[]): Promise<readonly GuestModel[]> {
-    const outcome = await this.parts.vms.samples(node)
+    const outcome = await this.deps.vms.samples(node)
     if (!outcome.ok) {
       const isNewFailure = !this.#unreadableNodes.has(node) && outcome.code !== 'aborted'
       if (isNewFailure)
-        this.parts.log('warn', `Cannot monitor the VMs on ${node} for hangs and resets: ${outcome.sentence}`)
+        this.deps.log('warn', `Cannot monitor the VMs on ${node} for hangs and resets: ${outcome.sentence}`)
       this.#unreadableNodes.add(node)
       return []
     }
@@ -180,10 +183,10 @@ export class GuestMonitor {
   }
 
   async #readBoot(guest: GuestModel): Promise<void> {
-    if (this.#cachedPermissions?.mayRead(guest.vmid) !== true) return
-    const { vms } = this.parts
-    const { observations, record } = this.guestStates.of(guest.id)
-    const boot = await vms.boot(guest, observations.boot)
+    if (this.#cachedPermissions?.canRead(guest.vmid) !== true) return
+    const { vms } = this.deps
+    const { observations, record } = this.guestStates.getState(guest.id)
+    const boot = await vms.readBootInfo(guest, observations.boot)
     if (!boot.ok) return
     // Read the VM's status again, because a snapshot rollback may have restored an earlier boot, including the flag
     // which says that the watchdog caused that boot.
@@ -196,8 +199,8 @@ export class GuestMonitor {
   }
 
   async #classifyRestart(guest: GuestModel): Promise<void> {
-    const { clock, vms, watch, signal } = this.parts
-    const { restart } = this.guestStates.of(guest.id).observations
+    const { clock, vms, watch, signal } = this.deps
+    const { restart } = this.guestStates.getState(guest.id).observations
     if (restart === undefined || elapsedMs(restart.at, clock.now()) < RESET_EVIDENCE_WAIT_MS) return
     const settings = await vms.settings(guest)
     const inspection = await watch.inspectGuest(

@@ -35,7 +35,7 @@ export class GuestOrderService implements GuestOrders {
     this.#deps = deps
   }
 
-  async refusal(order: GuestOrder, request: GuestOrderRequest): Promise<Hold | undefined> {
+  async findHold(order: GuestOrder, request: GuestOrderRequest): Promise<Hold | undefined> {
     return (await this.#check(order, request)).hold
   }
 
@@ -63,9 +63,9 @@ export class GuestOrderService implements GuestOrders {
     const { id, node, vmid } = guest
     const [name, pastTense] = [`${formatGuestName(guest)} on ${node}`, order === 'start' ? 'started' : 'resumed']
     dispatch({ kind: 'noted', code: 'guest-order', sentence: `${by} asked to ${order} ${name}.` })
-    const work =
+    const request =
       order === 'start' ? ({ do: 'start-guest', guest: id, node } as const) : ({ do: 'resume-vm', node, vmid } as const)
-    const result = await perform({ purpose: 'guest-order', cluster, work, target, limitMs: ORDER_TIMEOUT_MS })
+    const result = await perform({ purpose: 'guest-order', cluster, request, target, limitMs: ORDER_TIMEOUT_MS })
     if (result.outcome === 'done') return { ok: true, code: pastTense, sentence: `${name} has been ${pastTense}.` }
     const failureText =
       result.outcome === 'unclear'

@@ -20,7 +20,7 @@ function probe(name: string, addresses: string[], known: string[], verdict = 'un
 }
 
 test('a guest is pinged at its current and former addresses, but not at those of the watchdog', async () => {
-  expect(await probe('db', ['new', 'docker', 'v6'], ['old'])).toEqual({ responded: ['new'], dead: ['old'] })
+  expect(await probe('db', ['new', 'docker', 'v6'], ['old'])).toEqual({ responded: ['new'], unresponsive: ['old'] })
 })
 
 test.each([
@@ -30,8 +30,8 @@ test.each([
   ['down', [], ['listed']],
 ])(
   'a guest that is listed under hosts, by name or address, has the verdict %s of that entry',
-  async (verdict, responded, dead) => {
-    expect(await probe('Web', ['new'], [], verdict)).toEqual({ responded, dead })
-    expect(await probe('other', [], ['listed'], verdict)).toEqual({ responded, dead })
+  async (verdict, responded, unresponsive) => {
+    expect(await probe('Web', ['new'], [], verdict)).toEqual({ responded, unresponsive })
+    expect(await probe('other', [], ['listed'], verdict)).toEqual({ responded, unresponsive })
   },
 )

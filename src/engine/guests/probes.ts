@@ -46,7 +46,7 @@ export class GuestProbes {
     if (host !== undefined) {
       const verdict = state().hostsNow[host.name]?.verdict
       const isAlive = verdict === 'up' || verdict === 'wedged'
-      return { responded: isAlive ? [host.address] : [], dead: verdict === 'down' ? [host.address] : [] }
+      return { responded: isAlive ? [host.address] : [], unresponsive: verdict === 'down' ? [host.address] : [] }
     }
     // Addresses that this machine also has, such as that of a Docker bridge, are skipped because they would always
     // reply.
@@ -54,13 +54,14 @@ export class GuestProbes {
     const addresses = [...new Set([...knownAddresses, ...guest.addresses])].filter(
       (address) => !localAddresses.includes(address),
     )
-    if (addresses.length === 0) return { responded: [], dead: [] }
+    if (addresses.length === 0) return { responded: [], unresponsive: [] }
     this.#icmp ??= icmp.create()
     const settings = icmp.schema.parse({})
     const targets = addresses.slice(0, MAX_ADDRESSES).map((address) => ({ id: address, address, settings }))
     const results = await (await this.#icmp).round(targets, DEADLINE_MS, signal)
-    const addressesWithResult = (result: string) => results.filter(({ says }) => says === result).map(({ id }) => id)
-    return { responded: addressesWithResult('life').sort(), dead: addressesWithResult('silence') }
+    const addressesWithResult = (result: string) =>
+      results.filter(({ outcome }) => outcome === result).map(({ id }) => id)
+    return { responded: addressesWithResult('life').sort(), unresponsive: addressesWithResult('silence') }
   }
 
   async close(): Promise<void> {

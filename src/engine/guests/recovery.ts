@@ -19,7 +19,7 @@ export class GuestRecovery {
   readonly #deps: GuestMonitorDeps
   readonly #tracks: GuestTracker
   /** The last reported reason why each hung VM was not reset. */
-  readonly #reportedReasons = new Map<string, { readonly code: string; readonly at: Instant }>()
+  readonly #reportedReasons = new Map<string, { readonly code: string; readonly reportedAt: Instant }>()
 
   constructor(deps: GuestMonitorDeps, tracks: GuestTracker) {
     this.#deps = deps
@@ -33,7 +33,7 @@ export class GuestRecovery {
     const { vms, probe, recovery } = this.#deps
     const policy = recovery()
     if (policy === undefined) return undefined
-    const knownAddresses = this.#tracks.of(guest.id).record.run.answeredAt ?? []
+    const knownAddresses = this.#tracks.getState(guest.id).record.run.answeredAt ?? []
     const [ping, replies] = await Promise.all([vms.ping(guest), probe(guest, knownAddresses)])
     const agentResponded = ping.ok || ping.code === 'agent-no-reply' ? ping.ok : undefined
     this.#tracks.update(guest, (guestState, now) =>
@@ -45,12 +45,12 @@ export class GuestRecovery {
   async step(): Promise<void> {
     const model = this.#deps.model()
     for (const guest of model.guests) {
-      const guestState = this.#tracks.of(guest.id)
+      const guestState = this.#tracks.getState(guest.id)
       if (guestState.record.run.paused === true) {
         this.#raiseHungAlert(guest, 'watchdog', `${formatGuestWithNode(guest)} hangs. ${pausedVmAdvice(guest.vmid)}`)
       } else if (isPossiblyHung(guestState, model.at)) {
         const decision = this.#decide(guest, model)
-        if (decision.do === 'reset') await this.#resetAfterFinalCheck(guest)
+        if (decision.action === 'reset') await this.#resetAfterFinalCheck(guest)
         else this.#skipReset(guest, decision)
       }
     }
@@ -60,20 +60,20 @@ export class GuestRecovery {
   #decide(guest: GuestModel, model: ClusterModel): RecoveryDecision {
     const { recovery, findGlobalHold, clock } = this.#deps
     const policy = recovery()
-    if (policy === undefined) return { do: 'nothing', monitorState: this.#tracks.of(guest.id) }
+    if (policy === undefined) return { action: 'nothing', monitorState: this.#tracks.getState(guest.id) }
     return decideRecovery({
       guest,
       model,
       policy,
       guestStates: this.#tracks.all,
-      site: findGlobalHold(guest),
+      globalHold: findGlobalHold(guest),
       now: clock.now(),
     })
   }
 
   #skipReset(guest: GuestModel, decision: RecoveryDecision): void {
     this.#tracks.update(guest, () => decision.monitorState)
-    if (decision.do === 'hold') this.#reportBlockedReset(guest, decision.hold)
+    if (decision.action === 'hold') this.#reportBlockedReset(guest, decision.hold)
   }
 
   /** Rereads all state and repeats the decision immediately before a reset. */
@@ -103,7 +103,7 @@ export class GuestRecovery {
     if (currentGuest === undefined) return
     const task = currentGuest.task ?? findGuestTask(tasks.filter(isRunning), guest.vmid, guest.node)
     const decision = this.#decide({ ...currentGuest, task, needs: config.storages }, model)
-    return decision.do === 'reset' ? this.#reset(guest, decision.monitorState) : this.#skipReset(guest, decision)
+    return decision.action === 'reset' ? this.#reset(guest, decision.monitorState) : this.#skipReset(guest, decision)
   }
 
   /**
@@ -111,7 +111,7 @@ export class GuestRecovery {
    * daily limit.
    */
   async #reset(guest: GuestModel, stateWithReset: GuestMonitorState): Promise<void> {
-    const before = this.#tracks.of(guest.id)
+    const before = this.#tracks.getState(guest.id)
     const signs = this.#describeHang(guest)
     if (!this.#saveResetAttempt(guest, before, stateWithReset)) {
       return this.#reportBlockedReset(guest, {
@@ -122,7 +122,7 @@ export class GuestRecovery {
     const resetCountText = `This is reset number ${stateWithReset.record.resets.length} in the last 24 hours.`
     const sentence = `${formatGuestWithNode(guest)} is hung and is being reset: ${signs}, and it no longer responds to probes. ${resetCountText}`
     this.#tracks.report(guest, { code: 'guest-recovering', sentence })
-    const result = await this.#deps.act('guest-recovery', guest, { do: 'reset-vm' })
+    const result = await this.#deps.runAction('guest-recovery', guest, { do: 'reset-vm' })
     if (result.outcome === 'done') {
       this.#tracks.update(guest, ({ record, observations }) => ({
         record: { ...record, counts: { ...record.counts, recovery: record.counts.recovery + 1 } },
@@ -143,7 +143,7 @@ export class GuestRecovery {
   }
 
   #describeHang({ id }: GuestModel): string {
-    const inactiveText = formatDurationText(inactiveMs(this.#tracks.of(id), this.#deps.clock.now()))
+    const inactiveText = formatDurationText(inactiveMs(this.#tracks.getState(id), this.#deps.clock.now()))
     return `its agent is not responding, it has had no disk or network activity for ${inactiveText}`
   }
 
@@ -157,7 +157,7 @@ export class GuestRecovery {
 
   #raiseHungAlert(guest: GuestModel, code: string, sentence: string): void {
     if (this.#reportedReasons.get(guest.id)?.code === code) return
-    this.#reportedReasons.set(guest.id, { code, at: this.#deps.clock.now() })
+    this.#reportedReasons.set(guest.id, { code, reportedAt: this.#deps.clock.now() })
     this.#tracks.report(guest, { code: 'guest-hung', sentence })
     this.#setHungAlert(guest.id, true, sentence)
   }
@@ -181,7 +181,7 @@ export class GuestRecovery {
   #isNoLongerHung(id: string, { guests, sections }: ClusterModel): boolean {
     const guest = guests.find((candidate) => candidate.id === id)
     if (guest === undefined) return sections.resources?.fresh === true
-    const { record, observations } = this.#tracks.of(id)
+    const { record, observations } = this.#tracks.getState(id)
     if (record.run.paused === true) return false
     if (
       this.#deps.recovery() === undefined ||
@@ -189,7 +189,7 @@ export class GuestRecovery {
       observations.sample?.state === 'stopped'
     )
       return true
-    const since = this.#reportedReasons.get(id)?.at
+    const since = this.#reportedReasons.get(id)?.reportedAt
     return (
       observations.lastAliveAt !== undefined && (since === undefined || elapsedMs(since, observations.lastAliveAt) > 0)
     )

@@ -36,13 +36,13 @@ export class GuestTracker {
     return this.#states
   }
 
-  of(id: string): GuestMonitorState {
+  getState(id: string): GuestMonitorState {
     return this.#states.get(id) ?? INITIAL_GUEST_MONITOR_STATE
   }
 
   /** Updates the tracked state of a VM, and reports an event if its watchdog has expired. */
   update(guest: NamedGuest, updater: (guestState: GuestMonitorState, now: Instant) => GuestMonitorUpdate): void {
-    const before = this.of(guest.id)
+    const before = this.getState(guest.id)
     const { resetSource, ...guestState } = updater(before, this.#deps.clock.now())
     this.#states.set(guest.id, guestState)
     if (guestState.record !== before.record && JSON.stringify(guestState.record) !== JSON.stringify(before.record)) {
@@ -70,14 +70,14 @@ export class GuestTracker {
     this.#deps.dispatch({ kind: 'noted', ...event, guest: this.keyOf(id) })
   }
 
-  forget(id: string): void {
+  remove(id: string): void {
     this.#states.delete(id)
     this.#unsavedIds.add(id)
   }
 
   /** Writes the records that have changed. Returns whether all records are on disk now. */
   save(): boolean {
-    if (this.#deps.gate?.refusal() !== undefined) return false
+    if (this.#deps.gate?.getRefusalReason() !== undefined) return false
     if (this.#unsavedIds.size === 0) return true
     const changes = [...this.#unsavedIds].map(
       (id): ServiceChange => ({ collection: 'guestRecords', key: this.keyOf(id), value: this.#states.get(id)?.record }),

@@ -19,7 +19,7 @@ const TWO_HOURS: DisarmRequest = {
 }
 const FOR_GOOD: DisarmRequest = { node: 'pve1', by: 'cli:anna', mode: 'ignore', acceptsQuorumLoss: false }
 
-const ON_BATTERY = { one: { phase: 'on-battery', hosts: { pve1: { cluster: 'home' } }, clusters: {} } }
+const ON_BATTERY = { get: { phase: 'on-battery', hosts: { pve1: { cluster: 'home' } }, clusters: {} } }
 
 const services: DisarmService[] = []
 afterEach(async () => {
@@ -44,7 +44,7 @@ function site() {
       state: () => ({ ...kept.state(), powerOutages: power.hasFailed ? ON_BATTERY : {} }),
       shells: () => [shell],
       report: (_, sentence, kind) => reported.push(`${kind}: ${sentence}`),
-      late: (row, sentence) => late.set(row.node, sentence),
+      reportRearmOverdue: (row, sentence) => late.set(row.node, sentence),
     })
     services.push(service)
     service.start()
@@ -54,7 +54,7 @@ function site() {
 }
 
 const pass = async (clock: ManualClock, ms: number, stepMs = 2_000) => {
-  for (let passed = 0; passed < ms; passed += stepMs) await clock.pass(stepMs)
+  for (let passed = 0; passed < ms; passed += stepMs) await clock.advance(stepMs)
 }
 
 describe('a temporary disarm', () => {
@@ -66,13 +66,13 @@ describe('a temporary disarm', () => {
       if (what !== 'arm') atAsking = store.load()
     }
     expect(await service.disarm(TWO_HOURS)).toMatchObject({ ok: true, code: 'disarming' })
-    expect(service.work({ node: 'pve1' })?.working).toBe(true)
+    expect(service.getProgress({ node: 'pve1' })?.isInProgress).toBe(true)
     await pass(clock, 20_000)
     expect(atAsking).toMatchObject([{ goal: 'disarmed', mustRearmHa: true, rearmAt: { bootId: 'boot' } }])
-    expect(ha).toMatchObject({ armed: 'disarmed', asked: ['disarm freeze'] })
-    expect(service.work({ node: 'pve1' })).toMatchObject({ working: false, row: { settledAt: {} } })
+    expect(ha).toMatchObject({ armedState: 'disarmed', receivedRequests: ['disarm freeze'] })
+    expect(service.getProgress({ node: 'pve1' })).toMatchObject({ isInProgress: false, row: { settledAt: {} } })
     await pass(clock, 2 * HOUR, 600_000)
-    expect(ha).toMatchObject({ armed: 'armed', asked: ['disarm freeze', 'arm'] })
+    expect(ha).toMatchObject({ armedState: 'armed', receivedRequests: ['disarm freeze', 'arm'] })
     expect(store.load()).toEqual([])
     expect(reported.map((each) => each.split(':')[0])).toEqual(['begun', 'disarmed', 'armed'])
   })
@@ -89,12 +89,12 @@ describe('a temporary disarm', () => {
         expect((await service.arm({ node: 'pve1', by: 'cli:anna' })).sentence).toContain(
           'stays disarmed for the power failure',
         )
-      } else await clock.pass(2 * HOUR)
+      } else await clock.advance(2 * HOUR)
       await pass(clock, 120_000)
-      expect(ha).toMatchObject({ armed: 'disarmed', asked: ['disarm freeze'] })
+      expect(ha).toMatchObject({ armedState: 'disarmed', receivedRequests: ['disarm freeze'] })
       power.hasFailed = false
       await pass(clock, 60_000)
-      expect(ha).toMatchObject({ armed: 'armed', asked: ['disarm freeze', 'arm'] })
+      expect(ha).toMatchObject({ armedState: 'armed', receivedRequests: ['disarm freeze', 'arm'] })
       expect(store.load()).toEqual([])
     },
   )
@@ -105,7 +105,7 @@ describe('a temporary disarm', () => {
     await service.disarm(TWO_HOURS)
     await service.arm({ node: 'pve1', by: 'cli:ben' })
     await pass(clock, 60_000)
-    expect(ha.armed).toBe('armed')
+    expect(ha.armedState).toBe('armed')
     expect(store.load()).toEqual([])
   })
 
@@ -114,7 +114,7 @@ describe('a temporary disarm', () => {
     const service = open()
     const shown = () =>
       service
-        .work({ node: 'pve1' })
+        .getProgress({ node: 'pve1' })
         ?.steps.map(({ sentence }) => sentence)
         .join('\n')
     await service.disarm(TWO_HOURS)
@@ -134,7 +134,7 @@ describe('a temporary disarm', () => {
     ha.queuedFailures = [{ ok: false, code: 'timeout', sentence: 'pve1 gave no whole answer.' }]
     await service.disarm(TWO_HOURS)
     await pass(clock, 50_000)
-    expect(ha).toMatchObject({ armed: 'disarmed', asked: ['disarm freeze', 'disarm freeze'] })
+    expect(ha).toMatchObject({ armedState: 'disarmed', receivedRequests: ['disarm freeze', 'disarm freeze'] })
     await service.arm({ node: 'pve1', by: 'x' })
     await pass(clock, 10_000)
     ha.queuedFailures = [{ ok: false, code: 'forbidden', sentence: 'It needs Sys.Console on /.' }]
@@ -142,7 +142,7 @@ describe('a temporary disarm', () => {
     await pass(clock, 4_000)
     expect(store.load()).toEqual([])
     expect(reported).toContain('trouble: It needs Sys.Console on /.')
-    expect(ha.armed).toBe('armed')
+    expect(ha.armedState).toBe('armed')
   })
 
   test('a disarm that expires before every LRM has released its watchdog is reported', async () => {
@@ -152,13 +152,13 @@ describe('a temporary disarm', () => {
     await pass(clock, 320_000)
     expect(reported.map((each) => each.split(':')[0])).toEqual(['begun', 'trouble', 'armed'])
     expect(reported[1]).toMatch(/before HA had released/)
-    expect(ha.armed).toBe('armed')
+    expect(ha.armedState).toBe('armed')
   })
 
   test('an LRM that holds its watchdog without a service is waited for, or reported if waiting cannot help', async () => {
     const { clock, ha, reported, open } = site()
     ha.services = []
-    ha.armed = 'standby'
+    ha.armedState = 'standby'
     const service = open()
     expect(await service.disarm(TWO_HOURS)).toMatchObject({ ok: true, code: 'disarming' })
     await pass(clock, 20_000)
@@ -179,10 +179,10 @@ describe('a temporary disarm', () => {
     await service.disarm({ ...TWO_HOURS, node: 'pve2', forMs: 4 * HOUR })
     await pass(clock, 20_000)
     await pass(clock, 3 * HOUR, 600_000)
-    expect(ha.armed).toBe('disarmed')
+    expect(ha.armedState).toBe('disarmed')
     expect(service.rows().map(({ node }) => node)).toEqual(['pve2'])
     await pass(clock, HOUR, 600_000)
-    expect(ha.armed).toBe('armed')
+    expect(ha.armedState).toBe('armed')
   })
 
   test('HA that was disarmed by hand stays disarmed past the deadline, until an operator arms it', async () => {
@@ -191,13 +191,13 @@ describe('a temporary disarm', () => {
     const service = open()
     await service.disarm(TWO_HOURS)
     await pass(clock, 3 * HOUR, 600_000)
-    expect([ha.asked, store.load()]).toEqual([[], []])
+    expect([ha.receivedRequests, store.load()]).toEqual([[], []])
     expect(reported[1]).toContain('will not be re-armed automatically')
     await service.disarm(TWO_HOURS)
     await pass(clock, 20_000)
     await service.arm({ node: 'pve1', by: 'cli:anna' })
     await pass(clock, 20_000)
-    expect(ha.asked).toEqual(['arm'])
+    expect(ha.receivedRequests).toEqual(['arm'])
   })
 
   test('a new disarm is refused while the request to arm HA may still take effect', async () => {
@@ -219,7 +219,7 @@ describe('a temporary disarm', () => {
     await pass(clock, 400_000)
     expect(late.get('pve1')).toContain('pve1 should have been armed again by now, but is not')
     await pass(clock, 600_000)
-    expect(ha.armed).toBe('armed')
+    expect(ha.armedState).toBe('armed')
     expect(late.get('pve1')).toBeUndefined()
   })
 })
@@ -241,14 +241,14 @@ describe('refusals', () => {
     [
       'too-old',
       (ha: FakeHaCluster) => {
-        ha.armed = 'unknown'
+        ha.armedState = 'unknown'
       },
     ],
   ] as const)('a disarm is refused: %s', async (code, change) => {
     const { ha, open, store } = site()
     change(ha)
     expect(await open().disarm(TWO_HOURS)).toMatchObject({ ok: false, code })
-    expect([ha.asked, store.load()]).toEqual([[], []])
+    expect([ha.receivedRequests, store.load()]).toEqual([[], []])
   })
 
   test('a disarm is refused for an unknown or unreachable node, a risk to quorum, or an unwritable store', async () => {
@@ -261,14 +261,14 @@ describe('refusals', () => {
     kept.writable = true
     ha.specs = { pve1: { sees: ['pve1', 'pve2'] }, pve2: { sees: ['pve1', 'pve2'] }, pve3: { noReply: true } }
     expect(await service.disarm(FOR_GOOD)).toMatchObject({ code: 'quorum-cost' })
-    expect([ha.asked, shell.commandsRun]).toEqual([[], []])
+    expect([ha.receivedRequests, shell.commandsRun]).toEqual([[], []])
   })
 
   test('a disarm succeeds without action if there is nothing to disarm', async () => {
     const { ha, open } = site()
-    ha.armed = 'standby'
+    ha.armedState = 'standby'
     ha.services = []
-    ha.holding = []
+    ha.nodesHoldingWatchdog = []
     expect(await open().disarm(TWO_HOURS)).toMatchObject({ ok: true, code: 'nothing-to-disarm' })
     expect(await open().arm({ node: 'pve1', by: 'x' })).toMatchObject({ ok: true, code: 'nothing-to-arm' })
   })
@@ -277,41 +277,41 @@ describe('refusals', () => {
 describe('a permanent disarm', () => {
   test('a permanent disarm releases HA, masks and stops watchdog-mux and removes its device, and arming restores all of it', async () => {
     const { clock, ha, shell, open } = site()
-    shell.more = () => ({ marker: ha.holding.includes('pve1') })
+    shell.getExtraFacts = () => ({ marker: ha.nodesHoldingWatchdog.includes('pve1') })
     const service = open()
     expect(await service.disarm(FOR_GOOD)).toMatchObject({ ok: true })
     await pass(clock, 30_000)
-    expect(ha).toMatchObject({ armed: 'disarmed', asked: ['disarm ignore'] })
+    expect(ha).toMatchObject({ armedState: 'disarmed', receivedRequests: ['disarm ignore'] })
     expect(shell.commandsRun).toEqual(['mask-mux', 'stop-mux', 'unload-softdog'])
-    expect(service.work({ node: 'pve1' })?.steps.at(-1)?.sentence).toContain('closed and removed')
+    expect(service.getProgress({ node: 'pve1' })?.steps.at(-1)?.sentence).toContain('closed and removed')
     await service.arm({ node: 'pve1', by: 'cli:anna' })
     await pass(clock, 10_000)
     expect(shell.commandsRun.slice(3)).toEqual(['unmask-mux', 'start-mux'])
-    expect(ha.armed).toBe('armed')
+    expect(ha.armedState).toBe('armed')
     expect(service.rows()).toEqual([])
   })
 
   test('a permanent disarm is rolled back if a client keeps watchdog-mux running', async () => {
     const { clock, ha, shell, open } = site()
-    shell.more = () => ({ marker: true })
+    shell.getExtraFacts = () => ({ marker: true })
     const service = open()
     await service.disarm(FOR_GOOD)
     await pass(clock, 60_000)
     expect(shell.commandsRun).toEqual([])
     await pass(clock, 1_900_000, 20_000)
     expect(shell.commandsRun).toEqual([])
-    expect(ha.armed).toBe('armed')
+    expect(ha.armedState).toBe('armed')
     expect(service.rows()).toEqual([])
   })
 
   test('a command that the node refuses is retried later and never forced', async () => {
     const { clock, shell, open } = site()
-    shell.refuses = 'stop-mux'
+    shell.failingCommand = 'stop-mux'
     const service = open()
     await service.disarm(FOR_GOOD)
     await pass(clock, 60_000)
     expect(new Set(shell.commandsRun)).toEqual(new Set(['mask-mux', 'stop-mux']))
-    shell.refuses = undefined
+    shell.failingCommand = undefined
     await pass(clock, 10_000)
     expect(shell.running).toBe(false)
   })
@@ -341,7 +341,7 @@ describe('a crash', () => {
       state: () => kept.state(),
       shells: () => [shell],
       report: () => {},
-      late: () => {},
+      reportRearmOverdue: () => {},
     })
     service.start()
     return service
@@ -355,12 +355,13 @@ describe('a crash', () => {
         const { clock, ha, store, kept } = each
         await mortal(each, writes).disarm(TWO_HOURS)
         await pass(clock, 20_000)
-        if (ha.armed !== 'armed') expect(store.load()).toMatchObject([{ node: 'pve1', mustRearmHa: true, rearmAt: {} }])
-        await clock.pass(awayMs)
+        if (ha.armedState !== 'armed')
+          expect(store.load()).toMatchObject([{ node: 'pve1', mustRearmHa: true, rearmAt: {} }])
+        await clock.advance(awayMs)
         each.open()
         await pass(clock, 2 * HOUR + 60_000, 600_000)
         await pass(clock, 60_000)
-        expect([ha.armed, store.load(), Object.keys(kept.state().disarms)]).toEqual(['armed', [], []])
+        expect([ha.armedState, store.load(), Object.keys(kept.state().disarms)]).toEqual(['armed', [], []])
       }),
       { numRuns: 30 },
     )
@@ -375,7 +376,7 @@ test('the status of a node reports its facts, its risk and the operation in prog
     cluster: 'home',
     armed: 'armed',
     facts: { node: 'pve1', online: true, journal: { driver: 'Software Watchdog' }, inside: { marker: false } },
-    working: false,
+    isInProgress: false,
   })
   expect(status?.findings.map(({ code }) => code)).toEqual(['time-bomb'])
   expect(await open().status({ node: 'pve9' })).toBeUndefined()

@@ -31,7 +31,7 @@ import type {
 import { collectNodeFacts } from './facts.ts'
 import { DisarmRun, type DisarmRunDeps } from './run.ts'
 
-export type DisarmServiceDeps = Pick<DisarmRunDeps, 'clock' | 'actions' | 'store' | 'report' | 'late'> & {
+export type DisarmServiceDeps = Pick<DisarmRunDeps, 'clock' | 'actions' | 'store' | 'report' | 'reportRearmOverdue'> & {
   readonly state: () => State
   /** Returns the clients of the monitored clusters, which a configuration reload may change. */
   readonly watches: () => readonly ClusterWatch[]
@@ -71,10 +71,10 @@ export class DisarmService implements NodeWatchdogs {
     return [...this.#runs.values()].flatMap(({ row }) => row ?? [])
   }
 
-  work(name: NodeSelector): NodeWatchdogProgress | undefined {
+  getProgress(name: NodeSelector): NodeWatchdogProgress | undefined {
     const found = this.#findCluster(name)
     if (!found.ok) return undefined
-    return this.#runs.get(disarmKey({ cluster: found.watch.cluster, node: name.node }))?.work() ?? IDLE_PROGRESS
+    return this.#runs.get(disarmKey({ cluster: found.watch.cluster, node: name.node }))?.getProgress() ?? IDLE_PROGRESS
   }
 
   async status(name: NodeSelector): Promise<NodeWatchdogStatus | undefined> {
@@ -95,7 +95,7 @@ export class DisarmService implements NodeWatchdogs {
     const endpoints = watch.endpoints().map(({ endpoint }) => ({ url: endpoint, trust: 'system' as const }))
     const auditInput = { cluster: watch.cluster, model, nodes: [facts], endpoints, features: [], disarmed }
     return {
-      ...(this.work(name) ?? IDLE_PROGRESS),
+      ...(this.getProgress(name) ?? IDLE_PROGRESS),
       cluster: watch.cluster,
       facts,
       armed: model.ha?.value.armed ?? 'unknown',
@@ -106,7 +106,7 @@ export class DisarmService implements NodeWatchdogs {
   async disarm(request: DisarmRequest): Promise<NodeWatchdogResponse> {
     const checked = await this.#check(request)
     if ('code' in checked) return checked
-    const { wanted: requestedRow, inside: inspection } = checked
+    const { requestedRow, inspection } = checked
     if (!this.#store.put(requestedRow)) return failure('store-unavailable', DISARM_REFUSALS['store-unavailable'])
     this.#startOrUpdateRun(requestedRow, inspection)
     const durationLabel = request.forMs === undefined ? 'permanently' : `for ${formatDurationText(request.forMs)}`
@@ -121,7 +121,9 @@ export class DisarmService implements NodeWatchdogs {
   }
 
   /** Checks whether a disarm request can proceed, without changing anything. */
-  async #check(request: DisarmRequest): Promise<NodeWatchdogResponse | { wanted: DisarmRow; inside?: NodeInspection }> {
+  async #check(
+    request: DisarmRequest,
+  ): Promise<NodeWatchdogResponse | { requestedRow: DisarmRow; inspection?: NodeInspection }> {
     const found = this.#findCluster(request)
     if (!found.ok) return found
     const { watch } = found
@@ -132,7 +134,7 @@ export class DisarmService implements NodeWatchdogs {
     if (inspection?.ok === false) return failure('no-inside', inspection.sentence)
     const refusal = this.#refusalReason(requestedRow, watch, inspection)
     if (refusal !== undefined) return { ok: refusal.code === 'nothing-to-disarm', ...refusal }
-    return { wanted: requestedRow, inside: inspection }
+    return { requestedRow, inspection }
   }
 
   async arm({ by, ...name }: NodeSelector & { readonly by: string }): Promise<NodeWatchdogResponse> {
@@ -154,7 +156,7 @@ export class DisarmService implements NodeWatchdogs {
     this.#startOrUpdateRun(row)
     const next = decideSettingRelease(mustRearmHa ? this.#haDisarmOwners(cluster, name.node) : [])
     const sentence =
-      next.do === 'undo'
+      next.action === 'undo'
         ? `The watchdog of ${name.node} is being armed again.`
         : staysDisarmedMessage(cluster, next.reason)
     return { ok: true, code: 'arming', sentence }
@@ -172,10 +174,10 @@ export class DisarmService implements NodeWatchdogs {
     await watch.refresh(['status', 'ha'])
     const inspection = await this.#inspectNode(cluster, node)
     const now = this.#clock.now()
-    const { trusted, armed } = buildDisarmObservation(buildClusterModel(watch.views(), now), {
+    const { trusted, armedState } = buildDisarmObservation(buildClusterModel(watch.views(), now), {
       node,
       now,
-      reached: false,
+      isReachable: false,
       owners: [],
     })
     if (!trusted)
@@ -183,7 +185,7 @@ export class DisarmService implements NodeWatchdogs {
         'not-trusted',
         `Cannot arm: no node with quorum has recently reported the status of cluster ${cluster}. Try again.`,
       )
-    const mustRearmHa = armed === 'disarmed' || armed === 'disarming'
+    const mustRearmHa = armedState === 'disarmed' || armedState === 'disarming'
     const muxModified =
       inspection?.ok === true && (isWatchdogMuxMasked(inspection.facts) || !isWatchdogMuxRunning(inspection.facts))
     if (!mustRearmHa && !muxModified) {
@@ -224,7 +226,7 @@ export class DisarmService implements NodeWatchdogs {
     const observation = buildDisarmObservation(buildClusterModel(watch.views(), now), {
       node: requestedRow.node,
       now,
-      reached: this.#findShell(watch.cluster)?.reaches(requestedRow.node) === true,
+      isReachable: this.#findShell(watch.cluster)?.hasAccess(requestedRow.node) === true,
       owners: this.#haDisarmOwners(watch.cluster),
       inside: inspection,
     })
@@ -233,7 +235,7 @@ export class DisarmService implements NodeWatchdogs {
 
   async #inspectNode(cluster: string, node: string): Promise<NodeInspection | undefined> {
     const shell = this.#findShell(cluster)
-    if (shell?.reaches(node) !== true) return undefined
+    if (shell?.hasAccess(node) !== true) return undefined
     const result = await shell.inspect(node)
     const at = this.#clock.now()
     return result.ok ? { ok: true, at, facts: result.facts } : { ok: false, at, sentence: result.sentence }
@@ -295,7 +297,7 @@ export class DisarmService implements NodeWatchdogs {
 
 type ClusterLookup = Result<{ watch: ClusterWatch }, CodedFailure<'no-such-node'>>
 
-const IDLE_PROGRESS: NodeWatchdogProgress = { working: false, steps: [] }
+const IDLE_PROGRESS: NodeWatchdogProgress = { isInProgress: false, steps: [] }
 
 /** Returns a store that is backed by the journal's `disarms` collection. */
 export function createDisarmStore(journal: ServiceJournal): DisarmStore {

@@ -35,7 +35,7 @@ export async function collectNodeFacts(node: string, deps: NodeFactsDeps): Promi
   if (nodeModel?.online === false) return base
   const [journal, inspection] = await Promise.all([
     readJournalLines(node, nodeModel?.uptimeS, deps),
-    shell?.reaches(node) === true ? shell.inspect(node, signal) : undefined,
+    shell?.hasAccess(node) === true ? shell.inspect(node, signal) : undefined,
   ])
   return {
     ...base,

@@ -22,7 +22,7 @@ export type DisarmRunDeps = {
   readonly owners: () => DisarmObservation['owners']
   readonly report: (row: DisarmRow, sentence: string, kind: 'begun' | 'disarmed' | 'armed' | 'trouble') => void
   /** Reports that the watchdog was not armed again in time. `sentence` is undefined once it has been armed. */
-  readonly late: (row: DisarmRow, sentence: string | undefined) => void
+  readonly reportRearmOverdue: (row: DisarmRow, sentence: string | undefined) => void
 }
 
 const POLL_MS = 2_000
@@ -75,10 +75,10 @@ export class DisarmRun {
     return this.#row
   }
 
-  work(): NodeWatchdogProgress {
+  getProgress(): NodeWatchdogProgress {
     const row = this.#row
-    const working = row !== undefined && row.settledAt === undefined
-    return { row, working, steps: this.#steps }
+    const isInProgress = row !== undefined && row.settledAt === undefined
+    return { row, isInProgress, steps: this.#steps }
   }
 
   async close(): Promise<void> {
@@ -116,7 +116,7 @@ export class DisarmRun {
     return buildDisarmObservation(views === undefined ? undefined : buildClusterModel(views, now), {
       node: row.node,
       now,
-      reached: shell()?.reaches(row.node) === true,
+      isReachable: shell()?.hasAccess(row.node) === true,
       owners: owners(),
       inside: this.#nodeInspection,
     })
@@ -156,7 +156,7 @@ export class DisarmRun {
     // If another operation has already disarmed HA, use the disarm mode of that operation, because HA ignores a second
     // request.
     const existingOwner =
-      observation.armed === 'disarmed' ? observation.owners.find(({ mustUndo }) => mustUndo) : undefined
+      observation.armedState === 'disarmed' ? observation.owners.find(({ mustUndo }) => mustUndo) : undefined
     const requestedRow = {
       ...row,
       mode: existingOwner?.mode ?? row.mode,
@@ -167,7 +167,7 @@ export class DisarmRun {
     if (!this.#saveRow(requestedRow))
       return this.#cancelDisarm(row, 'Disarming was cancelled: the state database cannot be written.')
     this.#addProgress(requestedRow.note)
-    if (observation.trusted && observation.armed === 'disarmed') return
+    if (observation.trusted && observation.armedState === 'disarmed') return
     const result = await this.#perform('disarm', row, { do: 'quiet-ha', method: 'disarm', mode: row.mode })
     // A new request may have arrived in the meantime.
     if (result.outcome === 'done' || this.#row !== requestedRow) return
@@ -190,7 +190,7 @@ export class DisarmRun {
       return this.#cancelDisarm(row, 'Disarming was cancelled: the state database cannot be written.')
     this.#addProgress(step.sentence)
     const purpose = row.goal === 'disarmed' ? 'disarm' : 'order'
-    const result = await this.#perform(purpose, row, { do: 'on-node', node: row.node, act: step.act })
+    const result = await this.#perform(purpose, row, { do: 'on-node', node: row.node, act: step.muxAction })
     // Force a new inspection of the node, whatever the command returned.
     this.#nodeInspection = undefined
     if (result.outcome === 'done') return
@@ -198,8 +198,8 @@ export class DisarmRun {
     await this.#sleep(row)
   }
 
-  #perform(purpose: Action['purpose'], { cluster }: DisarmRow, work: Action['work']): Promise<ActionResult> {
-    return this.#deps.actions.perform({ purpose, cluster, work }, this.#closing.signal)
+  #perform(purpose: Action['purpose'], { cluster }: DisarmRow, request: Action['request']): Promise<ActionResult> {
+    return this.#deps.actions.perform({ purpose, cluster, request }, this.#closing.signal)
   }
 
   #cancelDisarm(row: DisarmRow, sentence: string): void {
@@ -216,7 +216,7 @@ export class DisarmRun {
     }
     this.#row = undefined
     this.#addProgress(sentence)
-    if (this.#rearmOverdue) this.#deps.late(row, undefined)
+    if (this.#rearmOverdue) this.#deps.reportRearmOverdue(row, undefined)
     this.#rearmOverdue = false
     this.#deps.report(row, sentence, 'armed')
   }
@@ -245,7 +245,10 @@ export class DisarmRun {
   #reportIfOverdue(row: DisarmRow, sentence: string, now: Instant): void {
     if (row.goal !== 'armed' || elapsedMs(row.since, now) < REARM_OVERDUE_MS) return
     this.#rearmOverdue = true
-    this.#deps.late(row, `The watchdog of ${row.node} should have been armed again by now, but is not. ${sentence}`)
+    this.#deps.reportRearmOverdue(
+      row,
+      `The watchdog of ${row.node} should have been armed again by now, but is not. ${sentence}`,
+    )
   }
 
   /** Sleeps until the next poll. Once the watchdog is disarmed, no polling is needed before the deadline. */

@@ -34,11 +34,11 @@ export type PairDeps = {
   readonly queues: Pick<DeviceQueues, 'run'>
   readonly state: () => State
   readonly dispatch: (input: Input) => void
-  readonly troubleWith: RowValidator
+  readonly validateRow: RowValidator
   readonly extraRows: ExtraReplicatedRows
   readonly position: { load(): ReplicationPosition | undefined; save(position: ReplicationPosition): void }
   /** Describes this instance. `settings` holds a digest of each section of the current configuration. */
-  readonly about: () => { version: string; url?: string; settings: Readonly<Record<string, string>> }
+  readonly describeInstance: () => { version: string; url?: string; settings: Readonly<Record<string, string>> }
   readonly measureReachability: (host: string) => Omit<SharedVerdict, 'verdict'>
   /** Called after this instance's role has changed, and after the leader's state has been copied from etcd. */
   readonly onChange: (change: 'role' | 'rows') => void

@@ -65,15 +65,15 @@ export class Election {
   }
 
   /** The reason why etcd cannot be used. */
-  get trouble(): string | undefined {
-    return this.#etcdError ?? this.term?.trouble
+  get etcdError(): string | undefined {
+    return this.#etcdError ?? this.term?.lastError
   }
 
   /** Returns the reason why this instance must not cut power now, if any. */
-  refusal(): string | undefined {
+  getRefusalReason(): string | undefined {
     const { name } = this.#deps.settings
-    const { leader, trouble } = this
-    if (trouble !== undefined) return `${name} cannot use etcd. ${trouble}`
+    const { leader, etcdError } = this
+    if (etcdError !== undefined) return `${name} cannot use etcd. ${etcdError}`
     if (this.term !== undefined) return undefined
     if (leader === undefined || leader.name === name)
       return 'There is no leader at the moment. Try again in a few seconds.'
@@ -88,7 +88,7 @@ export class Election {
   }
 
   async leave(): Promise<void> {
-    if (this.term !== undefined) this.replica.advanceTo(this.term.count)
+    if (this.term !== undefined) this.replica.advanceTo(this.term.transactionCount)
     this.term?.end('The watchdog is stopping.')
     if (this.#lease !== undefined) await this.#deps.store.revoke(this.#lease)
   }
@@ -100,7 +100,7 @@ export class Election {
     this.hasContactedEtcd = true
     this.#etcdError = result.ok ? undefined : result.sentence
     if (!result.ok) this.#isSyncedWithLeader = false
-    if (this.term !== undefined && this.trouble === undefined) this.#leaderSeenMs = this.#nowMs()
+    if (this.term !== undefined && this.etcdError === undefined) this.#leaderSeenMs = this.#nowMs()
     this.#reportStateIfChanged()
     for (const resolve of waiters) resolve()
   }
@@ -113,7 +113,7 @@ export class Election {
     if (this.role === 'detached' || this.#nowMs() - this.#leaderSeenMs < leaseMs) return
     // If the last etcd request succeeded, the timeout means that this process was suspended. In that case etcd is
     // queried again before an alert is raised.
-    const wasSuspended = this.trouble === undefined && (this.term !== undefined || this.#isSyncedWithLeader)
+    const wasSuspended = this.etcdError === undefined && (this.term !== undefined || this.#isSyncedWithLeader)
     this.#stepDown(`etcd has not confirmed its leadership for ${formatDurationText(leaseMs)}.`)
     if (wasSuspended) {
       this.#leaderSeenMs = this.#nowMs()
@@ -137,7 +137,7 @@ export class Election {
     const { entries } = liveKeys
     this.leader = parseLeader(entries.get(LEADER_KEY))
     this.head = parseHead(entries.get(HEAD_KEY))
-    const hasJoined = this.roster.take(entries, lease)
+    const hasJoined = this.roster.update(entries, lease)
     if (this.term === undefined) this.replica.syncClock(this.head, requestedAt)
     this.roster.countAheadOfEtcd = this.term === undefined ? this.replica.countIfAheadOfEtcd(this.head) : undefined
     const result = await (this.term === undefined ? this.#follow(lease) : this.#lead(this.term, entries, hasJoined))
@@ -199,14 +199,14 @@ export class Election {
     const { observer, leaseMs } = this.#deps.settings
     if (observer || getRoundState(this.#deps.state()).stopping) return false
     return (
-      findHealthierMember(this.roster.own(), this.roster.others()) === undefined ||
+      findHealthierMember(this.roster.localMember(), this.roster.others()) === undefined ||
       this.#nowMs() - this.#leaderSeenMs > leaseMs / 3
     )
   }
 
   async #campaign(lease: string): Promise<SharedStoreResult> {
-    const { settings, about, store } = this.#deps
-    const self: Leader = { name: settings.name, lease, url: about().url }
+    const { settings, describeInstance, store } = this.#deps
+    const self: Leader = { name: settings.name, lease, url: describeInstance().url }
     const result = await store.write({
       expect: { [LEADER_KEY]: undefined },
       put: [[LEADER_KEY, JSON.stringify(self)]],
@@ -229,7 +229,7 @@ export class Election {
     const term = new LeadershipTerm(this.#deps, {
       ...position,
       entries,
-      whole: rows !== undefined,
+      isFullyReplicated: rows !== undefined,
       onLeadershipLost: (sentence) => this.#handleLostLease(sentence),
       onWriteStatusChange: () => this.#reportStateIfChanged(),
     })
@@ -262,7 +262,7 @@ export class Election {
       this.#handleLostLease('Its leader key is no longer in etcd.')
       return OK
     }
-    this.replica.advanceTo(term.count)
+    this.replica.advanceTo(term.transactionCount)
     this.#detectRestoredEtcd(term)
     // Write to etcd when another instance joins, because the new instance needs a fresh timestamp to estimate its
     // offset from the leader's clock.
@@ -277,7 +277,7 @@ export class Election {
    * another instance has seen more transactions than etcd contains.
    */
   #detectRestoredEtcd(term: LeadershipTerm): void {
-    const aheadMember = this.roster.others().find(({ ahead = 0 }) => ahead > term.count)
+    const aheadMember = this.roster.others().find(({ ahead = 0 }) => ahead > term.transactionCount)
     if (aheadMember === undefined) return
     term.advanceTransactionCount(aheadMember.ahead ?? 0)
     const uncertaintyReason = `etcd was emptied or restored from a backup: ${aheadMember.name} has seen changes that are now missing from it.`
@@ -290,7 +290,7 @@ export class Election {
    */
   async #stepDownIfUnhealthy(term: LeadershipTerm): Promise<void> {
     const { intervalMs, deviceCheckMs } = this.#deps.state().policy
-    const self = this.roster.own()
+    const self = this.roster.localMember()
     const healthierMember = findHealthierMember(self, this.roster.others())
     if (healthierMember === undefined) this.#lastHealthiestMs = this.#nowMs()
     const gracePeriodMs = 2 * Math.max(intervalMs, deviceCheckMs) + this.#deps.settings.leaseMs
@@ -305,7 +305,7 @@ export class Election {
    * frozen.
    */
   #handleLostLease(sentence: string): void {
-    const wasStalled = this.trouble === undefined
+    const wasStalled = this.etcdError === undefined
     this.#stepDown(sentence)
     if (wasStalled) this.#reportState({ wasStalled })
   }
@@ -314,13 +314,13 @@ export class Election {
     const { term } = this
     if (term === undefined) return
     const sentence = `${this.#deps.settings.name} is no longer the leader. ${reason}`
-    this.#etcdError = this.trouble
+    this.#etcdError = this.etcdError
     this.term = undefined
     this.leader = undefined
     this.#leaderSeenMs = this.#nowMs()
     this.#retireLease()
     term.end(sentence)
-    this.replica.advanceTo(term.count)
+    this.replica.advanceTo(term.transactionCount)
     this.#setRole('follower')
     this.pendingPowerOns.load()
     this.#deps.dispatch({ kind: 'noted', code: 'pair-stepped-down', sentence })
@@ -343,8 +343,8 @@ export class Election {
   #reportStateIfChanged(): void {
     const reportedStatus = getRoundState(this.#deps.state()).pair
     if (
-      reportedStatus?.refusal !== this.refusal() ||
-      !areObservationsEqual(reportedStatus?.vantages ?? {}, this.roster.vantages())
+      reportedStatus?.refusal !== this.getRefusalReason() ||
+      !areObservationsEqual(reportedStatus?.vantages ?? {}, this.roster.getPeerVerdicts())
     )
       this.#reportState()
   }
@@ -352,7 +352,7 @@ export class Election {
   #reportState(extraFields: Partial<PairInput> = {}): void {
     const { witnesses, aloneForMs, whenAlone } = this.#deps.settings
     const policy = { witnesses, aloneForMs, whenAlone }
-    const pair = { role: this.role, policy, refusal: this.refusal(), vantages: this.roster.vantages() }
+    const pair = { role: this.role, policy, refusal: this.getRefusalReason(), vantages: this.roster.getPeerVerdicts() }
     this.#deps.dispatch({ ...extraFields, kind: 'pair', pair })
   }
 

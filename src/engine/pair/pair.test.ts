@@ -19,9 +19,9 @@ test('an operation counts as possibly late until etcd confirms the term after th
     state: () => state,
     position: { load: () => {} },
   } as unknown as PairDeps)
-  const asked = vi.spyOn(Election.prototype, 'refusal')
+  const asked = vi.spyOn(Election.prototype, 'getRefusalReason')
   onTestFinished(() => asked.mockRestore())
-  pair.refusal()
+  pair.getRefusalReason()
   const election = asked.mock.contexts[0] as Election
   Object.assign(election, { term: { permit: async () => ({ ok: true }), put: () => {} } })
   election.pendingPowerOns.recordPowerOffPermitted('cycle')

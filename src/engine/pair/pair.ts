@@ -77,12 +77,12 @@ export class LeadershipCoordinator implements Leadership, PairControl {
     return decision
   }
 
-  refusal(): string | undefined {
-    return this.term === undefined ? this.#election.refusal() : undefined
+  getRefusalReason(): string | undefined {
+    return this.term === undefined ? this.#election.getRefusalReason() : undefined
   }
 
   async permit(): Promise<LeaderPermit> {
-    return this.term?.permit() ?? failure('not-leader', this.#election.refusal() ?? '')
+    return this.term?.permit() ?? failure('not-leader', this.#election.getRefusalReason() ?? '')
   }
 
   async permitCommand({ op, operation }: Command): Promise<LeaderPermit> {
@@ -94,23 +94,23 @@ export class LeadershipCoordinator implements Leadership, PairControl {
   }
 
   status(): PairStatus {
-    const { role, leader, head, trouble, roster, replica, term } = this.#election
+    const { role, leader, head, etcdError, roster, replica, term } = this.#election
     const sinceMs = term?.sinceMs ?? (head?.by === leader?.name ? head?.sinceMs : undefined)
-    const { anchor } = replica
+    const { clockMapping } = replica
     const since =
-      sinceMs === undefined || anchor === undefined
+      sinceMs === undefined || clockMapping === undefined
         ? undefined
-        : toLocalInstant(sinceMs, anchor, this.#deps.clock.now())
+        : toLocalInstant(sinceMs, clockMapping, this.#deps.clock.now())
     return {
       name: this.#deps.settings.name,
       role,
       leader: leader && { name: leader.name, url: leader.url, since },
-      trouble,
-      degradation: trouble === undefined ? roster.degradation() : undefined,
-      mismatch: trouble === undefined ? roster.mismatch() : undefined,
+      etcdError,
+      degradation: etcdError === undefined ? roster.degradation() : undefined,
+      mismatch: etcdError === undefined ? roster.describeMismatch() : undefined,
       unreplicatedRowCount: term?.unreplicatedRowCount ?? 0,
-      transactionMs: term?.tookMs,
-      instances: roster.instances(role, leader?.name, trouble === undefined),
+      transactionMs: term?.lastTransactionMs,
+      instances: roster.instances(role, leader?.name, etcdError === undefined),
     }
   }
 
@@ -121,7 +121,7 @@ export class LeadershipCoordinator implements Leadership, PairControl {
   async #permitPowerOn(): Promise<LeaderPermit> {
     const { clock, settings } = this.#deps
     const { term } = this
-    if (this.#election.trouble === undefined) {
+    if (this.#election.etcdError === undefined) {
       const timeoutAbort = new AbortController()
       await Promise.race([this.permit(), clock.sleep(settings.leaseMs / 3, timeoutAbort.signal)])
       timeoutAbort.abort()
@@ -152,21 +152,21 @@ export class LeadershipCoordinator implements Leadership, PairControl {
     election.checkLeaderTimeout()
     election.pendingPowerOns.step()
     if (!election.hasContactedEtcd) return
-    const { trouble, role, roster } = election
+    const { etcdError, role, roster } = election
     const noLeaderMessage =
       role === 'detached'
         ? `${settings.name} cannot find a leader, so it will not switch off or shut down anything.`
         : undefined
     const unavailableMessage =
-      trouble === undefined
+      etcdError === undefined
         ? noLeaderMessage
-        : `${settings.name} cannot use etcd, so it will not switch anything off. ${trouble}`
+        : `${settings.name} cannot use etcd, so it will not switch anything off. ${etcdError}`
     this.#setAlert('WatchdogEtcdUnavailable', settings.name, unavailableMessage)
-    if (role !== 'leader' || trouble !== undefined) return
+    if (role !== 'leader' || etcdError !== undefined) return
     const flappingMessage = `The leader has changed ${FLAPPING_TAKEOVER_COUNT} times within ${formatDurationText(FLAPPING_WINDOW_MS)}.`
     this.#setAlert('WatchdogPairFlapping', '', isFlapping(state(), clock.now()) ? flappingMessage : undefined)
     this.#setAlert('WatchdogPairDegraded', '', roster.degradation())
-    this.#setAlert('WatchdogPairMismatch', '', roster.mismatch())
+    this.#setAlert('WatchdogPairMismatch', '', roster.describeMismatch())
   }
 
   /** Raises an alert with `sentence` as its text, or resolves it if `sentence` is undefined. */

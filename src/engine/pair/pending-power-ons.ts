@@ -89,13 +89,13 @@ export class PendingPowerOns {
    */
   adoptInheritedOperations(): void {
     const { state, breadcrumbs, clock } = this.#deps
-    for (const { operation, leg } of outletsPossiblyOff(state())) {
+    for (const { operation, outlet } of outletsPossiblyOff(state())) {
       const { id: intent, target, reason, holdMs } = operation
-      const { wallMs: offAtWallMs, bootId, monoMs: offAtMonoMs } = leg.offCommittedAt ?? clock.now()
+      const { wallMs: offAtWallMs, bootId, monoMs: offAtMonoMs } = outlet.offCommittedAt ?? clock.now()
       this.#powerOffSent.set(intent, true)
-      const deviceId = state().pins[leg.ref.device]?.deviceId
+      const deviceId = state().pins[outlet.ref.device]?.deviceId
       breadcrumbs.put({
-        ...leg.ref,
+        ...outlet.ref,
         operation: intent,
         target,
         reason,

@@ -33,7 +33,7 @@ export class Replica {
   #savedCount: number
   /** The rows that were last copied from etcd. Undefined if the local rows may differ from them. */
   #adoptedRows: { readonly entries: EtcdEntries; readonly rowsAt: number } | undefined
-  #lastRead: { readonly count: number; readonly askedAt: Instant } | undefined
+  #lastRead: { readonly transactionCount: number; readonly requestedAt: Instant } | undefined
 
   constructor(deps: PairDeps) {
     const position = deps.position.load()
@@ -43,7 +43,7 @@ export class Replica {
     this.#timeAnchor = position?.anchor
   }
 
-  get anchor(): SharedClockMapping | undefined {
+  get clockMapping(): SharedClockMapping | undefined {
     return this.#timeAnchor
   }
 
@@ -58,15 +58,17 @@ export class Replica {
   }
 
   /**
-   * Estimates the offset to the leader's clock from a timestamp in etcd, which this follower requested at `askedAt`.
+   * Estimates the offset to the leader's clock from a timestamp in etcd, which this follower requested at `requestedAt`.
    */
   syncClock(head: HeadRecord | undefined, requestedAt: Instant): void {
     const now = this.#deps.clock.now()
     const lastRead = this.#lastRead
-    this.#lastRead = { count: head?.count ?? 0, askedAt: requestedAt }
+    this.#lastRead = { transactionCount: head?.count ?? 0, requestedAt }
     if (!this.canAdopt(head)) return
     const sinceMs =
-      lastRead === undefined || lastRead.count === head.count ? undefined : now.monoMs - lastRead.askedAt.monoMs
+      lastRead === undefined || lastRead.transactionCount === head.count
+        ? undefined
+        : now.monoMs - lastRead.requestedAt.monoMs
     const { leaseMs } = this.#deps.settings
     // Allow extra time, because the leader's write may have been in flight for a while before it became readable.
     const maxAgeMs = sinceMs === undefined || sinceMs > leaseMs ? undefined : sinceMs + leaseMs / 3
@@ -92,7 +94,7 @@ export class Replica {
     entries: EtcdEntries,
     head: HeadRecord,
   ): { readonly changes: readonly Change[]; readonly unreadable: readonly string[] } {
-    const { clock, state, troubleWith, extraRows } = this.#deps
+    const { clock, state, validateRow, extraRows } = this.#deps
     const now = clock.now()
     const anchor = updateClockMapping(this.#timeAnchor, head, now, undefined)
     const previousEntries = anchor === this.#timeAnchor ? this.#adoptedRows?.entries : undefined
@@ -102,7 +104,7 @@ export class Replica {
     extraRows.replace(
       new Map([...entries].filter(([path]) => extraRows.ownsPath(path)).map(([path, text]) => [path, decode(text)])),
     )
-    return diffAgainstEtcdRows(state(), entries, previousEntries ?? new Map(), decode, troubleWith)
+    return diffAgainstEtcdRows(state(), entries, previousEntries ?? new Map(), decode, validateRow)
   }
 
   /**

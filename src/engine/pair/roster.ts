@@ -26,8 +26,8 @@ const MAX_KNOWN_INSTANCES = 32
 type OtherInstance = {
   readonly member: Member
   readonly firstSeenAt: Instant
-  readonly heardAt: Instant
-  readonly report: string | undefined
+  readonly lastSeenAt: Instant
+  readonly rawReport: string | undefined
   readonly reportedAt: Instant
   readonly hostVerdicts: SharedVerdicts
 }
@@ -49,14 +49,14 @@ export class InstanceRoster {
     this.#deps = deps
   }
 
-  own(): Member {
-    const { settings, about, state } = this.#deps
+  localMember(): Member {
+    const { settings, describeInstance, state } = this.#deps
     const { name, observer } = settings
     const { intervalMs } = state().policy
     return {
       name,
       observer,
-      ...about(),
+      ...describeInstance(),
       intervalMs,
       problems: listInstanceProblems(state()),
       ahead: this.countAheadOfEtcd,
@@ -69,7 +69,7 @@ export class InstanceRoster {
   }
 
   /** Updates the roster from etcd. Returns true if an instance has joined. */
-  take(entries: EtcdEntries, ownLease: string | undefined): boolean {
+  update(entries: EtcdEntries, ownLease: string | undefined): boolean {
     const now = this.#deps.clock.now()
     const before = this.#runningInstances
     this.#runningInstances = new Map()
@@ -78,17 +78,17 @@ export class InstanceRoster {
       const member = path.startsWith(MEMBERS_KEY_PREFIX) && lease !== ownLease ? parseMember(text) : undefined
       if (member === undefined) continue
       const previous = before.get(lease)
-      const report = entries.get(`${REPORTS_KEY_PREFIX}${lease}`)
+      const rawReport = entries.get(`${REPORTS_KEY_PREFIX}${lease}`)
       const reportState =
-        previous !== undefined && previous.report === report
+        previous !== undefined && previous.rawReport === rawReport
           ? previous
-          : { reportedAt: now, hostVerdicts: parseReport(report) }
+          : { reportedAt: now, hostVerdicts: parseReport(rawReport) }
       this.#runningInstances.set(lease, {
         ...reportState,
         member,
-        report,
+        rawReport,
         firstSeenAt: previous?.firstSeenAt ?? now,
-        heardAt: now,
+        lastSeenAt: now,
       })
     }
     for (const other of [...this.#runningInstances.values()].sort(
@@ -96,8 +96,8 @@ export class InstanceRoster {
     )) {
       if (other.member.name !== this.#deps.settings.name) this.#knownInstances.set(other.member.name, other)
     }
-    for (const [name, { heardAt }] of this.#knownInstances)
-      if (this.#knownInstances.size > MAX_KNOWN_INSTANCES && heardAt !== now) this.#knownInstances.delete(name)
+    for (const [name, { lastSeenAt }] of this.#knownInstances)
+      if (this.#knownInstances.size > MAX_KNOWN_INSTANCES && lastSeenAt !== now) this.#knownInstances.delete(name)
     return [...this.#runningInstances.keys()].some((lease) => !before.has(lease))
   }
 
@@ -106,7 +106,7 @@ export class InstanceRoster {
    */
   async publish(entries: EtcdEntries, lease: string): Promise<SharedStoreResult> {
     const records = [
-      [`${MEMBERS_KEY_PREFIX}${lease}`, JSON.stringify(this.own())],
+      [`${MEMBERS_KEY_PREFIX}${lease}`, JSON.stringify(this.localMember())],
       [`${REPORTS_KEY_PREFIX}${lease}`, this.#ownReport().text],
     ] as const
     const put = records.filter(([path, text]) => entries.get(path) !== text)
@@ -117,7 +117,7 @@ export class InstanceRoster {
    * Returns the recent probe results of the other instances. A report is valid for two probe intervals of the instance
    * that sent it, measured on the local clock.
    */
-  vantages(): MultiInstanceStatus['vantages'] {
+  getPeerVerdicts(): MultiInstanceStatus['vantages'] {
     const { clock, settings } = this.#deps
     const freshInstances = [...this.#knownInstances].filter(
       ([, { member, reportedAt }]) =>
@@ -129,17 +129,17 @@ export class InstanceRoster {
   degradation(): string | undefined {
     const others = this.others()
     const missingNames = [...this.#knownInstances.keys()].filter((name) => !others.some((other) => other.name === name))
-    return describeDegradedInstances(this.own(), others, missingNames, this.#deps.settings.witnesses)
+    return describeDegradedInstances(this.localMember(), others, missingNames, this.#deps.settings.witnesses)
   }
 
-  mismatch(): string | undefined {
+  describeMismatch(): string | undefined {
     const { clock, settings } = this.#deps
     const runningInstances = [...this.#runningInstances.values()]
     const isSettled = runningInstances.every(
       ({ firstSeenAt }) => elapsedMs(firstSeenAt, clock.now()) > 2 * settings.leaseMs,
     )
     return describeInstanceMismatch(
-      this.own(),
+      this.localMember(),
       isSettled ? runningInstances.map(({ member }) => member) : this.others(),
     )
   }
@@ -149,8 +149,8 @@ export class InstanceRoster {
    * date.
    */
   instances(role: InstanceRole, leader: string | undefined, isCurrent: boolean): InstanceStatus[] {
-    const self = this.own()
-    const verdictsByInstance = this.vantages()
+    const self = this.localMember()
+    const verdictsByInstance = this.getPeerVerdicts()
     const runningInstances = this.others()
     const getRole = (member: Member): InstanceStatus['role'] => {
       if (member === self) return self.observer ? 'observer' : role
@@ -159,8 +159,8 @@ export class InstanceRoster {
       if (member.observer) return 'observer'
       return member.name === leader ? 'leader' : 'follower'
     }
-    return [{ member: self, heardAt: this.#deps.clock.now() }, ...this.#knownInstances.values()]
-      .map(({ member, heardAt }) => {
+    return [{ member: self, lastSeenAt: this.#deps.clock.now() }, ...this.#knownInstances.values()]
+      .map(({ member, lastSeenAt }) => {
         const { name, version, url, problems } = member
         const verdicts = member === self ? this.#ownReport().hosts : (verdictsByInstance[name] ?? {})
         return {
@@ -170,7 +170,7 @@ export class InstanceRoster {
           problems,
           role: getRole(member),
           differences: differingConfigSections(self, member),
-          heardAt,
+          lastSeenAt,
           hostVerdicts: verdicts,
         }
       })

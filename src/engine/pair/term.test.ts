@@ -26,7 +26,7 @@ function openTerm() {
     entries: new Map([[LEADER_KEY, 'a']]),
     anchor: { pairMs: 0, at: clock.now(), isGuess: false },
     count: 0,
-    whole: true,
+    isFullyReplicated: true,
     onLeadershipLost,
     onWriteStatusChange: () => {},
   })

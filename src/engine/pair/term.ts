@@ -19,7 +19,7 @@ export type LeadershipTermOptions = {
   /** The transaction count from which the term continues. */
   readonly count: number
   /** False if etcd must be filled from this instance's rows. */
-  readonly whole: boolean
+  readonly isFullyReplicated: boolean
   readonly onLeadershipLost: (sentence: string) => void
   /** Called when writes to etcd start to fail, fail for a different reason, or succeed again. */
   readonly onWriteStatusChange: () => void
@@ -31,14 +31,14 @@ export type LeadershipTermOptions = {
  * be applied after a later one.
  */
 export class LeadershipTerm {
-  readonly anchor: SharedClockMapping
+  readonly clockMapping: SharedClockMapping
   /** The value of the leader key. */
   readonly key: string | undefined
   /** The sequence number of the last transaction that etcd confirmed. */
-  count: number
+  transactionCount: number
   /** The reason why the last transaction failed. */
-  trouble: string | undefined
-  tookMs: number | undefined
+  lastError: string | undefined
+  lastTransactionMs: number | undefined
   readonly sinceMs: number
   readonly #deps: PairDeps
   readonly #options: Omit<LeadershipTermOptions, 'entries'>
@@ -57,13 +57,13 @@ export class LeadershipTerm {
   constructor(deps: PairDeps, { entries, ...options }: LeadershipTermOptions) {
     this.#deps = deps
     this.#options = options
-    this.anchor = options.anchor
+    this.clockMapping = options.anchor
     this.key = entries.get(LEADER_KEY)
     this.#head = entries.get(HEAD_KEY)
-    this.count = options.count
+    this.transactionCount = options.count
     this.#lastAttemptedCount = options.count
     this.#lastRowChangeCount = options.count
-    this.#isFullyReplicated = options.whole
+    this.#isFullyReplicated = options.isFullyReplicated
     this.sinceMs = sharedClockMsAt(options.anchor, deps.clock.now())
     this.#lastQueuedExtraRows = new Map(
       [...entries.keys()].filter((path) => deps.extraRows.ownsPath(path)).map((path) => [path, '']),
@@ -76,7 +76,10 @@ export class LeadershipTerm {
 
   /** Queues a row for replication. An undefined row is deleted. */
   put(path: string, row: unknown): void {
-    this.#queuedRows.set(path, row === undefined ? undefined : encodeRow(row, this.anchor, this.#deps.clock.now()))
+    this.#queuedRows.set(
+      path,
+      row === undefined ? undefined : encodeRow(row, this.clockMapping, this.#deps.clock.now()),
+    )
   }
 
   /**
@@ -94,7 +97,7 @@ export class LeadershipTerm {
   replicatePending(): void {
     this.#queueExtraRows()
     const isDue = this.#deps.clock.now().monoMs - this.#lastWriteMs >= this.#deps.settings.leaseMs
-    if (!this.#isReplicating && (isDue || this.unreplicatedRowCount > 0 || this.trouble !== undefined))
+    if (!this.#isReplicating && (isDue || this.unreplicatedRowCount > 0 || this.lastError !== undefined))
       void this.permit()
   }
 
@@ -154,10 +157,10 @@ export class LeadershipTerm {
     }
     if (!result.isWritten) return this.#handleConflict(result.found)
     this.#head = text
-    this.count = head.count
+    this.transactionCount = head.count
     this.#isFullyReplicated = head.whole
     this.#lastWriteMs = startedMs
-    this.tookMs = clock.now().monoMs - startedMs
+    this.lastTransactionMs = clock.now().monoMs - startedMs
     for (const [path, row] of batch) if (this.#queuedRows.get(path) === row) this.#queuedRows.delete(path)
     this.#resolveWaiters(waiterCount, { ok: true })
     this.#setError(undefined)
@@ -174,7 +177,7 @@ export class LeadershipTerm {
       whole: this.#isFullyReplicated || isLastBatch,
       by: this.#deps.settings.name,
       sinceMs: this.sinceMs,
-      pairMs: sharedClockMsAt(this.anchor, now),
+      pairMs: sharedClockMsAt(this.clockMapping, now),
       wallMs: now.wallMs,
     }
   }
@@ -182,11 +185,11 @@ export class LeadershipTerm {
   #handleConflict(entries: EtcdEntries): void {
     const count = parseHead(entries.get(HEAD_KEY))?.count ?? 0
     if (entries.get(LEADER_KEY) !== this.key) return this.#loseLeadership('Its etcd lease has expired.')
-    if (count <= this.count) return this.#loseLeadership('etcd has lost changes that it had confirmed.')
+    if (count <= this.transactionCount) return this.#loseLeadership('etcd has lost changes that it had confirmed.')
     // An earlier transaction was applied although its response was lost. Its rows are still queued and will be written
     // again.
     this.#head = entries.get(HEAD_KEY)
-    this.count = count
+    this.transactionCount = count
   }
 
   #loseLeadership(sentence: string): void {
@@ -195,8 +198,8 @@ export class LeadershipTerm {
   }
 
   #setError(error: string | undefined): void {
-    if (error === this.trouble) return
-    this.trouble = error
+    if (error === this.lastError) return
+    this.lastError = error
     this.#options.onWriteStatusChange()
   }
 

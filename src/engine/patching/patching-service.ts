@@ -28,12 +28,12 @@ export type PatchingDeps = PatchRunLogDeps & {
   readonly ownAddresses: () => readonly string[]
 }
 
-/** A guest with its cluster. `own` lists the snapshots that patching has left on it, oldest first. */
+/** A guest with its cluster. `patchingSnapshots` lists the snapshots that patching has left on it, oldest first. */
 type FoundGuest = {
   readonly cluster: string
   readonly guest: GuestModel
   readonly points: RestorePoints
-  readonly own: readonly string[]
+  readonly patchingSnapshots: readonly string[]
 }
 
 const refuse = (sentence: string): Failure => ({ ok: false, sentence })
@@ -66,10 +66,10 @@ export class PatchingService implements Patching {
     return this.log.report(report)
   }
 
-  async act(request: PatchGuestRequest): Promise<PatchGuestResult> {
+  async handleRequest(request: PatchGuestRequest): Promise<PatchGuestResult> {
     const found = await this.#findGuest(request)
     if (!found.ok) return found
-    if (request.action === 'release' && found.own.length === 0)
+    if (request.action === 'release' && found.patchingSnapshots.length === 0)
       return { ok: true, sentence: 'There are no snapshots to remove.' }
     const { state, findHostName, clock } = this.#deps
     const { name, node, lock } = found.guest
@@ -82,7 +82,7 @@ export class PatchingService implements Patching {
       case 'roll-back':
         return this.#rollBack(found, request.snapshot)
       case 'release':
-        return this.#removeSnapshots(found, found.own)
+        return this.#removeSnapshots(found, found.patchingSnapshots)
     }
   }
 
@@ -114,12 +114,12 @@ export class PatchingService implements Patching {
       return refuse(`Several clusters have a guest with VMID ${vmid}: set proxmox_cluster in the inventory.`)
     const snapshots = await match.points.snapshots()
     return snapshots.ok
-      ? { ok: true, ...match, own: patchingSnapshotNames(snapshots.value) }
+      ? { ok: true, ...match, patchingSnapshots: patchingSnapshotNames(snapshots.value) }
       : refuse(snapshots.sentence)
   }
 
   async #ensureRestorePoint(found: FoundGuest, maxBackupAgeMs: number): Promise<PatchGuestResult> {
-    const { guest, points, own } = found
+    const { guest, points, patchingSnapshots } = found
     const { clock, ownAddresses } = this.#deps
     if (guest.running !== true)
       return refuse(`${guest.name} is not running. If its address responds, another machine is using it.`)
@@ -133,8 +133,9 @@ export class PatchingService implements Patching {
     if (snapshotResult.outcome === 'done') {
       // Remove extra snapshots, so that repeated failed patch runs do not accumulate them. The oldest snapshot is kept,
       // because it predates the first failed run.
-      await this.#removeSnapshots(found, own.slice(1))
-      const oldestSnapshotNote = own.length === 0 ? '' : ` Snapshot ${own[0]} is from before the first failed run.`
+      await this.#removeSnapshots(found, patchingSnapshots.slice(1))
+      const oldestSnapshotNote =
+        patchingSnapshots.length === 0 ? '' : ` Snapshot ${patchingSnapshots[0]} is from before the first failed run.`
       return {
         ok: true,
         sentence: `Snapshot ${snapshot} was taken.`,
@@ -165,11 +166,12 @@ export class PatchingService implements Patching {
   }
 
   async #rollBack(found: FoundGuest, snapshot: string): Promise<PatchGuestResult> {
-    const { guest, own } = found
+    const { guest, patchingSnapshots } = found
     const { name } = guest
     if (!hasTag(guest, 'auto-rollback')) return refuse(`${name} does not have the auto-rollback tag.`)
     if (runsWatchdog(guest, this.#deps.ownAddresses())) return refuse(`${name} runs the watchdog itself.`)
-    if (own.at(-1) !== snapshot) return refuse(`${snapshot} is not the last snapshot taken before patching ${name}.`)
+    if (patchingSnapshots.at(-1) !== snapshot)
+      return refuse(`${snapshot} is not the last snapshot taken before patching ${name}.`)
     const sentence = `${guestTitle(name, guest.id)} is being rolled back to snapshot ${snapshot}, because patching it failed.`
     this.#deps.dispatch({ kind: 'noted', code: 'patching-rollback', sentence })
     const result = await this.#runSnapshotAction(found, { do: 'roll-back', snapshot })
@@ -188,8 +190,8 @@ export class PatchingService implements Patching {
     { cluster, guest: { type, vmid, node } }: FoundGuest,
     change: SnapshotActionRequest,
   ): Promise<ActionResult> {
-    const work = { ...change, type, vmid, node }
-    return this.#deps.actions.perform({ purpose: 'patching', cluster, work }, this.#closed.signal)
+    const request = { ...change, type, vmid, node }
+    return this.#deps.actions.perform({ purpose: 'patching', cluster, request }, this.#closed.signal)
   }
 }
 

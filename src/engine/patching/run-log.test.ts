@@ -13,13 +13,13 @@ function bench() {
 test('a run that stops reporting times out with one summary, even after a restart', async () => {
   const { fed, parts, log } = bench()
   log.report({ run: 'a', guests: [{ name: 'web', state: 'running', wayBack: 'Run this.' }] })
-  await parts.clock.pass(REPORT_TIMEOUT_MS - 1)
+  await parts.clock.advance(REPORT_TIMEOUT_MS - 1)
   log.close()
   const restarted = new PatchRunLog(parts)
   expect(fed).toEqual([])
-  await parts.clock.pass(1)
+  await parts.clock.advance(1)
   expect(restarted.runs).toMatchObject([{ state: 'failed', guests: [{ state: 'unknown' }] }])
-  await parts.clock.pass(REPORT_TIMEOUT_MS)
+  await parts.clock.advance(REPORT_TIMEOUT_MS)
   expect(fed).toMatchObject([{ code: 'patching-failed', sentence: expect.stringContaining('unknown. Run this.') }])
 })
 
@@ -27,7 +27,7 @@ test('only the newest runs are kept', async () => {
   const { parts, log } = bench()
   for (let run = 0; run <= MAX_PATCH_RUNS; run += 1) {
     log.report({ run: `${run}`, guests: [], ended: true })
-    await parts.clock.pass(1)
+    await parts.clock.advance(1)
   }
   expect(new PatchRunLog(parts).runs.map(({ id }) => id).join()).toBe('10,9,8,7,6,5,4,3,2,1')
 })

@@ -26,7 +26,7 @@ export class PatchRunLog {
 
   constructor(deps: PatchRunLogDeps) {
     this.#deps = deps
-    const storedRuns = deps.store.transact((rows) => rows.kept('patching'))
+    const storedRuns = deps.store.transact((rows) => rows.listRecords('patching'))
     const runs = storedRuns.ok ? storedRuns.value.map(([, run]) => run as PatchRun) : []
     this.#runs = runs.sort((a, b) => b.startedAt.wallMs - a.startedAt.wallMs)
     void this.#scheduleTimeout()
@@ -53,8 +53,8 @@ export class PatchRunLog {
     if (run.state !== 'running') dispatch({ kind: 'noted', code: `patching-${run.state}`, sentence })
     // If the write fails, the run is still tracked in memory. A separate alert reports the disk failure.
     store.transact((rows) => {
-      rows.keep('patching', run.id, run)
-      for (const { id } of runs.slice(MAX_PATCH_RUNS)) rows.forget('patching', id)
+      rows.putRecord('patching', run.id, run)
+      for (const { id } of runs.slice(MAX_PATCH_RUNS)) rows.deleteRecord('patching', id)
     })
     void this.#scheduleTimeout()
     return { ok: true, sentence }

@@ -11,7 +11,7 @@ import type { JournalTails, NodeKey } from '../../ports/journal-tails.ts'
 export type RebootWatchCluster = {
   readonly watch: ClusterWatch
   /** Whether journals may be read and stored. The token needs Sys.Syslog for that. */
-  readonly journals: boolean
+  readonly canReadJournals: boolean
   /** Returns the configured host name of a node, if it has one. */
   readonly findHostName: (node: string) => string | undefined
 }
@@ -22,9 +22,12 @@ export type RebootWatchDeps = {
   readonly tails: JournalTails
   readonly rebootCallbacks: RebootReporting
   /** Returns all events in a window of the watchdog's wall clock, oldest first. */
-  readonly history: (window: RebootWindow) => readonly Event[]
+  readonly listEvents: (window: RebootWindow) => readonly Event[]
   /** Returns what a host's UPS and management controller recorded in the window, if they are configured. */
-  readonly also?: (host: string, window: RebootWindow) => Pick<ExternalEvidence, 'upsLost' | 'controller'>
+  readonly getExternalEvidence?: (
+    host: string,
+    window: RebootWindow,
+  ) => Pick<ExternalEvidence, 'upsLost' | 'controller'>
   /**
    * Called with the lines that a node has logged since the last read. Some lines may be repeated after the watchdog
    * restarts.
@@ -49,14 +52,14 @@ export type RebootReport = NodeKey & {
 /** The callbacks for reboot events. They are called synchronously and must not throw. */
 export type RebootReporting = {
   /** Called once for each reboot. */
-  readonly rebooted: (reboot: RebootReport) => void
+  readonly onReboot: (reboot: RebootReport) => void
   /** Called once at startup with the last reboot that a previous process recorded. */
   readonly onLastRebootLoaded?: (reboot: NodeKey & Pick<RebootReport, 'verdict' | 'atMs'>) => void
   /**
    * Called when a node's watchdog is about to reset the node, when that danger has passed, and once when monitoring of
    * the node starts.
    */
-  readonly fence: (node: NodeKey, host: string | undefined, isFiring: boolean, sentence: string) => void
+  readonly onFenceWarning: (node: NodeKey, host: string | undefined, isFiring: boolean, sentence: string) => void
   /**
    * Called when a node is shutting down cleanly. `isGuess` is set if that was inferred rather than read in the node's
    * journal.

@@ -12,7 +12,7 @@ export type DetectedBoot = NodeKey & {
   readonly bootedMs: number
   readonly kernel?: string
   /** The last observation from the previous boot. Undefined if the node was never observed before. */
-  readonly before?: NodeObservation
+  readonly previousObservation?: NodeObservation
   /** The other nodes of the cluster. */
   readonly peers: readonly string[]
 }
@@ -42,8 +42,8 @@ export function collectRebootEvidence(
   detectedBoot: DetectedBoot,
   boots: BootLogs | undefined,
 ): readonly RebootEvidenceBundle[] {
-  const { before, bootedMs } = detectedBoot
-  const origin = firstJournalLine(boots?.current ?? [])
+  const { previousObservation, bootedMs } = detectedBoot
+  const origin = firstJournalLine(boots?.currentBoot ?? [])
   const toWallMs = (lines: readonly string[], find: typeof lastJournalLine): number | undefined => {
     const line = find(lines)
     return line === undefined || origin === undefined ? undefined : bootedMs - msBetweenLines(line, origin)
@@ -56,10 +56,10 @@ export function collectRebootEvidence(
       lines,
       endMs,
       atMs: next === undefined ? bootedMs : (toWallMs(next, firstJournalLine) ?? bootedMs),
-      next: next ?? boots?.current ?? [],
+      nextBootLines: next ?? boots?.currentBoot ?? [],
     }
   })
-  const sinceMs = before === undefined ? undefined : before.seenMs - LAST_SEEN_TOLERANCE_MS
+  const sinceMs = previousObservation === undefined ? undefined : previousObservation.seenMs - LAST_SEEN_TOLERANCE_MS
   const newReboots = reboots.filter(({ atMs }, index) => {
     return index === reboots.length - 1 || (sinceMs !== undefined && atMs > sinceMs)
   })
@@ -68,15 +68,15 @@ export function collectRebootEvidence(
       buildEvidenceBundle(
         deps,
         detectedBoot,
-        { lines: [], atMs: bootedMs, next: boots?.current ?? [] },
-        { first: true, last: true },
+        { lines: [], atMs: bootedMs, nextBootLines: boots?.currentBoot ?? [] },
+        { isFirst: true, isLast: true },
       ),
     ]
   }
   return newReboots.map((reboot, index) => {
     return buildEvidenceBundle(deps, detectedBoot, reboot, {
-      first: index === 0,
-      last: index === newReboots.length - 1,
+      isFirst: index === 0,
+      isLast: index === newReboots.length - 1,
     })
   })
 }
@@ -85,21 +85,21 @@ type Reboot = {
   readonly lines: readonly string[]
   readonly endMs?: number
   readonly atMs: number
-  readonly next: readonly string[]
+  readonly nextBootLines: readonly string[]
 }
 
 /**
- * Builds the evidence for one reboot. A node may have rebooted several times since it was last seen: `first` is true
- * for the earliest of those reboots, and `last` is true for the most recent one.
+ * Builds the evidence for one reboot. A node may have rebooted several times since it was last seen: `isFirst` is true
+ * for the earliest of those reboots, and `isLast` is true for the most recent one.
  */
 function buildEvidenceBundle(
   deps: RebootWatchDeps,
   detectedBoot: DetectedBoot,
-  { lines, endMs, atMs, next }: Reboot,
-  { first, last }: { readonly first: boolean; readonly last: boolean },
+  { lines, endMs, atMs, nextBootLines }: Reboot,
+  { isFirst, isLast }: { readonly isFirst: boolean; readonly isLast: boolean },
 ): RebootEvidenceBundle {
-  const { node, before, kernel, bootId } = detectedBoot
-  const seenMs = first ? before?.seenMs : undefined
+  const { node, previousObservation, kernel, bootId } = detectedBoot
+  const seenMs = isFirst ? previousObservation?.seenMs : undefined
   // If the log ends long before the node was last seen, it belongs to an older boot, and the boot in which the node was
   // seen is missing from the journal.
   const isOlderBoot = endMs !== undefined && seenMs !== undefined && endMs < seenMs - MAX_JOURNAL_IDLE_MS
@@ -107,20 +107,23 @@ function buildEvidenceBundle(
   const aliveTimes = [seenMs, isOlderBoot ? undefined : endMs].filter((ms) => ms !== undefined)
   const lastLifeMs = aliveTimes.length === 0 ? undefined : Math.min(atMs, Math.max(...aliveTimes))
   const window = { fromMs: lastLifeMs ?? atMs - DEFAULT_DOWNTIME_MS, untilMs: atMs }
-  const copiedLines = first && before?.bootId !== undefined ? deps.tails.tail(detectedBoot, before.bootId) : []
-  const kernels = parseKernelReleases(first && last ? before?.kernel : undefined, kernel)
+  const copiedLines =
+    isFirst && previousObservation?.bootId !== undefined
+      ? deps.tails.tail(detectedBoot, previousObservation.bootId)
+      : []
+  const kernels = parseKernelReleases(isFirst && isLast ? previousObservation?.kernel : undefined, kernel)
   return {
     atMs,
     lastLifeMs,
-    ...(last && bootId !== undefined ? { bootId } : {}),
+    ...(isLast && bootId !== undefined ? { bootId } : {}),
     evidence: {
       node,
       previous,
-      ...(next.length === 0 ? {} : { current: { lines: next, endMissing: true } }),
+      ...(nextBootLines.length === 0 ? {} : { currentBoot: { lines: nextBootLines, endMissing: true } }),
       ...(copiedLines.length === 0 ? {} : { copy: { lines: copiedLines, endMissing: true } }),
-      also: {
+      external: {
         ...collectExternalEvidence(deps, detectedBoot, window),
-        ...(first && before?.haActive !== undefined ? { haActive: before.haActive } : {}),
+        ...(isFirst && previousObservation?.haActive !== undefined ? { haActive: previousObservation.haActive } : {}),
         kernels,
       },
     },
@@ -132,7 +135,7 @@ function collectExternalEvidence(
   detectedBoot: DetectedBoot,
   window: RebootWindow,
 ): ExternalEvidence {
-  const { tails, history, clock, also } = deps
+  const { tails, listEvents, clock, getExternalEvidence } = deps
   const { host } = detectedBoot
   const peers = findPeerHaLogLines(tails, detectedBoot, window, clock.now().wallMs)
   const peerEvidence = peers.length === 0 ? {} : { peerLines: peers }
@@ -141,8 +144,8 @@ function collectExternalEvidence(
     .kernelLines(host, window.fromMs - NETCONSOLE_BEFORE_MS)
     ?.filter(({ atMs }) => atMs <= window.untilMs + NETCONSOLE_AFTER_MS)
   return {
-    ...extractEventEvidence(host, window, history(getRebootHistoryWindow(window))),
-    ...also?.(host, window),
+    ...extractEventEvidence(host, window, listEvents(getRebootHistoryWindow(window))),
+    ...getExternalEvidence?.(host, window),
     ...peerEvidence,
     ...(netconsoleLines === undefined ? {} : { netconsole: netconsoleLines.map(({ text }) => text) }),
   }
@@ -181,7 +184,7 @@ function findPeerHaLogLines(
 ): readonly string[] {
   return peers
     .flatMap((peer) => {
-      const observation = tails.seen({ cluster, node: peer })
+      const observation = tails.getObservation({ cluster, node: peer })
       if (observation?.bootId === undefined) return []
       const lines = tails.tail({ cluster, node: peer }, observation.bootId)
       const newest = lastJournalLine(lines)

@@ -29,14 +29,14 @@ export class FenceDetector {
   }
 
   start(): void {
-    this.#reporting.fence(this.#node, this.#host(), false, `${this.#node.node}: no sign of fencing so far.`)
+    this.#reporting.onFenceWarning(this.#node, this.#host(), false, `${this.#node.node}: no sign of fencing so far.`)
   }
 
   /**
    * Processes the signs of fencing or shutdown found in new journal lines. `isLrmActive` says whether the node's local
    * resource manager has its watchdog open, if that is known.
    */
-  take({ fence, isFenceAverted, muxRestarted, stop }: LiveJournalWarnings, isLrmActive?: boolean): void {
+  processWarnings({ fence, isFenceAverted, muxRestarted, stop }: LiveJournalWarnings, isLrmActive?: boolean): void {
     if (muxRestarted === true) this.#isCertain = false
     if (fence !== undefined && !(fence.requiresActiveLrm === true && isLrmActive === false)) this.#raiseWarning(fence)
     else if (isFenceAverted === true && !this.#isCertain)
@@ -50,14 +50,14 @@ export class FenceDetector {
    * Records that the other nodes saw this node leave the cluster cleanly. The node may have gone down before the
    * shutdown could be read from its own journal.
    */
-  left(): void {
+  recordCleanLeave(): void {
     if (this.#reporting.onShutdownEnded === undefined || this.#shutdownKind !== undefined) return
     this.#shutdownKind = 'left'
     this.#reporting.onCleanShutdown(this.#node, this.#host(), 'shut-down', this.#clock.now(), true)
   }
 
   /** Records that the node has rejoined the cluster. */
-  joined(): void {
+  recordRejoin(): void {
     if (this.#shutdownKind !== 'left') return
     this.#shutdownKind = undefined
     this.#reporting.onShutdownEnded?.(this.#node, this.#host())
@@ -83,7 +83,7 @@ export class FenceDetector {
     this.#warningSince = this.#clock.now()
     if (sentence === this.#warningText) return
     this.#warningText = sentence
-    this.#reporting.fence(this.#node, this.#host(), true, sentence)
+    this.#reporting.onFenceWarning(this.#node, this.#host(), true, sentence)
   }
 
   #clearWarning(sentence: string): void {
@@ -91,6 +91,6 @@ export class FenceDetector {
     this.#warningSince = undefined
     this.#isCertain = false
     this.#warningText = ''
-    this.#reporting.fence(this.#node, this.#host(), false, sentence)
+    this.#reporting.onFenceWarning(this.#node, this.#host(), false, sentence)
   }
 }

@@ -18,7 +18,7 @@ export type RebootInvestigation = {
    * Returns the data about the newly detected boot. It is called before each attempt to read the journal, because more
    * data may be available by then.
    */
-  readonly begun: () => DetectedBoot
+  readonly getDetectedBoot: () => DetectedBoot
   /** The cluster client for reading the journal, or undefined if reading journals is not allowed. */
   readonly watch: ClusterWatch | undefined
   /** The offset of the node's clock from the watchdog's clock. */
@@ -41,7 +41,7 @@ export async function investigateReboots(
       ? undefined
       : await readBootLogsWithRetry(deps, investigation, investigation.watch, signal)
   if (signal.aborted) return undefined
-  const detectedBoot = investigation.begun()
+  const detectedBoot = investigation.getDetectedBoot()
   const { cluster, node } = detectedBoot
   return collectRebootEvidence(deps, detectedBoot, boots).map(({ evidence, ...details }) => {
     return { cluster, node, ...details, verdict: classifyReboot(evidence) }
@@ -50,18 +50,18 @@ export async function investigateReboots(
 
 async function readBootLogsWithRetry(
   { clock, log }: RebootWatchDeps,
-  { begun, clockSkewS, retryTimeoutMs }: RebootInvestigation,
+  { getDetectedBoot, clockSkewS, retryTimeoutMs }: RebootInvestigation,
   watch: ClusterWatch,
   signal: AbortSignal,
 ): Promise<BootLogs | undefined> {
   const startedAt = clock.now()
   for (;;) {
-    const { node, bootedMs, bootId, before } = begun()
+    const { node, bootedMs, bootId, previousObservation } = getDetectedBoot()
     const query = {
       bootedAtS: Math.floor(bootedMs / 1000 + clockSkewS),
-      gapS: estimateDowntimeS(bootedMs, before),
+      gapS: estimateDowntimeS(bootedMs, previousObservation),
       bootId,
-      cursor: before?.cursor,
+      cursor: previousObservation?.cursor,
     }
     const outcome = await readBootLogs(watch, node, query, signal)
     if (signal.aborted) return undefined

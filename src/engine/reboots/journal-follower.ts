@@ -15,14 +15,14 @@ export type JournalFollowerDeps = {
   /** The journal position that was reached before the watchdog restarted. */
   readonly cursor?: string
   /** Reports whether the node is responding. Polling an unresponsive node would only tie up a connection. */
-  readonly answers: () => boolean
+  readonly isResponding: () => boolean
   /** Called with the new journal cursor and the ID of the boot that the cursor points into. */
   readonly onCursorAdvanced: (cursor: string, bootId: string | undefined) => void
   /**
    * Called after each poll with any journal lines from the last minute, which are used to detect imminent fencing or a
    * shutdown.
    */
-  readonly live: (lines: readonly string[]) => void
+  readonly onLiveLines: (lines: readonly string[]) => void
   /**
    * Called with all journal lines after the cursor, regardless of their age. It is not called for the first read, which
    * has no cursor and returns past lines.
@@ -76,9 +76,9 @@ export class JournalFollower {
   }
 
   async #run(): Promise<void> {
-    const { clock, journalPollIntervalMs, answers } = this.#deps
+    const { clock, journalPollIntervalMs, isResponding } = this.#deps
     while (!this.#closing.signal.aborted) {
-      const pauseMs = answers() ? await this.#poll() : journalPollIntervalMs
+      const pauseMs = isResponding() ? await this.#poll() : journalPollIntervalMs
       await clock.sleep(pauseMs, this.#closing.signal)
     }
   }
@@ -112,7 +112,7 @@ export class JournalFollower {
   }
 
   #processLines(excerpt: JournalExcerpt): void {
-    const { tails, clock, live, onCursorAdvanced } = this.#deps
+    const { tails, clock, onLiveLines, onCursorAdvanced } = this.#deps
     const boots = splitBoots(excerpt.lines.map(stripControlCharacters))
     const newestBootLines = boots.at(-1) ?? []
     if (this.#cursor !== undefined) this.#deps.onNewLines?.(boots.flat())
@@ -124,7 +124,7 @@ export class JournalFollower {
     const now = clock.now()
     const isLive = this.#readAt !== undefined && now.monoMs - this.#readAt.monoMs <= MAX_LIVE_LINE_AGE_MS
     // Check the new lines for fencing and shutdowns. After a reboot, only the lines of the new boot are checked.
-    if (isLive) live(newestBootLines)
+    if (isLive) onLiveLines(newestBootLines)
     this.#readAt = now
     const cursor = excerpt.endCursor ?? excerpt.startCursor
     if (cursor === undefined) return

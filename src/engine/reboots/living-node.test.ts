@@ -13,34 +13,40 @@ describe('a running node', () => {
   it('imminent fencing is reported once, and cleared if no reset follows', async () => {
     bench.pve1.haActive = true
     bench.startWatch()
-    await bench.pass(2 * MINUTE)
-    bench.pve1.say('pve-ha-lrm[144]', "lost lock 'ha_agent_pve1_lock - cfs lock update failed - Permission denied")
-    await bench.pass(20_000)
-    await bench.pass(20_000)
+    await bench.advance(2 * MINUTE)
+    bench.pve1.writeJournal(
+      'pve-ha-lrm[144]',
+      "lost lock 'ha_agent_pve1_lock - cfs lock update failed - Permission denied",
+    )
+    await bench.advance(20_000)
+    await bench.advance(20_000)
     expect(bench.messages.filter((line) => line.startsWith('fence pve1 true'))).toHaveLength(1)
-    await bench.pass(5 * MINUTE)
+    await bench.advance(5 * MINUTE)
     expect(bench.messages.at(-1)).toBe('fence pve1 false: pve1: its watchdog did not reset it.')
   })
 
   it('no fencing warning is raised if the LRM holds no watchdog or only the manager lost its lock', async () => {
     bench.startWatch()
-    await bench.pass(2 * MINUTE)
-    bench.pve1.say('pve-ha-lrm[144]', "lost lock 'ha_agent_pve1_lock - can't get cfs lock")
+    await bench.advance(2 * MINUTE)
+    bench.pve1.writeJournal('pve-ha-lrm[144]', "lost lock 'ha_agent_pve1_lock - can't get cfs lock")
     bench.pve1.haActive = true
-    bench.pve1.say('pve-ha-crm[159]', "lost lock 'ha_manager_lock - cfs lock update failed - Permission denied")
-    bench.pve1.say('pve-ha-crm[159]', 'status change master => lost_manager_lock')
-    await bench.pass(MINUTE)
+    bench.pve1.writeJournal(
+      'pve-ha-crm[159]',
+      "lost lock 'ha_manager_lock - cfs lock update failed - Permission denied",
+    )
+    bench.pve1.writeJournal('pve-ha-crm[159]', 'status change master => lost_manager_lock')
+    await bench.advance(MINUTE)
     expect(bench.messages.filter((line) => line.includes('true'))).toEqual([])
   })
 
   it('the fencing warning stays if HA logs again after its watchdog has expired', async () => {
     bench.pve1.haActive = true
     bench.startWatch()
-    await bench.pass(2 * MINUTE)
-    bench.pve1.say('watchdog-mux[134]', 'client (PID 144) watchdog expired - disable watchdog updates')
-    await bench.pass(20_000)
-    bench.pve1.say('pve-ha-lrm[144]', "successfully acquired lock 'ha_agent_pve1_lock'")
-    await bench.pass(20_000)
+    await bench.advance(2 * MINUTE)
+    bench.pve1.writeJournal('watchdog-mux[134]', 'client (PID 144) watchdog expired - disable watchdog updates')
+    await bench.advance(20_000)
+    bench.pve1.writeJournal('pve-ha-lrm[144]', "successfully acquired lock 'ha_agent_pve1_lock'")
+    await bench.advance(20_000)
     expect(bench.messages.filter((line) => line.startsWith('fence pve1'))).toEqual([
       'fence pve1 false: pve1: no sign of fencing so far.',
       'fence pve1 true: pve1: watchdog-mux has stopped feeding the watchdog device. The node will reset within seconds.',
@@ -48,20 +54,20 @@ describe('a running node', () => {
   })
 
   it('old journal lines raise no fencing warning', async () => {
-    bench.pve1.say('watchdog-mux[134]', 'client (PID 144) watchdog is about to expire')
+    bench.pve1.writeJournal('watchdog-mux[134]', 'client (PID 144) watchdog is about to expire')
     bench.startWatch()
-    await bench.pass(2 * MINUTE)
+    await bench.advance(2 * MINUTE)
     expect(bench.messages.filter((line) => line.includes('true'))).toEqual([])
   })
 
   it('a clean shutdown of a node is reported once', async () => {
     bench.startWatch()
-    await bench.pass(2 * MINUTE)
-    bench.pve1.say('systemd-logind[61]', 'System is rebooting.')
-    await bench.pass(20_000)
-    bench.pve1.say('pve-ha-lrm[144]', "got shutdown request with shutdown policy 'conditional'")
-    bench.pve1.say('pve-ha-lrm[144]', 'reboot LRM, stop and freeze all services')
-    await bench.pass(20_000)
+    await bench.advance(2 * MINUTE)
+    bench.pve1.writeJournal('systemd-logind[61]', 'System is rebooting.')
+    await bench.advance(20_000)
+    bench.pve1.writeJournal('pve-ha-lrm[144]', "got shutdown request with shutdown policy 'conditional'")
+    bench.pve1.writeJournal('pve-ha-lrm[144]', 'reboot LRM, stop and freeze all services')
+    await bench.advance(20_000)
     expect(bench.messages.filter((line) => line.startsWith('stop'))).toEqual(['stop pve1 rebooting'])
   })
 })
@@ -71,8 +77,8 @@ describe('a clean departure that peers observed', () => {
   const listening = () =>
     bench.startWatch({
       rebootCallbacks: {
-        rebooted: (reboot) => bench.rebooted.push(reboot),
-        fence: () => {},
+        onReboot: (reboot) => bench.rebootReports.push(reboot),
+        onFenceWarning: () => {},
         onCleanShutdown: ({ node }, _, kind) => bench.messages.push(`stop ${node} ${kind}`),
         onShutdownEnded: ({ node }) => bench.messages.push(`over ${node}`),
       },
@@ -80,55 +86,55 @@ describe('a clean departure that peers observed', () => {
 
   it('a departure that peers observed counts as a clean stop until the node rejoins', async () => {
     listening()
-    await bench.pass(2 * MINUTE)
+    await bench.advance(2 * MINUTE)
     bench.cluster.unreachableNodes.add('pve1')
-    bench.pve2.say('corosync[70]', formed('left: 1'))
-    await bench.pass(MINUTE)
+    bench.pve2.writeJournal('corosync[70]', formed('left: 1'))
+    await bench.advance(MINUTE)
     expect(bench.messages).toEqual(['stop pve1 shut-down'])
-    bench.pve2.say('corosync[70]', formed('joined: 1'))
+    bench.pve2.writeJournal('corosync[70]', formed('joined: 1'))
     bench.cluster.unreachableNodes.delete('pve1')
-    await bench.pass(MINUTE)
+    await bench.advance(MINUTE)
     expect(bench.messages).toEqual(['stop pve1 shut-down', 'over pve1'])
-    expect(bench.rebooted).toEqual([])
+    expect(bench.rebootReports).toEqual([])
   })
 
   it('no clean stop is inferred if peers saw no departure, the node rejoins at once, or its journal reported the stop', async () => {
     listening()
-    await bench.pass(2 * MINUTE)
-    bench.pve2.say('corosync[70]', formed('left: 1'))
-    bench.pve2.say('corosync[70]', '  [TOTEM ] Failed to receive the leave message. failed: 1')
-    await bench.pass(MINUTE)
-    bench.pve2.say('corosync[70]', formed('left: 1'))
-    bench.pve2.say('corosync[70]', formed('joined: 1'))
-    await bench.pass(MINUTE)
+    await bench.advance(2 * MINUTE)
+    bench.pve2.writeJournal('corosync[70]', formed('left: 1'))
+    bench.pve2.writeJournal('corosync[70]', '  [TOTEM ] Failed to receive the leave message. failed: 1')
+    await bench.advance(MINUTE)
+    bench.pve2.writeJournal('corosync[70]', formed('left: 1'))
+    bench.pve2.writeJournal('corosync[70]', formed('joined: 1'))
+    await bench.advance(MINUTE)
     expect(bench.messages).toEqual([])
-    bench.pve1.say('systemd-logind[61]', 'System is rebooting.')
-    await bench.pass(20_000)
-    bench.pve2.say('corosync[70]', formed('left: 1'))
-    await bench.pass(MINUTE)
+    bench.pve1.writeJournal('systemd-logind[61]', 'System is rebooting.')
+    await bench.advance(20_000)
+    bench.pve2.writeJournal('corosync[70]', formed('left: 1'))
+    await bench.advance(MINUTE)
     expect(bench.messages).toEqual(['stop pve1 rebooting'])
   })
 
   it('a departure only counts as a clean stop if there is a listener for the rejoin', async () => {
     bench.startWatch()
-    await bench.pass(2 * MINUTE)
-    bench.pve2.say('corosync[70]', formed('left: 1'))
-    await bench.pass(MINUTE)
+    await bench.advance(2 * MINUTE)
+    bench.pve2.writeJournal('corosync[70]', formed('left: 1'))
+    await bench.advance(MINUTE)
     expect(bench.messages.filter((line) => line.startsWith('stop'))).toEqual([])
   })
 })
 
 describe('a query', () => {
   it('querying a node without a known reboot analyzes its last boot and reports no event', async () => {
-    bench.pve1.say('kernel', 'Kernel panic - not syncing: Fatal exception')
-    await bench.clock.pass(MINUTE)
+    bench.pve1.writeJournal('kernel', 'Kernel panic - not syncing: Fatal exception')
+    await bench.clock.advance(MINUTE)
     bench.pve1.boot()
-    await bench.clock.pass(MINUTE)
+    await bench.clock.advance(MINUTE)
     bench.cluster.poll()
     const watch = bench.startWatch()
     const answer = await watch.reboots('home/pve1', -1)
     expect(answer).toMatchObject({ ok: true, reboots: [{ boot: -1, verdict: { cause: 'panic' } }] })
-    expect(bench.rebooted).toEqual([])
+    expect(bench.rebootReports).toEqual([])
     expect(await watch.reboots('pve1')).toMatchObject({ ok: true, reboots: [{ boot: -1 }] })
   })
 
@@ -147,7 +153,11 @@ describe('a query', () => {
     const other = new FakeClusterWatch('away', [bench.pve1])
     other.poll()
     const both = bench.startWatch({
-      clusters: [bench.cluster, other].map((watch) => ({ watch, journals: true, findHostName: () => undefined })),
+      clusters: [bench.cluster, other].map((watch) => ({
+        watch,
+        canReadJournals: true,
+        findHostName: () => undefined,
+      })),
     })
     expect(await both.reboots('pve1')).toMatchObject({
       sentence: 'There are several nodes named pve1: specify home/pve1 or away/pve1.',

@@ -17,7 +17,7 @@ const UNREACHABLE_AFTER_MS = 60_000
 const JOURNAL_WAIT_MS = 600_000
 
 /** A newly detected boot whose cause has not been recorded yet. */
-type UnexplainedBoot = { readonly seen: NodeObservation; readonly peers: readonly string[] }
+type UnexplainedBoot = { readonly observation: NodeObservation; readonly peers: readonly string[] }
 
 /** Receives the corosync node IDs of the members that left and joined. */
 export type MembershipListener = (left: readonly number[], joined: readonly number[]) => void
@@ -52,7 +52,7 @@ export class NodeRebootTracker {
     this.#cluster = cluster
     this.#deps = deps
     this.#onMembershipChange = onMembershipChange
-    this.#lastObservation = tails.seen(key)
+    this.#lastObservation = tails.getObservation(key)
     this.#fenceDetector = new FenceDetector(key, clock, rebootCallbacks, () => this.host)
     const cursor = this.#lastObservation?.cursor
     this.#follower = new JournalFollower(key, {
@@ -61,9 +61,9 @@ export class NodeRebootTracker {
       tails,
       journalPollIntervalMs,
       cursor,
-      answers: () => this.answers,
+      isResponding: () => this.isResponding,
       onCursorAdvanced: (newCursor, bootId) => this.#saveCursor(newCursor, bootId),
-      live: (lines) => this.#onLiveLines(lines),
+      onLiveLines: (lines) => this.#onLiveLines(lines),
       onNewLines: (lines) => deps.onNewLines?.(key, lines),
       onRecentLines: (lines) => deps.onRecentLines?.(key, lines),
       log: deps.log,
@@ -79,20 +79,20 @@ export class NodeRebootTracker {
   }
 
   /** True if the node has responded recently. */
-  get answers(): boolean {
+  get isResponding(): boolean {
     return this.#lastSeenAt !== undefined && elapsedMs(this.#lastSeenAt, this.#deps.clock.now()) <= UNREACHABLE_AFTER_MS
   }
 
   start(): void {
     this.#fenceDetector.start()
-    const [latestReboot] = this.#deps.tails.judged(this.key, 1)
+    const [latestReboot] = this.#deps.tails.listReboots(this.key, 1)
     if (latestReboot !== undefined)
       this.#deps.rebootCallbacks.onLastRebootLoaded?.({
         ...this.key,
         verdict: latestReboot.verdict,
         atMs: latestReboot.atMs,
       })
-    if (this.#cluster.journals) this.#follower.start()
+    if (this.#cluster.canReadJournals) this.#follower.start()
   }
 
   async close(): Promise<void> {
@@ -107,7 +107,7 @@ export class NodeRebootTracker {
     if (nodeStatus === undefined || observation === undefined || nodeStatus.at === this.#lastSeenAt) return
     const { clockS, clockOursS } = nodeStatus.value
     if (clockS !== undefined && clockOursS !== undefined) this.#clockSkewS = clockS - clockOursS
-    const before = this.#unexplainedBoot?.seen ?? this.#lastObservation
+    const before = this.#unexplainedBoot?.observation ?? this.#lastObservation
     const sinceLastSeenMs =
       this.#lastSeenAt === undefined
         ? Math.max(0, observation.seenMs - (before?.seenMs ?? observation.seenMs))
@@ -117,19 +117,19 @@ export class NodeRebootTracker {
       return this.#updateSameBoot(observation, before)
     const peers = Object.keys(views.views).filter((node) => node !== this.key.node)
     this.#fenceDetector.recordReboot()
-    this.#unexplainedBoot = { seen: observation, peers }
+    this.#unexplainedBoot = { observation, peers }
     this.#runningAnalysis ??= this.#analyzeUntilDone().finally(() => {
       this.#runningAnalysis = undefined
     })
   }
 
   /** Records that the peers saw this node leave the cluster cleanly. */
-  left(): void {
-    this.#fenceDetector.left()
+  recordCleanLeave(): void {
+    this.#fenceDetector.recordCleanLeave()
   }
 
-  joined(): void {
-    this.#fenceDetector.joined()
+  recordRejoin(): void {
+    this.#fenceDetector.recordRejoin()
   }
 
   /** Expires warnings that have timed out. */
@@ -144,14 +144,14 @@ export class NodeRebootTracker {
   analyzeLatestReboot(): Promise<void> {
     if (this.#runningAnalysis !== undefined) return this.#runningAnalysis
     const observation = this.#lastObservation
-    const latestReboot = this.#deps.tails.judged(this.key, 1)[0]
+    const latestReboot = this.#deps.tails.listReboots(this.key, 1)[0]
     if (
       observation === undefined ||
-      !this.answers ||
+      !this.isResponding ||
       (latestReboot !== undefined && matchesObservedBoot(latestReboot, observation))
     )
       return Promise.resolve()
-    this.#requestedAnalysis ??= this.#analyzeReboots(() => this.#buildDetectedBoot({ seen: observation, peers: [] }), 0)
+    this.#requestedAnalysis ??= this.#analyzeReboots(() => this.#buildDetectedBoot({ observation, peers: [] }), 0)
       .then((reboots) => {
         for (const reboot of reboots) this.#deps.tails.addReboot(reboot)
       })
@@ -162,10 +162,10 @@ export class NodeRebootTracker {
   }
 
   #onLiveLines(lines: readonly string[]): void {
-    this.#fenceDetector.take(scanLiveJournal(this.key.node, lines), this.#lastObservation?.haActive)
-    const { left, joined, pending } = parseMembershipChanges(lines, this.#leavingNodeIds)
+    this.#fenceDetector.processWarnings(scanLiveJournal(this.key.node, lines), this.#lastObservation?.haActive)
+    const { departed, joined, pending } = parseMembershipChanges(lines, this.#leavingNodeIds)
     this.#leavingNodeIds = pending
-    if (left.length + joined.length > 0) this.#onMembershipChange(left, joined)
+    if (departed.length + joined.length > 0) this.#onMembershipChange(departed, joined)
   }
 
   #updateSameBoot(observation: NodeObservation, before: NodeObservation | undefined): void {
@@ -173,7 +173,7 @@ export class NodeRebootTracker {
     const bootedMs = before?.bootedMs ?? observation.bootedMs
     const mergedObservation = { ...observation, bootedMs, ...(bootId === undefined ? {} : { bootId }) }
     if (this.#unexplainedBoot !== undefined) {
-      this.#unexplainedBoot = { ...this.#unexplainedBoot, seen: mergedObservation }
+      this.#unexplainedBoot = { ...this.#unexplainedBoot, observation: mergedObservation }
       return
     }
     const cursor = before?.cursor
@@ -182,7 +182,7 @@ export class NodeRebootTracker {
 
   #saveObservation(observation: NodeObservation): void {
     this.#lastObservation = observation
-    this.#deps.tails.see(observation)
+    this.#deps.tails.recordObservation(observation)
   }
 
   #saveCursor(cursor: string, bootId: string | undefined): void {
@@ -204,8 +204,8 @@ export class NodeRebootTracker {
    */
   async #analyzeUntilDone(): Promise<void> {
     while (this.#unexplainedBoot !== undefined && !this.#closing.signal.aborted) {
-      const { bootedMs } = this.#unexplainedBoot.seen
-      const isSameBoot = () => this.#unexplainedBoot?.seen.bootedMs === bootedMs
+      const { bootedMs } = this.#unexplainedBoot.observation
+      const isSameBoot = () => this.#unexplainedBoot?.observation.bootedMs === bootedMs
       const detectedBoot = this.#buildDetectedBoot(this.#unexplainedBoot)
       const reboots = await this.#analyzeReboots(
         () => (isSameBoot() ? this.#buildDetectedBoot(this.#unexplainedBoot as UnexplainedBoot) : detectedBoot),
@@ -217,7 +217,7 @@ export class NodeRebootTracker {
   }
 
   #recordReboots(reboots: readonly RebootRecord[]): void {
-    const { seen: observation } = this.#unexplainedBoot as UnexplainedBoot
+    const { observation } = this.#unexplainedBoot as UnexplainedBoot
     this.#unexplainedBoot = undefined
     for (const reboot of reboots) this.#deps.tails.addReboot(reboot)
     // The node's status is stored in the same transaction as the reboot causes, so that each reboot is reported once.
@@ -226,23 +226,23 @@ export class NodeRebootTracker {
     const { host } = this
     for (const { verdict, atMs } of reboots) {
       const report = { ...this.key, verdict, atMs, severity: getRebootSeverity(verdict) }
-      this.#deps.rebootCallbacks.rebooted({ ...report, host })
+      this.#deps.rebootCallbacks.onReboot({ ...report, host })
     }
   }
 
   async #analyzeReboots(detectedBoot: () => DetectedBoot, timeoutMs: number): Promise<readonly RebootRecord[]> {
-    const { watch, journals } = this.#cluster
+    const { watch, canReadJournals } = this.#cluster
     const investigation = {
-      begun: detectedBoot,
-      watch: journals ? watch : undefined,
+      getDetectedBoot: detectedBoot,
+      watch: canReadJournals ? watch : undefined,
       clockSkewS: this.#clockSkewS,
       retryTimeoutMs: timeoutMs,
     }
     return (await investigateReboots(this.#deps, investigation, this.#closing.signal)) ?? []
   }
 
-  #buildDetectedBoot({ seen: observation, peers }: UnexplainedBoot): DetectedBoot {
-    const before = this.#unexplainedBoot === undefined ? undefined : this.#lastObservation
+  #buildDetectedBoot({ observation, peers }: UnexplainedBoot): DetectedBoot {
+    const previousObservation = this.#unexplainedBoot === undefined ? undefined : this.#lastObservation
     const { host } = this
     return {
       ...this.key,
@@ -251,7 +251,7 @@ export class NodeRebootTracker {
       host,
       bootId: observation.bootId,
       kernel: observation.kernel,
-      before,
+      previousObservation,
     }
   }
 }

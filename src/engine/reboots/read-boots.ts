@@ -3,7 +3,10 @@ import { stripControlCharacters } from '../../core/reboots/journal-line.ts'
 import type { ApiOutcome, ClusterWatch, JournalExcerpt, JournalQuery } from '../../ports/cluster.ts'
 
 /** The last journal lines of each earlier boot, oldest first, and the first lines of the current boot. */
-export type BootLogs = { readonly previousBoots: readonly (readonly string[])[]; readonly current: readonly string[] }
+export type BootLogs = {
+  readonly previousBoots: readonly (readonly string[])[]
+  readonly currentBoot: readonly string[]
+}
 
 export type BootLogsQuery = {
   /** The start of the current boot on the node's clock. */
@@ -55,13 +58,13 @@ export async function readBootLogs(
     const found = await queryBootLogs({ ...timeRange, lastEntries: MAX_LINES, maxBytes: MAX_BYTES })
     if (!found.ok) return found
     if (found.value.previousBoots.length > 0) return found
-    currentBootLines = found.value.current
+    currentBootLines = found.value.currentBoot
   }
   if (cursor !== undefined) {
     const found = await queryBootLogs({ startCursor: cursor, maxBytes: MAX_BYTES_FROM_CURSOR })
     if (found.ok && found.value.previousBoots.length > 0) return found
   }
-  return { ok: true, value: { previousBoots: [], current: currentBootLines } }
+  return { ok: true, value: { previousBoots: [], currentBoot: currentBootLines } }
 }
 
 function toBootLogs({ lines, bootId }: JournalExcerpt, currentBootId: string | undefined): BootLogs {
@@ -73,6 +76,6 @@ function toBootLogs({ lines, bootId }: JournalExcerpt, currentBootId: string | u
   const current = missesCurrentBoot ? [] : (boots.at(-1) ?? [])
   return {
     previousBoots: earlier.map((bootLines) => bootLines.slice(-MAX_LINES_PER_BOOT)),
-    current: current.slice(0, MAX_LINES_PER_BOOT),
+    currentBoot: current.slice(0, MAX_LINES_PER_BOOT),
   }
 }

@@ -12,58 +12,58 @@ afterEach(() => bench.stop())
 describe('the journal', () => {
   it('without permission for the journal, other evidence is used and the journal is rarely retried', async () => {
     bench.startWatch()
-    bench.pve1.refusal = { ok: false, code: 'forbidden', sentence: 'The token lacks Sys.Syslog.' }
-    await bench.pass(30 * MINUTE)
-    expect(bench.pve1.asked.length).toBeLessThan(6)
-    await bench.cut(bench.pve1, 3 * MINUTE)
+    bench.pve1.apiFailure = { ok: false, code: 'forbidden', sentence: 'The token lacks Sys.Syslog.' }
+    await bench.advance(30 * MINUTE)
+    expect(bench.pve1.journalQueries.length).toBeLessThan(6)
+    await bench.cutPower(bench.pve1, 3 * MINUTE)
     expect(bench.causes()).toEqual(['pve1 cannot-tell (possible)'])
-    expect(bench.rebooted[0]?.verdict.missing[0]).toContain('Sys.Syslog')
-    expect(bench.rebooted[0]?.severity).toBe('warning')
+    expect(bench.rebootReports[0]?.verdict.missing[0]).toContain('Sys.Syslog')
+    expect(bench.rebootReports[0]?.severity).toBe('warning')
   })
 
   it('the journal is not requested if that is disabled', async () => {
     bench.startWatch({}, false)
-    await bench.pass(5 * MINUTE)
-    await bench.cut(bench.pve1, 3 * MINUTE)
-    expect(bench.pve1.asked).toEqual([])
+    await bench.advance(5 * MINUTE)
+    await bench.cutPower(bench.pve1, 3 * MINUTE)
+    expect(bench.pve1.journalQueries).toEqual([])
     expect(bench.causes()).toEqual(['pve1 cannot-tell (possible)'])
   })
 
   it('the last hour of a journal that is read for the first time is passed on, once', async () => {
-    bench.pve1.say('smartd[66]', 'long ago')
+    bench.pve1.writeJournal('smartd[66]', 'long ago')
     bench.pve1.clockOffsetMs = 2 * HOUR
-    bench.pve1.say('smartd[66]', 'recently')
+    bench.pve1.writeJournal('smartd[66]', 'recently')
     const lines: string[] = []
     bench.startWatch({ onRecentLines: ({ node }, each) => lines.push(...(node === 'pve1' ? each : [])) })
-    await bench.pass(5 * MINUTE)
+    await bench.advance(5 * MINUTE)
     expect(lines.filter((line) => line.includes('smartd'))).toEqual([expect.stringContaining('recently')])
   })
 
   it('a huge journal is read within the limits, and its end is still found', async () => {
     bench.startWatch()
-    await bench.pass(5 * MINUTE)
-    for (let each = 0; each < 20_000; each += 1) bench.pve1.say('app[9]', `line ${each} ${'x'.repeat(200)}`)
-    bench.pve1.say('kernel', 'Kernel panic - not syncing: Fatal exception')
-    await bench.cut(bench.pve1, 3 * MINUTE, 0)
+    await bench.advance(5 * MINUTE)
+    for (let each = 0; each < 20_000; each += 1) bench.pve1.writeJournal('app[9]', `line ${each} ${'x'.repeat(200)}`)
+    bench.pve1.writeJournal('kernel', 'Kernel panic - not syncing: Fatal exception')
+    await bench.cutPower(bench.pve1, 3 * MINUTE, 0)
     expect(bench.causes()).toEqual(['pve1 panic (certain)'])
-    for (const { maxBytes } of bench.pve1.asked) expect(maxBytes).toBeLessThanOrEqual(8 * 1024 * 1024)
+    for (const { maxBytes } of bench.pve1.journalQueries) expect(maxBytes).toBeLessThanOrEqual(8 * 1024 * 1024)
     const kept = bench.tails.tail({ cluster: 'home', node: 'pve1' }, bench.pve1.boots[0]?.id ?? '')
     expect(kept.length).toBeLessThanOrEqual(2_000)
   })
 
   it('the local copy is used if the journal does not survive a reboot', async () => {
     bench.startWatch()
-    await bench.pass(5 * MINUTE)
+    await bench.advance(5 * MINUTE)
     bench.pve1.haActive = true
-    bench.pve1.say('pve-ha-lrm[144]', 'watchdog active')
-    bench.pve1.say('pmxcfs[74]', '[status] notice: node lost quorum')
-    await bench.pass(MINUTE)
+    bench.pve1.writeJournal('pve-ha-lrm[144]', 'watchdog active')
+    bench.pve1.writeJournal('pmxcfs[74]', '[status] notice: node lost quorum')
+    await bench.advance(MINUTE)
     const [first] = bench.pve1.boots
-    await bench.pass(10_000)
+    await bench.advance(10_000)
     bench.pve1.boots.splice(0, 1, { ...first!, lines: [] })
-    await bench.cut(bench.pve1, MINUTE)
+    await bench.cutPower(bench.pve1, MINUTE)
     expect(bench.causes()).toEqual(['pve1 quorum-loss-fence (possible)'])
-    expect(bench.rebooted[0]?.verdict.missing[0]).toContain('is it persistent?')
+    expect(bench.rebootReports[0]?.verdict.missing[0]).toContain('is it persistent?')
   })
 
   it.each([
@@ -72,34 +72,34 @@ describe('the journal', () => {
   ])('a journal %s is still read', async (_, change) => {
     change(bench.pve1)
     bench.startWatch()
-    await bench.pass(5 * MINUTE)
-    bench.pve1.say('kernel', 'Kernel panic - not syncing: Fatal exception')
-    await bench.cut(bench.pve1, 3 * MINUTE, 0)
+    await bench.advance(5 * MINUTE)
+    bench.pve1.writeJournal('kernel', 'Kernel panic - not syncing: Fatal exception')
+    await bench.cutPower(bench.pve1, 3 * MINUTE, 0)
     expect(bench.causes()).toEqual(['pve1 panic (certain)'])
   })
 
   it('the journal is read from the cursor if the clock of the node was wrong at boot', async () => {
     bench.startWatch()
-    await bench.pass(5 * MINUTE)
-    bench.pve1.say('kernel', 'Kernel panic - not syncing: Fatal exception')
+    await bench.advance(5 * MINUTE)
+    bench.pve1.writeJournal('kernel', 'Kernel panic - not syncing: Fatal exception')
     bench.cluster.unreachableNodes.add('pve1')
-    await bench.pass(MINUTE)
+    await bench.advance(MINUTE)
     bench.pve1.clockOffsetMs = -400 * 24 * HOUR
     bench.pve1.boot()
     bench.pve1.clockOffsetMs = 0
-    await bench.pass(20_000)
+    await bench.advance(20_000)
     // The clock has been corrected by now, and the view reports the corrected time.
     bench.cluster.unreachableNodes.delete('pve1')
-    await bench.pass(20_000)
+    await bench.advance(20_000)
     expect(bench.causes()).toEqual(['pve1 panic (certain)'])
   })
 
   it('forged journal lines are not used as evidence', async () => {
     bench.startWatch()
-    await bench.pass(5 * MINUTE)
-    bench.pve1.say('app[9]', 'x\nNov 20 19:30:00 pve1 kernel: Kernel panic - not syncing: y\n-- Reboot --')
-    await bench.pass(MINUTE)
-    await bench.cut(bench.pve1, MINUTE)
+    await bench.advance(5 * MINUTE)
+    bench.pve1.writeJournal('app[9]', 'x\nNov 20 19:30:00 pve1 kernel: Kernel panic - not syncing: y\n-- Reboot --')
+    await bench.advance(MINUTE)
+    await bench.cutPower(bench.pve1, MINUTE)
     expect(bench.causes()).toEqual(['pve1 abrupt-undetermined (possible)'])
   })
 
@@ -107,14 +107,14 @@ describe('the journal', () => {
     const forgetful = new MemoryJournalTails()
     forgetful.add = () => undefined
     bench.startWatch({ tails: forgetful })
-    await bench.pass(5 * MINUTE)
-    bench.pve1.say('kernel', 'Kernel panic - not syncing: an old one')
-    await bench.pass(20_000)
+    await bench.advance(5 * MINUTE)
+    bench.pve1.writeJournal('kernel', 'Kernel panic - not syncing: an old one')
+    await bench.advance(20_000)
     const [first] = bench.pve1.boots
-    await bench.pass(5 * HOUR)
+    await bench.advance(5 * HOUR)
     // The lines that were written since then are lost.
     bench.pve1.boots.splice(0, 1, { ...first!, lines: (first?.lines ?? []).slice(0, 32) })
-    await bench.cut(bench.pve1, MINUTE)
+    await bench.cutPower(bench.pve1, MINUTE)
     expect(bench.causes()).toEqual(['pve1 cannot-tell (possible)'])
   })
 })

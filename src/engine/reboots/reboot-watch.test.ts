@@ -13,104 +13,104 @@ const QUORUM = '  [QUORUM] This node is within the non-primary component and wil
 describe('a reboot', () => {
   it('a reboot is detected, explained, reported once and remembered', async () => {
     const watch = bench.startWatch()
-    await bench.pass(5 * MINUTE)
-    expect(bench.rebooted).toEqual([])
-    await bench.cut(bench.pve1, 3 * MINUTE)
+    await bench.advance(5 * MINUTE)
+    expect(bench.rebootReports).toEqual([])
+    await bench.cutPower(bench.pve1, 3 * MINUTE)
     expect(bench.causes()).toEqual(['pve1 abrupt-undetermined (possible)'])
-    expect(bench.rebooted[0]).toMatchObject({
+    expect(bench.rebootReports[0]).toMatchObject({
       cluster: 'home',
       host: 'pve1',
       severity: 'critical',
-      atMs: bench.pve1.present.startMs,
+      atMs: bench.pve1.currentBoot.startMs,
     })
-    await bench.pass(10 * MINUTE)
-    expect(bench.rebooted).toHaveLength(1)
+    await bench.advance(10 * MINUTE)
+    expect(bench.rebootReports).toHaveLength(1)
     const answer = await watch.reboots('pve1')
     expect(answer).toMatchObject({
       ok: true,
       cluster: 'home',
       host: 'pve1',
-      reboots: [{ boot: -1, bootId: bench.pve1.present.id, verdict: { cause: 'abrupt-undetermined' } }],
+      reboots: [{ boot: -1, bootId: bench.pve1.currentBoot.id, verdict: { cause: 'abrupt-undetermined' } }],
     })
   })
 
   it('the last lines before a reboot are kept even if they never reached the disk of the node', async () => {
     bench.startWatch()
-    await bench.pass(5 * MINUTE)
+    await bench.advance(5 * MINUTE)
     bench.pve1.haActive = true
-    bench.pve1.say('pve-ha-lrm[144]', 'watchdog active')
-    await bench.pass(MINUTE)
-    bench.pve1.say('corosync[70]', QUORUM)
-    bench.pve1.say('pmxcfs[74]', '[status] notice: node lost quorum')
-    await bench.pass(50_000)
-    bench.pve1.say('watchdog-mux[134]', 'client (PID 144) watchdog is about to expire')
-    bench.pve1.say('watchdog-mux[134]', 'client (PID 144) watchdog expired - disable watchdog updates')
-    await bench.pass(20_000)
-    await bench.cut(bench.pve1, 30_000, 45_000)
+    bench.pve1.writeJournal('pve-ha-lrm[144]', 'watchdog active')
+    await bench.advance(MINUTE)
+    bench.pve1.writeJournal('corosync[70]', QUORUM)
+    bench.pve1.writeJournal('pmxcfs[74]', '[status] notice: node lost quorum')
+    await bench.advance(50_000)
+    bench.pve1.writeJournal('watchdog-mux[134]', 'client (PID 144) watchdog is about to expire')
+    bench.pve1.writeJournal('watchdog-mux[134]', 'client (PID 144) watchdog expired - disable watchdog updates')
+    await bench.advance(20_000)
+    await bench.cutPower(bench.pve1, 30_000, 45_000)
     expect(bench.causes()).toEqual(['pve1 quorum-loss-fence (certain)'])
-    const expiry = bench.rebooted[0]?.verdict.lines.find(({ text }) => text.includes('expired'))
+    const expiry = bench.rebootReports[0]?.verdict.lines.find(({ text }) => text.includes('expired'))
     expect(expiry?.source).toBe('copy')
   })
 
   it('with an older watchdog-mux, a reboot after quorum loss with active HA is classified as fencing', async () => {
     bench.startWatch()
     bench.pve1.haActive = true
-    await bench.pass(5 * MINUTE)
-    bench.pve1.say('pmxcfs[74]', '[status] notice: node lost quorum')
-    await bench.pass(MINUTE)
-    await bench.cut(bench.pve1, 30_000)
+    await bench.advance(5 * MINUTE)
+    bench.pve1.writeJournal('pmxcfs[74]', '[status] notice: node lost quorum')
+    await bench.advance(MINUTE)
+    await bench.cutPower(bench.pve1, 30_000)
     expect(bench.causes()).toEqual(['pve1 quorum-loss-fence (probable)'])
   })
 
   it('a reboot is detected by uptime without a boot ID, and a late ID does not count as another reboot', async () => {
     bench.startWatch()
     bench.pve1.reportsBootId = false
-    await bench.pass(5 * MINUTE)
-    await bench.cut(bench.pve1, 3 * MINUTE)
+    await bench.advance(5 * MINUTE)
+    await bench.cutPower(bench.pve1, 3 * MINUTE)
     expect(bench.causes()).toEqual(['pve1 abrupt-undetermined (possible)'])
     bench.pve1.reportsBootId = true
-    await bench.pass(5 * MINUTE)
-    expect(bench.rebooted).toHaveLength(1)
+    await bench.advance(5 * MINUTE)
+    expect(bench.rebootReports).toHaveLength(1)
   })
 
   it('a reboot is detected by its boot ID if the uptime does not reveal it', async () => {
     bench.startWatch()
-    await bench.pass(MINUTE)
-    const { startMs } = bench.pve1.present
-    bench.pve1.say('systemd[1]', 'Reached target reboot.target - System Reboot.')
-    bench.pve1.say('systemd-journald[52]', 'Journal stopped')
+    await bench.advance(MINUTE)
+    const { startMs } = bench.pve1.currentBoot
+    bench.pve1.writeJournal('systemd[1]', 'Reached target reboot.target - System Reboot.')
+    bench.pve1.writeJournal('systemd-journald[52]', 'Journal stopped')
     bench.pve1.boot()
     // This happens after a kexec, or if the uptime was read at another time.
-    Object.assign(bench.pve1.present, { startMs: startMs - 10 * MINUTE })
-    await bench.pass(20_000)
-    expect(bench.rebooted).toHaveLength(1)
+    Object.assign(bench.pve1.currentBoot, { startMs: startMs - 10 * MINUTE })
+    await bench.advance(20_000)
+    expect(bench.rebootReports).toHaveLength(1)
   })
 
   it('a reboot is still explained if the node returns after 20 minutes', async () => {
     bench.startWatch()
-    await bench.pass(5 * MINUTE)
-    bench.pve1.say('kernel', 'Kernel panic - not syncing: Fatal exception')
-    await bench.cut(bench.pve1, 20 * MINUTE, 0)
+    await bench.advance(5 * MINUTE)
+    bench.pve1.writeJournal('kernel', 'Kernel panic - not syncing: Fatal exception')
+    await bench.cutPower(bench.pve1, 20 * MINUTE, 0)
     expect(bench.causes()).toEqual(['pve1 panic (certain)'])
   })
 
   it('two consecutive reboots are both reported', async () => {
     const watch = bench.startWatch()
-    await bench.pass(5 * MINUTE)
-    bench.pve1.say('kernel', 'Kernel panic - not syncing: Fatal exception')
+    await bench.advance(5 * MINUTE)
+    bench.pve1.writeJournal('kernel', 'Kernel panic - not syncing: Fatal exception')
     bench.cluster.unreachableNodes.add('pve1')
-    await bench.pass(MINUTE)
+    await bench.advance(MINUTE)
     bench.pve1.boot()
-    await bench.pass(2 * MINUTE)
-    bench.pve1.say('systemd[1]', 'Reached target reboot.target - System Reboot.')
-    bench.pve1.say('systemd-journald[52]', 'Journal stopped')
-    await bench.pass(MINUTE)
+    await bench.advance(2 * MINUTE)
+    bench.pve1.writeJournal('systemd[1]', 'Reached target reboot.target - System Reboot.')
+    bench.pve1.writeJournal('systemd-journald[52]', 'Journal stopped')
+    await bench.advance(MINUTE)
     bench.pve1.boot()
-    await bench.pass(MINUTE)
+    await bench.advance(MINUTE)
     bench.cluster.unreachableNodes.delete('pve1')
-    await bench.pass(MINUTE)
+    await bench.advance(MINUTE)
     expect(bench.causes()).toEqual(['pve1 panic (certain)', 'pve1 clean-reboot (certain)'])
-    expect(bench.rebooted[0]?.atMs).toBe(bench.pve1.boots[1]?.startMs)
+    expect(bench.rebootReports[0]?.atMs).toBe(bench.pve1.boots[1]?.startMs)
     expect(await watch.reboots('pve1', -2)).toMatchObject({
       ok: true,
       reboots: [{ boot: -2, verdict: { cause: 'panic' } }],
@@ -124,45 +124,48 @@ describe('a reboot', () => {
 
   it('a reboot during the analysis of another one is also reported', async () => {
     bench.startWatch()
-    await bench.pass(5 * MINUTE)
+    await bench.advance(5 * MINUTE)
     const refusal = { ok: false, code: 'server-error', sentence: 'Not yet.' } as const
-    bench.pve1.refusal = refusal
-    await bench.cut(bench.pve1, MINUTE)
-    expect(bench.rebooted).toEqual([])
-    bench.pve1.say('kernel', 'sysrq: Resetting')
+    bench.pve1.apiFailure = refusal
+    await bench.cutPower(bench.pve1, MINUTE)
+    expect(bench.rebootReports).toEqual([])
+    bench.pve1.writeJournal('kernel', 'sysrq: Resetting')
     bench.pve1.boot()
-    await bench.pass(MINUTE)
-    bench.pve1.refusal = undefined
-    await bench.pass(MINUTE)
+    await bench.advance(MINUTE)
+    bench.pve1.apiFailure = undefined
+    await bench.advance(MINUTE)
     expect(bench.causes()).toEqual(['pve1 abrupt-undetermined (possible)', 'pve1 hard-reset (certain)'])
   })
 
   it('a reboot that the watchdog caused is attributed to it, with the preceding events', async () => {
     bench.startWatch()
-    await bench.pass(5 * MINUTE)
-    bench.pve1.say('kernel', 'INFO: task kworker/0:1:12 blocked for more than 122 seconds.')
+    await bench.advance(5 * MINUTE)
+    bench.pve1.writeJournal('kernel', 'INFO: task kworker/0:1:12 blocked for more than 122 seconds.')
     bench.pve1.cutPower(0)
     bench.cluster.unreachableNodes.add('pve1')
-    await bench.pass(4 * MINUTE)
+    await bench.advance(4 * MINUTE)
     bench.report('cycle-begun', { host: 'pve1', operation: 'plan-7' })
-    await bench.pass(MINUTE)
+    await bench.advance(MINUTE)
     bench.pve1.boot()
-    await bench.pass(20_000)
+    await bench.advance(20_000)
     bench.cluster.unreachableNodes.delete('pve1')
-    await bench.pass(20_000)
-    expect(bench.rebooted[0]).toMatchObject({ severity: 'info', verdict: { cause: 'own-cycle', before: 'host-stall' } })
+    await bench.advance(20_000)
+    expect(bench.rebootReports[0]).toMatchObject({
+      severity: 'info',
+      verdict: { cause: 'own-cycle', before: 'host-stall' },
+    })
   })
 
   it('the cause of a reboot is narrowed down by which hosts failed with it', async () => {
     bench.startWatch()
-    await bench.pass(5 * MINUTE)
+    await bench.advance(5 * MINUTE)
     bench.pve1.cutPower()
     bench.cluster.unreachableNodes.add('pve1')
-    await bench.pass(MINUTE)
+    await bench.advance(MINUTE)
     bench.report('host-down', { host: 'nas' })
     bench.report('host-down', { host: 'pve1' })
-    await bench.cut(bench.pve1, MINUTE)
-    expect(bench.rebooted[0]?.verdict).toMatchObject({ cause: 'power-loss', confidence: 'probable' })
+    await bench.cutPower(bench.pve1, MINUTE)
+    expect(bench.rebootReports[0]?.verdict).toMatchObject({ cause: 'power-loss', confidence: 'probable' })
   })
 
   it('a reboot is explained only by netconsole lines from its own time window', async () => {
@@ -171,12 +174,12 @@ describe('a reboot', () => {
       atMs: bench.clock.now().wallMs,
       text: '[ 1.0] Kernel panic - not syncing: long ago',
     })
-    await bench.pass(20 * MINUTE)
+    await bench.advance(20 * MINUTE)
     bench.tails.addKernelLine('pve1', {
       atMs: bench.clock.now().wallMs,
       text: '[ 1234.5] softdog: Initiating system reboot',
     })
-    await bench.cut(bench.pve1, MINUTE)
+    await bench.cutPower(bench.pve1, MINUTE)
     bench.tails.addKernelLine('pve1', {
       atMs: bench.clock.now().wallMs,
       text: '[ 12.5] Kernel panic - not syncing: later',
@@ -186,22 +189,22 @@ describe('a reboot', () => {
 
   it('the journals of the peers show that HA was active on a rebooted node', async () => {
     bench.startWatch()
-    await bench.pass(5 * MINUTE)
+    await bench.advance(5 * MINUTE)
     bench.pve1.cutPower()
     bench.cluster.unreachableNodes.add('pve1')
-    await bench.pass(MINUTE)
-    bench.pve2.say('pve-ha-crm[143]', "fencing: acknowledged - got agent lock for node 'pve1'")
-    await bench.cut(bench.pve1, MINUTE)
-    expect(bench.rebooted[0]?.verdict.lines.map(({ source }) => source)).toContain('peers')
+    await bench.advance(MINUTE)
+    bench.pve2.writeJournal('pve-ha-crm[143]', "fencing: acknowledged - got agent lock for node 'pve1'")
+    await bench.cutPower(bench.pve1, MINUTE)
+    expect(bench.rebootReports[0]?.verdict.lines.map(({ source }) => source)).toContain('peers')
   })
 
   it('a reboot into another kernel is classified as an update', async () => {
     bench.startWatch()
-    await bench.pass(5 * MINUTE)
-    bench.pve1.say('systemd[1]', 'Reached target reboot.target - System Reboot.')
-    bench.pve1.say('systemd-journald[52]', 'Journal stopped')
+    await bench.advance(5 * MINUTE)
+    bench.pve1.writeJournal('systemd[1]', 'Reached target reboot.target - System Reboot.')
+    bench.pve1.writeJournal('systemd-journald[52]', 'Journal stopped')
     bench.pve1.kernel = '6.14.11-1-pve'
-    await bench.cut(bench.pve1, 30_000, 0)
+    await bench.cutPower(bench.pve1, 30_000, 0)
     expect(bench.causes()).toEqual(['pve1 update (certain)'])
   })
 })
@@ -209,27 +212,27 @@ describe('a reboot', () => {
 describe('a restart of the watchdog', () => {
   it('a restart of the watchdog neither misses nor repeats a reboot', async () => {
     const first = bench.startWatch()
-    await bench.pass(5 * MINUTE)
+    await bench.advance(5 * MINUTE)
     await first.stop()
-    bench.pve1.say('kernel', 'Kernel panic - not syncing: Fatal exception')
-    await bench.cut(bench.pve1, 3 * MINUTE, 0)
+    bench.pve1.writeJournal('kernel', 'Kernel panic - not syncing: Fatal exception')
+    await bench.cutPower(bench.pve1, 3 * MINUTE, 0)
     const second = bench.startWatch()
-    await bench.pass(MINUTE)
+    await bench.advance(MINUTE)
     expect(bench.causes()).toEqual(['pve1 panic (certain)'])
     await second.stop()
     bench.startWatch()
-    await bench.pass(MINUTE)
-    expect(bench.rebooted).toHaveLength(1)
+    await bench.advance(MINUTE)
+    expect(bench.rebootReports).toHaveLength(1)
   })
 
   it('the last reboot that a previous process recorded is announced once after startup', async () => {
     const first = bench.startWatch()
-    await bench.pass(MINUTE)
-    await bench.cut(bench.pve1, MINUTE)
+    await bench.advance(MINUTE)
+    await bench.cutPower(bench.pve1, MINUTE)
     expect(bench.messages.filter((line) => line.startsWith('remembered'))).toEqual([])
     await first.stop()
     bench.startWatch()
-    await bench.pass(MINUTE)
+    await bench.advance(MINUTE)
     expect(bench.messages.filter((line) => line.startsWith('remembered'))).toEqual([
       expect.stringMatching(/^remembered pve1: pve1: It went down abruptly/),
     ])

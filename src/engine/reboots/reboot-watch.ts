@@ -37,7 +37,7 @@ export class RebootWatch {
     this.#closing.abort()
     await Promise.all([...this.#trackers.values()].map((tracker) => tracker.close()))
     await this.#running
-    while (this.#deps.tails.flush().more === true);
+    while (this.#deps.tails.flush().hasMore === true);
   }
 
   /**
@@ -50,10 +50,11 @@ export class RebootWatch {
     const { key, host } = found
     await this.#waitWithTimeout(found.analyzeLatestReboot())
     const allReboots = this.#deps.tails
-      .judged(key, MAX_REBOOTS)
+      .listReboots(key, MAX_REBOOTS)
       .map((reboot, index) => ({ ...reboot, boot: -1 - index }))
     const reboots = boot === undefined ? allReboots : allReboots.filter((reboot) => reboot.boot === boot)
-    if (boot !== undefined && reboots.length === 0) return noSuchBootFailure(key.node, allReboots.length, found.answers)
+    if (boot !== undefined && reboots.length === 0)
+      return noSuchBootFailure(key.node, allReboots.length, found.isResponding)
     return { ok: true, cluster: key.cluster, node: key.node, host, reboots }
   }
 
@@ -112,8 +113,8 @@ export class RebootWatch {
       const names = new Set(members.filter(({ nodeId }) => ids.includes(nodeId)).map(({ name }) => name))
       return [...this.#trackers.values()].filter(({ key }) => key.cluster === cluster && names.has(key.node))
     }
-    for (const tracker of findTrackers(left)) tracker.left()
-    for (const tracker of findTrackers(joined)) tracker.joined()
+    for (const tracker of findTrackers(left)) tracker.recordCleanLeave()
+    for (const tracker of findTrackers(joined)) tracker.recordRejoin()
   }
 
   async #flushLoop(): Promise<void> {
@@ -122,7 +123,7 @@ export class RebootWatch {
       await clock.sleep(FLUSH_INTERVAL_MS, this.#closing.signal)
       // Write the copied journal lines in batches, so that the engine can commit its own changes in between. Disk
       // failures are ignored here, because the engine reports them.
-      while (!this.#closing.signal.aborted && tails.flush().more === true) await clock.sleep(0, this.#closing.signal)
+      while (!this.#closing.signal.aborted && tails.flush().hasMore === true) await clock.sleep(0, this.#closing.signal)
     }
   }
 

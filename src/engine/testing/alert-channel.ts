@@ -13,11 +13,11 @@ export class FakeChannel implements Notifier {
   readonly type = 'fake'
   edits: Notifier['edits'] = false
   /** Every accepted message, in order of arrival. */
-  readonly taken: Message[] = []
+  readonly acceptedMessages: Message[] = []
   readonly requests: SendRequest[] = []
   closed = false
   /** Decides the result of each call, and may be asynchronous. Undefined means success. */
-  answer: (request: SendRequest, signal: AbortSignal) => SendOutcome | undefined | Promise<SendOutcome | undefined> =
+  respond: (request: SendRequest, signal: AbortSignal) => SendOutcome | undefined | Promise<SendOutcome | undefined> =
     () => undefined
   readBack?: (ref: string) => Promise<ReadBackResult>
   #calls = 0
@@ -28,9 +28,9 @@ export class FakeChannel implements Notifier {
 
   async send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     this.requests.push(request)
-    const outcome = await this.answer(request, signal)
+    const outcome = await this.respond(request, signal)
     if (outcome !== undefined && !outcome.ok) return outcome
-    this.taken.push(request.message)
+    this.acceptedMessages.push(request.message)
     this.#calls += 1
     return outcome ?? { ok: true, ref: request.edit ?? `${this.name}-${this.#calls}` }
   }
@@ -41,7 +41,7 @@ export class FakeChannel implements Notifier {
 
   /** The alerts of all accepted messages, in order of arrival. */
   get alerts(): readonly MessageAlert[] {
-    return this.taken.flatMap(({ alerts }) => alerts)
+    return this.acceptedMessages.flatMap(({ alerts }) => alerts)
   }
 
   /** The received alerts as strings such as `firing HostDown` or `resolved HostDown`. */

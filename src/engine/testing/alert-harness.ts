@@ -38,7 +38,7 @@ export class AlertHarness {
   readonly store: MemoryAlertStore
   readonly policy: AlertPolicy
   readonly channels: ReadonlyMap<string, FakeChannel>
-  readonly observed: AlertObservation[] = []
+  readonly observations: AlertObservation[] = []
   readonly logMessages: string[] = []
   readonly path: AlertPath
 
@@ -56,7 +56,7 @@ export class AlertHarness {
       minuteOfDay: (wallMs) => Math.floor(wallMs / 60_000) % 1_440,
       random: () => 0.5,
       sender: 'watchdog',
-      onObserved: (observation) => this.observed.push(observation),
+      onObserved: (observation) => this.observations.push(observation),
       log: (_level, sentence) => this.logMessages.push(sentence),
       ...rest,
     })
@@ -64,7 +64,7 @@ export class AlertHarness {
 
   async start(): Promise<this> {
     this.path.start()
-    await this.clock.pass(0)
+    await this.clock.advance(0)
     return this
   }
 
@@ -75,13 +75,13 @@ export class AlertHarness {
   }
 
   /** Submits alerts and lets their immediate effects run. */
-  async take(...incoming: InboxItem[]): Promise<void> {
+  async submitAlerts(...incoming: InboxItem[]): Promise<void> {
     await this.path.accept(incoming)
-    await this.clock.pass(1)
+    await this.clock.advance(1)
   }
 
-  pass(ms: number): Promise<void> {
-    return this.clock.pass(ms)
+  advance(ms: number): Promise<void> {
+    return this.clock.advance(ms)
   }
 
   get wallMs(): number {
@@ -96,7 +96,7 @@ export class AlertHarness {
   }
 
   /** Returns the timeline of the newest incident with this alert name, as lines such as `fired: HostDown fires`. */
-  story(name: string): readonly string[] {
+  timeline(name: string): readonly string[] {
     return this.store.rows.timeline(this.incident(name).id, 100).map(({ kind, sentence }) => `${kind}: ${sentence}`)
   }
 
@@ -104,7 +104,7 @@ export class AlertHarness {
     const now = new AbortController()
     now.abort()
     const stopped = this.path.stop(now.signal)
-    await this.clock.pass(0)
+    await this.clock.advance(0)
     await stopped
   }
 }

@@ -12,7 +12,7 @@ import type { AlertRows, DueTimeLimits, InboxRow, PostedMessage, RecordKind } fr
 import { filterRows, findRow, MemoryTable, minOrUndefined, takeRows, UndoLog } from './alert-tables.ts'
 import { withShiftedTimestamps } from './alert-times.ts'
 
-type StoredAlertEvent = AlertEvent & { readonly id: number; readonly of: number }
+type StoredAlertEvent = AlertEvent & { readonly id: number; readonly parentId: number }
 type ReceiverEventRow = StoredAlertEvent & { readonly receiver: string }
 type ChannelEventRow = StoredAlertEvent & { readonly channel: string; readonly mergedIntoDeliveryId?: number }
 type TimelineRow = TimelineEntry & { readonly id: number }
@@ -27,9 +27,9 @@ export class MemoryAlertRows implements AlertRows {
   readonly log = new UndoLog()
   readonly inboxRows = new MemoryTable<InboxRow>(this.log)
   readonly incidentRows = new MemoryTable<Incident>(this.log)
-  readonly lines = new MemoryTable<TimelineRow>(this.log)
+  readonly timelineRows = new MemoryTable<TimelineRow>(this.log)
   readonly silenceRows = new MemoryTable<Silence>(this.log)
-  readonly held = new MemoryTable<HeldEvent>(this.log)
+  readonly heldEvents = new MemoryTable<HeldEvent>(this.log)
   readonly notifications = new MemoryTable<Notification>(this.log)
   readonly notificationEventRows = new MemoryTable<ReceiverEventRow>(this.log)
   readonly deliveryRows = new MemoryTable<Delivery>(this.log)
@@ -92,11 +92,11 @@ export class MemoryAlertRows implements AlertRows {
   }
 
   addTimelineEntries(entries: readonly TimelineEntry[]) {
-    for (const entry of entries) this.lines.insert(entry)
+    for (const entry of entries) this.timelineRows.insert(entry)
   }
 
   timeline(incident: number, limit: number) {
-    return filterRows(this.lines.all(), (line) => line.incident === incident)
+    return filterRows(this.timelineRows.all(), (line) => line.incident === incident)
       .slice(-limit)
       .map(({ id: _, ...entry }) => entry)
   }
@@ -120,13 +120,13 @@ export class MemoryAlertRows implements AlertRows {
     this.silenceRows.put(silence)
   }
 
-  hold(event: Omit<HeldEvent, 'id'>) {
-    if (!this.hasReceiverEvent(event.receiver, event.key)) this.held.insert(event)
+  holdEvent(event: Omit<HeldEvent, 'id'>) {
+    if (!this.hasReceiverEvent(event.receiver, event.key)) this.heldEvents.insert(event)
   }
 
   dueHeldEvents(nowMs: number, limit: number) {
     const groups = new Map<string, HeldEvent[]>()
-    for (const event of this.held.all()) {
+    for (const event of this.heldEvents.all()) {
       const key = JSON.stringify([event.receiver, event.group])
       groups.set(key, [...(groups.get(key) ?? []), event])
     }
@@ -143,14 +143,14 @@ export class MemoryAlertRows implements AlertRows {
   }
 
   removeHeldEvents(ids: readonly number[]) {
-    for (const id of ids) this.held.remove(id)
+    for (const id of ids) this.heldEvents.remove(id)
   }
 
   hasReceiverEvent(receiver: string, key: string) {
     const existing = (event: { readonly receiver: string; readonly key: string }) =>
       event.key === key && event.receiver === receiver
     return (
-      findRow(this.held.all(), existing) !== undefined ||
+      findRow(this.heldEvents.all(), existing) !== undefined ||
       findRow(this.notificationEventRows.all(), existing) !== undefined
     )
   }
@@ -158,7 +158,7 @@ export class MemoryAlertRows implements AlertRows {
   insertNotification(notification: Omit<Notification, 'id'>, events: readonly AlertEvent[]) {
     const inserted = this.notifications.insert(notification)
     for (const event of events)
-      this.notificationEventRows.insert({ ...event, of: inserted.id, receiver: inserted.receiver })
+      this.notificationEventRows.insert({ ...event, parentId: inserted.id, receiver: inserted.receiver })
     return inserted
   }
 
@@ -171,7 +171,7 @@ export class MemoryAlertRows implements AlertRows {
   }
 
   notificationEvents(id: number) {
-    return filterRows(this.notificationEventRows.all(), ({ of }) => of === id).map(toAlertEvent)
+    return filterRows(this.notificationEventRows.all(), ({ parentId }) => parentId === id).map(toAlertEvent)
   }
 
   dueNotifications(nowMs: number, limit: number) {
@@ -185,7 +185,9 @@ export class MemoryAlertRows implements AlertRows {
 
   listOpenNotifications(incident: number) {
     const relatedIds = new Set(
-      filterRows(this.notificationEventRows.all(), (event) => event.incident === incident).map(({ of }) => of),
+      filterRows(this.notificationEventRows.all(), (event) => event.incident === incident).map(
+        ({ parentId }) => parentId,
+      ),
     )
     return filterRows(this.notifications.all(), ({ id, state }) => state === 'open' && relatedIds.has(id))
   }
@@ -197,7 +199,7 @@ export class MemoryAlertRows implements AlertRows {
     const newEvents = events.filter(({ key }) => !existing.has(key))
     if (newEvents.length === 0) return undefined
     const inserted = this.deliveryRows.insert(delivery)
-    for (const event of newEvents) this.delivered.insert({ ...event, of: inserted.id, channel: inserted.channel })
+    for (const event of newEvents) this.delivered.insert({ ...event, parentId: inserted.id, channel: inserted.channel })
     return inserted
   }
 
@@ -217,7 +219,7 @@ export class MemoryAlertRows implements AlertRows {
   deliveryEvents(id: number) {
     return filterRows(
       this.delivered.all(),
-      ({ of, mergedIntoDeliveryId }) => of === id && mergedIntoDeliveryId === undefined,
+      ({ parentId, mergedIntoDeliveryId }) => parentId === id && mergedIntoDeliveryId === undefined,
     ).map(toAlertEvent)
   }
 
@@ -244,7 +246,7 @@ export class MemoryAlertRows implements AlertRows {
       filterRows(
         this.delivered.all(),
         ({ incident, mergedIntoDeliveryId }) => mergedIntoDeliveryId === undefined && incidents.includes(incident),
-      ).map(({ of }) => of),
+      ).map(({ parentId }) => parentId),
     )
     return this.#queuedDeliveries(channel)
       .filter(({ id }) => id !== excludedId && relatedIds.has(id))
@@ -253,7 +255,7 @@ export class MemoryAlertRows implements AlertRows {
 
   removeDeliveryEvents(delivery: number, incidents: readonly number[], targetDelivery = 0) {
     for (const event of filterRows(this.delivered.all(), ({ incident }) => incidents.includes(incident))) {
-      const belongsToDelivery = event.of === delivery && event.mergedIntoDeliveryId === undefined
+      const belongsToDelivery = event.parentId === delivery && event.mergedIntoDeliveryId === undefined
       if (belongsToDelivery || event.mergedIntoDeliveryId === delivery)
         this.delivered.put({ ...event, mergedIntoDeliveryId: targetDelivery })
     }
@@ -271,20 +273,20 @@ export class MemoryAlertRows implements AlertRows {
     if (event === undefined) return undefined
     return event.mergedIntoDeliveryId === 0
       ? 'dropped'
-      : this.deliveryRows.get(event.mergedIntoDeliveryId ?? event.of)?.state
+      : this.deliveryRows.get(event.mergedIntoDeliveryId ?? event.parentId)?.state
   }
 
   getEventDeliveryState(key: string) {
     const states = filterRows(this.delivered.all(), (event) => event.key === key).map(
-      ({ of, mergedIntoDeliveryId }) => this.deliveryRows.get(mergedIntoDeliveryId ?? of)?.state,
+      ({ parentId, mergedIntoDeliveryId }) => this.deliveryRows.get(mergedIntoDeliveryId ?? parentId)?.state,
     )
     if (states.includes('delivered')) return 'delivered'
     if (states.includes('queued') || states.includes('sending')) return 'held'
     const isPending =
-      findRow(this.held.all(), (event) => event.key === key) !== undefined ||
+      findRow(this.heldEvents.all(), (event) => event.key === key) !== undefined ||
       findRow(
         this.notificationEventRows.all(),
-        (event) => event.key === key && this.notifications.get(event.of)?.state === 'open',
+        (event) => event.key === key && this.notifications.get(event.parentId)?.state === 'open',
       ) !== undefined
     return isPending ? 'held' : 'unknown'
   }
@@ -306,27 +308,27 @@ export class MemoryAlertRows implements AlertRows {
     if (existing !== undefined) this.messages.remove(existing.id)
   }
 
-  keep(kind: RecordKind, key: string, value: unknown) {
+  putRecord(kind: RecordKind, key: string, value: unknown) {
     const text = JSON.stringify(value)
     const existing = findRow(this.keyValueRows.all(), (row) => row.kind === kind && row.key === key)
     if (existing === undefined) this.keyValueRows.insert({ kind, key, value: text })
     else this.keyValueRows.put({ ...existing, value: text })
   }
 
-  kept(kind: RecordKind) {
+  listRecords(kind: RecordKind) {
     return filterRows(this.keyValueRows.all(), (row) => row.kind === kind).map(
       ({ key, value }) => [key, JSON.parse(value)] as const,
     )
   }
 
-  forget(kind: RecordKind, key: string) {
+  deleteRecord(kind: RecordKind, key: string) {
     const existing = findRow(this.keyValueRows.all(), (row) => row.kind === kind && row.key === key)
     if (existing !== undefined) this.keyValueRows.remove(existing.id)
   }
 
   nextDueMs(nowMs: number) {
     return minOrUndefined([
-      ...filterRows(this.held.all()).map(({ dueMs }) => dueMs),
+      ...filterRows(this.heldEvents.all()).map(({ dueMs }) => dueMs),
       ...filterRows(this.notifications.all(), ({ state }) => state === 'open').flatMap(
         ({ nextStepMs }) => nextStepMs ?? [],
       ),
@@ -348,9 +350,9 @@ export class MemoryAlertRows implements AlertRows {
     }
     shift(this.inboxRows)
     shift(this.incidentRows)
-    shift(this.lines)
+    shift(this.timelineRows)
     shift(this.silenceRows)
-    shift(this.held)
+    shift(this.heldEvents)
     shift(this.notifications)
     shift(this.notificationEventRows)
     shift(this.deliveryRows)
@@ -359,8 +361,11 @@ export class MemoryAlertRows implements AlertRows {
 
   clampDueTimes(nowMs: number, max: DueTimeLimits) {
     const clamp = (dueMs: number, maxAheadMs: number) => (dueMs > nowMs + maxAheadMs ? nowMs : dueMs)
-    for (const row of filterRows(this.held.all())) {
-      this.held.put({ ...row, dueMs: clamp(row.dueMs, row.why === 'quiet-hours' ? max.quietMs : max.heldMs) })
+    for (const row of filterRows(this.heldEvents.all())) {
+      this.heldEvents.put({
+        ...row,
+        dueMs: clamp(row.dueMs, row.why === 'quiet-hours' ? max.quietHoursDelayMs : max.groupingDelayMs),
+      })
     }
     for (const row of filterRows(this.deliveryRows.all(), ({ state }) => state === 'queued')) {
       this.deliveryRows.put({ ...row, dueMs: clamp(row.dueMs, max.deliveryMs) })

@@ -17,7 +17,7 @@ const DISK_FULL = { ok: false, code: 'full', sentence: 'The disk is full.' } as 
 export class MemoryAlertStore implements AlertStore {
   readonly rows = new MemoryAlertRows()
   /** While this is true, every write fails. */
-  full = false
+  isFull = false
   commits = 0
   #inTransaction = false
 
@@ -33,11 +33,11 @@ export class MemoryAlertStore implements AlertStore {
     this.#inTransaction = true
     try {
       const value = work(this.rows)
-      if (this.full) {
+      if (this.isFull) {
         this.rows.log.rollBack()
         return DISK_FULL
       }
-      this.rows.log.forget()
+      this.rows.log.clear()
       this.commits += 1
       return { ok: true, value }
     } catch (error) {
@@ -58,7 +58,7 @@ export class MemoryAlertStore implements AlertStore {
   listDeliveries(query: DeliveryQuery): readonly Delivery[] {
     const { states, channel, incident, limit, beforeId = Number.MAX_SAFE_INTEGER } = query
     const relatedIds = new Set<number>()
-    for (const event of this.rows.delivered.all()) if (event.incident === incident) relatedIds.add(event.of)
+    for (const event of this.rows.delivered.all()) if (event.incident === incident) relatedIds.add(event.parentId)
     return [...this.rows.deliveryRows.all()]
       .filter(
         (row) =>

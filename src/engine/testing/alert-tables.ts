@@ -2,11 +2,11 @@
 export class UndoLog {
   #undo: (() => void)[] = []
 
-  note(undo: () => void): void {
+  record(undo: () => void): void {
     this.#undo.push(undo)
   }
 
-  forget(): void {
+  clear(): void {
     this.#undo = []
   }
 
@@ -47,7 +47,7 @@ export class MemoryTable<Row extends { readonly id: number }> {
   put(row: Row): void {
     const before = this.#rows.get(row.id)
     this.#rows.set(row.id, row)
-    this.#log.note(() => {
+    this.#log.record(() => {
       if (before === undefined) this.#rows.delete(row.id)
       else this.#rows.set(row.id, before)
     })
@@ -57,7 +57,7 @@ export class MemoryTable<Row extends { readonly id: number }> {
     const before = this.#rows.get(id)
     if (before === undefined) return
     this.#rows.delete(id)
-    this.#log.note(() => {
+    this.#log.record(() => {
       // The rows are sorted again, because all lists are in ID order.
       const rows = [...this.#rows, [id, before] as const].sort(([a], [b]) => a - b)
       this.#rows.clear()

@@ -24,8 +24,8 @@ export class FakeNode {
   emitsRebootMarkers = true
   kernel = '6.14.8-2-pve'
   haActive = false
-  refusal: Extract<ApiOutcome<never>, { ok: false }> | undefined
-  readonly asked: JournalQuery[] = []
+  apiFailure: Extract<ApiOutcome<never>, { ok: false }> | undefined
+  readonly journalQueries: JournalQuery[] = []
 
   constructor(name: string, clock: Clock) {
     this.name = name
@@ -37,7 +37,7 @@ export class FakeNode {
     return this.#clock.now().wallMs
   }
 
-  get present(): Boot {
+  get currentBoot(): Boot {
     return this.boots.at(-1) as Boot
   }
 
@@ -45,26 +45,26 @@ export class FakeNode {
     this.#bootCount += 1
     const id = this.#bootCount.toString(16).padStart(32, '0')
     this.boots.push({ id, startMs: this.#nowMs, lines: [] })
-    this.say('kernel', `Linux version ${this.kernel} (build@proxmox) #1 SMP PREEMPT_DYNAMIC`)
-    for (const text of kernelMessages) this.say('kernel', text)
+    this.writeJournal('kernel', `Linux version ${this.kernel} (build@proxmox) #1 SMP PREEMPT_DYNAMIC`)
+    for (const text of kernelMessages) this.writeJournal('kernel', text)
   }
 
-  say(identifier: string, text: string): void {
+  writeJournal(identifier: string, text: string): void {
     const at = new Date(this.#nowMs + this.clockOffsetMs)
     const day = `${MONTHS[at.getUTCMonth()]} ${String(at.getUTCDate()).padStart(2, ' ')}`
     const time = `${twoDigits(at.getUTCHours())}:${twoDigits(at.getUTCMinutes())}:${twoDigits(at.getUTCSeconds())}`
-    this.present.lines.push({ atMs: at.getTime(), text: `${day} ${time} ${this.name} ${identifier}: ${text}` })
+    this.currentBoot.lines.push({ atMs: at.getTime(), text: `${day} ${time} ${this.name} ${identifier}: ${text}` })
   }
 
   /** Simulates a power cut, in which the last half minute of the journal never reaches the disk. */
   cutPower(unsyncedMs = 30_000): void {
     const syncedUntilMs = this.#nowMs + this.clockOffsetMs - unsyncedMs
-    this.present.lines = this.present.lines.filter(({ atMs }) => atMs <= syncedUntilMs)
+    this.currentBoot.lines = this.currentBoot.lines.filter(({ atMs }) => atMs <= syncedUntilMs)
   }
 
   journal(query: JournalQuery): ApiOutcome<JournalExcerpt> {
-    this.asked.push(query)
-    if (this.refusal !== undefined) return this.refusal
+    this.journalQueries.push(query)
+    if (this.apiFailure !== undefined) return this.apiFailure
     const allLines = this.boots.flatMap((boot) => boot.lines.map((line, index) => ({ ...line, boot, index })))
     const { sinceS, untilS, startCursor, lastEntries, maxBytes = Number.POSITIVE_INFINITY } = query
     const from = startCursor === undefined ? 0 : allLines.findIndex((line) => formatCursor(line) === startCursor) + 1
@@ -96,7 +96,7 @@ export class FakeNode {
 
   view(clusterNodes: readonly FakeNode[]): NodeView {
     const at = this.#clock.now()
-    const { present, reportsBootId, kernel } = this
+    const { currentBoot, reportsBootId, kernel } = this
     const lrms = clusterNodes.map(({ name, haActive }): HaStatus['lrms'][number] => ({
       node: name,
       timestampS: 0,
@@ -124,8 +124,8 @@ export class FakeNode {
       own: {
         at,
         value: {
-          uptimeS: Math.floor((at.wallMs - present.startMs) / 1000),
-          ...(reportsBootId ? { bootId: present.id } : {}),
+          uptimeS: Math.floor((at.wallMs - currentBoot.startMs) / 1000),
+          ...(reportsBootId ? { bootId: currentBoot.id } : {}),
           kernel: `Linux ${kernel} #1 SMP PREEMPT_DYNAMIC`,
           clockS: (at.wallMs + this.clockOffsetMs) / 1000,
           clockOursS: at.wallMs / 1000,

@@ -17,12 +17,12 @@ const DISK_FULL: CommitOutcome = { ok: false, code: 'full', sentence: 'the disk 
 export class FakeJournal implements Journal {
   readonly #callLog: CallLog
   /** Decides whether a commit of these changes fails. */
-  refuses: (changes: readonly Change[], events: readonly Event[]) => boolean = () => false
+  shouldReject: (changes: readonly Change[], events: readonly Event[]) => boolean = () => false
   readonly commits: { readonly changes: readonly Change[]; readonly events: readonly Event[] }[] = []
   /** The alerts that all commits added to the inbox. */
   readonly inbox: InboxItem[] = []
   /** The alerts that were added to the inbox, grouped by commit. */
-  readonly announced: (readonly InboxItem[])[] = []
+  readonly inboxBatches: (readonly InboxItem[])[] = []
 
   constructor(callLog: CallLog) {
     this.#callLog = callLog
@@ -33,13 +33,13 @@ export class FakeJournal implements Journal {
   }
 
   commit(changes: readonly Change[], events: readonly Event[], incoming: readonly InboxItem[] = []): CommitOutcome {
-    if (this.refuses(changes, events)) {
+    if (this.shouldReject(changes, events)) {
       this.#callLog.push('commit failed')
       return DISK_FULL
     }
     this.commits.push({ changes, events })
     this.inbox.push(...incoming)
-    this.announced.push(incoming)
+    this.inboxBatches.push(incoming)
     for (const { collection, value } of changes) {
       if (collection === 'commands' && value !== undefined) this.#callLog.push(`committed ${value.op}`)
     }
@@ -86,7 +86,7 @@ export class FakeDevice implements PowerDevice {
   /** The send deadline that was passed with the last power-off command. */
   lastPowerOffDeadlineMs: number | undefined
   /** A hook that runs before each call. It may wait, throw, or return a result in place of the device. */
-  before: (call: string, signal: AbortSignal) => Promise<DeviceOutcome<never> | undefined> = async () => undefined
+  beforeCall: (call: string, signal: AbortSignal) => Promise<DeviceOutcome<never> | undefined> = async () => undefined
 
   constructor(callLog: CallLog) {
     this.#calls = callLog
@@ -138,7 +138,7 @@ export class FakeDevice implements PowerDevice {
 
   async #call<T>(call: string, signal: AbortSignal, value: () => T): Promise<DeviceOutcome<T>> {
     this.#calls.push(call)
-    const overrideResult = await this.before(call, signal)
+    const overrideResult = await this.beforeCall(call, signal)
     return overrideResult ?? { ok: true, value: value() }
   }
 }
@@ -180,14 +180,19 @@ export const POLICY: Policy = {
 export class FakeProber implements HostProber {
   readonly #clock: ManualClock
   alive = true
-  asked = 0
+  callCount = 0
 
   constructor(clock: ManualClock) {
     this.#clock = clock
   }
 
-  async ask(round: number, _deadlineMs: number, _signal: AbortSignal, hosts?: readonly string[]): Promise<Evidence[]> {
-    this.asked += 1
+  async runRound(
+    round: number,
+    _deadlineMs: number,
+    _signal: AbortSignal,
+    hosts?: readonly string[],
+  ): Promise<Evidence[]> {
+    this.callCount += 1
     const names = hosts ?? ['pve1', 'reference:gateway']
     return names.map((host) => this.#buildEvidence(host, round, this.alive || host !== 'pve1'))
   }

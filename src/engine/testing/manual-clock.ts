@@ -28,7 +28,7 @@ export class ManualClock implements Clock {
   }
 
   /** Advances the clock by `ms` and wakes each sleeper at its due time. */
-  async pass(ms: number): Promise<void> {
+  async advance(ms: number): Promise<void> {
     const endMs = this.#monoMs + ms
     await this.settle()
     for (;;) {
@@ -49,7 +49,7 @@ export class ManualClock implements Clock {
   /** Simulates a stall of the machine: the clock jumps by `ms`, and no sleeper wakes before the end. */
   async simulateStall(ms: number): Promise<void> {
     this.#monoMs += ms
-    await this.pass(0)
+    await this.advance(0)
   }
 
   /** Runs all pending work that is not waiting for the clock. */

@@ -17,7 +17,7 @@ export class RebootHarness {
   readonly cluster = new FakeClusterWatch('home', [this.pve1, this.pve2])
   readonly tails: JournalTails
   readonly events: Event[] = []
-  readonly rebooted: RebootReport[] = []
+  readonly rebootReports: RebootReport[] = []
   /** The alerts, fencing warnings and shutdowns that were reported since the list was last cleared. */
   messages: string[] = []
   readonly #watches: RebootWatch[] = []
@@ -26,18 +26,19 @@ export class RebootHarness {
     this.tails = tails
   }
 
-  startWatch(overrides: Partial<RebootWatchDeps> = {}, journals = true): RebootWatch {
+  startWatch(overrides: Partial<RebootWatchDeps> = {}, canReadJournals = true): RebootWatch {
     const watch = new RebootWatch({
       clock: this.clock,
-      clusters: [{ watch: this.cluster, journals, findHostName: (node) => node }],
+      clusters: [{ watch: this.cluster, canReadJournals, findHostName: (node) => node }],
       tails: this.tails,
       rebootCallbacks: {
-        rebooted: (reboot) => this.rebooted.push(reboot),
+        onReboot: (reboot) => this.rebootReports.push(reboot),
         onLastRebootLoaded: ({ node, verdict }) => this.messages.push(`remembered ${node}: ${verdict.sentence}`),
-        fence: ({ node }, _, isFiring, sentence) => this.messages.push(`fence ${node} ${isFiring}: ${sentence}`),
+        onFenceWarning: ({ node }, _, isFiring, sentence) =>
+          this.messages.push(`fence ${node} ${isFiring}: ${sentence}`),
         onCleanShutdown: ({ node }, _, kind) => this.messages.push(`stop ${node} ${kind}`),
       },
-      history: ({ fromMs, untilMs }) => this.events.filter(({ at }) => at.wallMs >= fromMs && at.wallMs <= untilMs),
+      listEvents: ({ fromMs, untilMs }) => this.events.filter(({ at }) => at.wallMs >= fromMs && at.wallMs <= untilMs),
       ...overrides,
     })
     this.#watches.push(watch)
@@ -51,11 +52,11 @@ export class RebootHarness {
   }
 
   /** Advances time. Every ten seconds, each running node logs a line and the cluster is polled. */
-  async pass(ms: number): Promise<void> {
+  async advance(ms: number): Promise<void> {
     for (let remainingMs = ms; remainingMs > 0; remainingMs -= 10_000) {
-      await this.clock.pass(Math.min(remainingMs, 10_000))
+      await this.clock.advance(Math.min(remainingMs, 10_000))
       for (const node of this.cluster.nodes) {
-        if (!this.cluster.unreachableNodes.has(node.name)) node.say('pvestatd[128]', 'auth key pair generated')
+        if (!this.cluster.unreachableNodes.has(node.name)) node.writeJournal('pvestatd[128]', 'auth key pair generated')
       }
       this.cluster.poll()
       await this.clock.settle()
@@ -63,14 +64,14 @@ export class RebootHarness {
   }
 
   /** Cuts the power of a node for `ms`, then boots it again. */
-  async cut(node: FakeNode, ms: number, unsyncedMs?: number): Promise<void> {
+  async cutPower(node: FakeNode, ms: number, unsyncedMs?: number): Promise<void> {
     node.cutPower(unsyncedMs)
     this.cluster.unreachableNodes.add(node.name)
-    await this.pass(ms)
+    await this.advance(ms)
     node.boot(['EXT4-fs (dm-1): recovery complete'])
-    await this.pass(20_000)
+    await this.advance(20_000)
     this.cluster.unreachableNodes.delete(node.name)
-    await this.pass(20_000)
+    await this.advance(20_000)
   }
 
   report(code: Event['code'], fields: Partial<Event>): void {
@@ -78,6 +79,6 @@ export class RebootHarness {
   }
 
   causes(): readonly string[] {
-    return this.rebooted.map(({ node, verdict }) => `${node} ${verdict.cause} (${verdict.confidence})`)
+    return this.rebootReports.map(({ node, verdict }) => `${node} ${verdict.cause} (${verdict.confidence})`)
   }
 }

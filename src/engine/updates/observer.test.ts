@@ -30,7 +30,7 @@ function setUp() {
     views: () => views,
     refresh: async (sections: readonly Section[]) => void asked.push(...sections),
     permissions: async () => ({ ok: true, value: {} }),
-    migrationConstraints: async () => ({ ok: true, value: { ties: [], storages: [], exclusionReasons: {} } }),
+    migrationConstraints: async () => ({ ok: true, value: { localResources: [], storages: [], exclusionReasons: {} } }),
     storages: async (node) =>
       node === 'pve3' ? failure('timeout', 'No reply.') : { ok: true, value: [{ ...NAS, active: node === 'pve1' }] },
     explainTask: async (_upid, status) => {

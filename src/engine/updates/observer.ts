@@ -45,7 +45,7 @@ const MAX_LOGS_PER_POLL = 5
  */
 export class UpdateObserver {
   readonly #deps: UpdateObserverDeps
-  readonly #migrationChecks = new Map<string, { readonly at: Instant; readonly asked: MigrationCheckResult }>()
+  readonly #migrationChecks = new Map<string, { readonly checkedAt: Instant; readonly result: MigrationCheckResult }>()
   /** The failure reasons by cluster and task ID, so that the log of a failed task is read only once. */
   readonly #failureReasons = new Map<string, ReadonlyMap<string, string>>()
 
@@ -54,15 +54,15 @@ export class UpdateObserver {
   }
 
   /** Clears the cache, because an operator may have changed a guest. */
-  forget(): void {
+  clearCache(): void {
     this.#migrationChecks.clear()
   }
 
   async inspect(request: ObservationRequest, signal: AbortSignal): Promise<UpdateObservation> {
     const { clock, watches, blockingAlerts, isPatching, minuteOfWeek } = this.#deps
     const hosts: Record<string, HostObservation> = {}
-    for (const [key, { at }] of this.#migrationChecks) {
-      if (elapsedMs(at, clock.now()) > MIGRATION_CHECK_CACHE_MS) this.#migrationChecks.delete(key)
+    for (const [key, { checkedAt }] of this.#migrationChecks) {
+      if (elapsedMs(checkedAt, clock.now()) > MIGRATION_CHECK_CACHE_MS) this.#migrationChecks.delete(key)
     }
     const guestLists: GuestLists = new Map()
     const queue = request.values()
@@ -80,7 +80,7 @@ export class UpdateObserver {
       hosts,
       clusterStates: Object.fromEntries(clusterEntries),
       alerts: blockingAlerts(),
-      patching: isPatching(),
+      isPatching: isPatching(),
       minuteOfWeek: minuteOfWeek(),
     }
   }
@@ -88,12 +88,12 @@ export class UpdateObserver {
   async #readHost(request: HostQuery, guestLists: GuestLists, signal: AbortSignal): Promise<HostObservation> {
     const { host, cluster, unit, packages } = request
     const updater = this.#deps.updaters().find((item) => item.cluster === cluster)
-    if (updater === undefined) return { inspected: sshNotConfigured(host), migrationConstraints: {} }
-    const checked = packages && (await updater.check(host, packages.securityOnly, signal))
+    if (updater === undefined) return { inspection: sshNotConfigured(host), migrationConstraints: {} }
+    const upgradeCheck = packages && (await updater.check(host, packages.securityOnly, signal))
     const migrationConstraints = request.migrationConstraints
       ? await this.#checkMigrations(request, guestLists, signal)
       : {}
-    return { checked, migrationConstraints, inspected: await updater.inspect(host, unit, signal) }
+    return { upgradeCheck, migrationConstraints, inspection: await updater.inspect(host, unit, signal) }
   }
 
   async #checkMigrations(
@@ -110,11 +110,11 @@ export class UpdateObserver {
     for (const { id, node } of (await guestList).get(host) ?? []) {
       const key = `${host}/${id}`
       const cachedCheck = this.#migrationChecks.get(key) ?? {
-        at: clock.now(),
-        asked: await watch.migrationConstraints(id, node, signal, guestList),
+        checkedAt: clock.now(),
+        result: await watch.migrationConstraints(id, node, signal, guestList),
       }
-      if (cachedCheck.asked.ok) this.#migrationChecks.set(key, cachedCheck)
-      results[id] = cachedCheck.asked
+      if (cachedCheck.result.ok) this.#migrationChecks.set(key, cachedCheck)
+      results[id] = cachedCheck.result
     }
     return results
   }

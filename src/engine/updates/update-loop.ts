@@ -62,7 +62,7 @@ export class UpdateLoop implements UpdatesModule, UpdatesControl {
 
   async order(order: UpdateOrder): Promise<OrderResponse> {
     const result = await this.#deps.order(order)
-    this.#observer.forget()
+    this.#observer.clearCache()
     this.#sleepAbort.abort()
     return result
   }
@@ -89,7 +89,7 @@ export class UpdateLoop implements UpdatesModule, UpdatesControl {
     const { run, policy } = created
     const packages = { securityOnly: run.securityOnly }
     const request = run.hosts.map(({ host, cluster }) => ({ host, cluster, packages, migrationConstraints: true }))
-    this.#observer.forget()
+    this.#observer.clearCache()
     const observation = await this.#observer.inspect(request, this.#closing.signal)
     const forecastInput = { state: state(), policy, run, observation, now: clock.now() }
     return (
@@ -108,7 +108,7 @@ export class UpdateLoop implements UpdatesModule, UpdatesControl {
       : observed
   }
 
-  async prove(options: ProofOptions, by: string): Promise<OrderResponse> {
+  async startOutletTest(options: ProofOptions, by: string): Promise<OrderResponse> {
     const observed = await this.#observeForProof(options)
     return observed.ok ? this.order({ ...options, order: 'prove', by, observation: observed.observation }) : observed
   }
@@ -117,7 +117,7 @@ export class UpdateLoop implements UpdatesModule, UpdatesControl {
     const { state, clock } = this.#deps
     const created = createOutletTestRun(state(), options.host, 'plan', clock.now())
     if (!created.ok) return created
-    this.#observer.forget()
+    this.#observer.clearCache()
     return {
       ...created,
       observation: await this.#observer.inspect(
@@ -137,7 +137,7 @@ export class UpdateLoop implements UpdatesModule, UpdatesControl {
       this.#sleepAbort = new AbortController()
       await Promise.allSettled([this.#planInProgress])
       // Only the leader polls the hosts, because doing so runs apt on them.
-      const isLeader = this.#deps.gate?.refusal() === undefined
+      const isLeader = this.#deps.gate?.getRefusalReason() === undefined
       if (isLeader) await this.#startIfDue()
       const run = activeUpdateRun(state())
       const request = run && isLeader ? nextObservationRequest(state(), run, clock.now()) : undefined

@@ -60,13 +60,13 @@ function checkUps({ state, clock, ups }: UpsPlanCheckDeps, policy: UpsPolicy, na
     }
   }
   const statusReading = getStatusReading(upsStatus)
-  for (const { holds, say } of [UPS_PROBLEMS.bypass, UPS_PROBLEMS.off]) {
-    if (statusReading !== undefined && holds(statusReading))
-      results.push(failedResult(name, `It ${say(statusReading)}.`))
+  for (const { isPresent, describe } of [UPS_PROBLEMS.bypass, UPS_PROBLEMS.off]) {
+    if (statusReading !== undefined && isPresent(statusReading))
+      results.push(failedResult(name, `It ${describe(statusReading)}.`))
   }
   const logins = Object.entries(ups()?.logins(name) ?? {})
-  const refused = logins.find(([, { refused }]) => refused !== undefined)?.[1].refused
-  const loggedInHosts = logins.filter(([, login]) => login.held).map(([host]) => host)
+  const refused = logins.find(([, { rejectionReason }]) => rejectionReason !== undefined)?.[1].rejectionReason
+  const loggedInHosts = logins.filter(([, login]) => login.isLoggedIn).map(([host]) => host)
   if (refused !== undefined) results.push(failedResult(name, refused))
   else if (logins.length === 0) {
     results.push(
@@ -163,7 +163,9 @@ async function checkShutdownMethod(
   if (site === undefined || node === undefined)
     return failedResult(host, 'It is not a node of any known Proxmox cluster.')
   if (method === 'ssh') {
-    const shell = deps.shells().find((candidate) => candidate.cluster === site.cluster && candidate.reaches(node.node))
+    const shell = deps
+      .shells()
+      .find((candidate) => candidate.cluster === site.cluster && candidate.hasAccess(node.node))
     if (shell === undefined) return failedResult(host, 'SSH is not configured for this host.')
     const inspection = await shell.inspect(node.node)
     return inspection.ok
@@ -195,7 +197,7 @@ function checkStartMethod(
     const caveat = 'only a real shutdown can prove that this works'
     if (mac !== undefined)
       return [okResult(host, `The watchdog will wake it with a Wake-on-LAN packet to ${mac}; ${caveat}.`)]
-    if (restartMethod?.by !== 'node') return []
+    if (restartMethod?.kind !== 'node') return []
     const nodes = Object.values(state.powerSites).flatMap((site) => site.nodes)
     const isWakeable = nodes.find((node) => node.host === host)?.wakeable === true
     if (isWakeable) return [okResult(host, `A running node of its cluster will wake it; ${caveat}.`)]

@@ -39,7 +39,7 @@ export class Cookies {
   }
 
   /** Returns the value of a cookie and tells the browser to delete it. */
-  take(kind: CookieKind): string | undefined {
+  consume(kind: CookieKind): string | undefined {
     for (const secure of [true, false]) if (this.#read(kind, secure) !== undefined) this.set(kind, '', 0, secure)
     return this.get(kind)
   }

@@ -31,7 +31,7 @@ export function addSessionRoutes(app: Hono, auth: AuthContext): void {
   const { access, logins } = auth
   app.get(SESSION_ROUTES.session.path, (context) => {
     const cookies = new Cookies(context, access)
-    const code = cookies.take('problem') ?? ''
+    const code = cookies.consume('problem') ?? ''
     const session = buildSessionInfo(context, auth, cookies.get('session'))
     return context.json(
       Object.hasOwn(LOGIN_PROBLEM_MESSAGES, code)
@@ -59,7 +59,7 @@ export function addSessionRoutes(app: Hono, auth: AuthContext): void {
     const visitor = identifyVisitor(context, auth)
     const refusal = checkCsrfToken(context, visitor)
     if (refusal !== undefined) return refusal
-    const session = new Cookies(context, access).take('session')
+    const session = new Cookies(context, access).consume('session')
     const logoutResult = session === undefined || visitor.identity === undefined ? undefined : logins.logOut(session)
     if (logoutResult?.ok !== false) return context.json(buildSessionInfo(context, auth, undefined))
     return errorResponse(
@@ -101,7 +101,7 @@ function addOpenIdRoutes(app: Hono, { access, logins }: AuthContext): void {
     const { url } = access.settings()
     if (url === undefined) return redirectToLogin(context, 'not-configured')
     const cookies = new Cookies(context, access, url)
-    const [attempt, to] = cookies.take('attempt')?.split(' ') ?? []
+    const [attempt, to] = cookies.consume('attempt')?.split(' ') ?? []
     if (!attempt) return redirectToLogin(context, 'expired')
     const callback = new URL(url + OPENID_CALLBACK_PATH + new URL(context.req.url).search)
     const login = await logins.finishOpenId(callback, attempt)

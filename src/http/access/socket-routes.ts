@@ -22,7 +22,7 @@ export function addSocketRoutes(app: Hono, socketApp: Hono, auth: AuthContext): 
     // truncated body is rejected too.
     const text = await context.req.text().catch(() => undefined)
     const visitor = identifyVisitor(context, auth)
-    const { identity, by } = visitor
+    const { identity, callerName } = visitor
     if (identity === undefined) return loginRequiredResponse(context, visitor)
     if (!visitor.mayAct)
       return errorResponse(context, 'forbidden', `${identity.name} is a viewer; only operators can make changes.`)
@@ -33,15 +33,15 @@ export function addSocketRoutes(app: Hono, socketApp: Hono, auth: AuthContext): 
     if (asks !== undefined) {
       const checked = route.body && validateInput(route.body, payload)
       if (checked?.ok === false) return errorResponse(context, 'bad-request', checked.sentence)
-      auth.access.record(`${by} requested ${asks}${formatAuditDetails(checked?.value)}.`)
+      auth.access.record(`${callerName} requested ${asks}${formatAuditDetails(checked?.value)}.`)
     }
-    const body = JSON.stringify(asks === undefined ? { ...payload, by } : payload)
+    const body = JSON.stringify(asks === undefined ? { ...payload, by: callerName } : payload)
     return socketApp.fetch(new Request(context.req.url, { method: 'POST', body }), context.env)
   }
-  for (const [name, { needs, asks }] of Object.entries(HTTP_ACCESS_RULES)) {
+  for (const [name, { requiredAccess, auditDescription }] of Object.entries(HTTP_ACCESS_RULES)) {
     const route = ROUTES[name as SocketRoute]
-    if (needs === 'viewer') app.get(route.path, forwardRead)
-    if (needs === 'operator') app.post(route.path, (context) => forwardWrite(context, route, asks))
+    if (requiredAccess === 'viewer') app.get(route.path, forwardRead)
+    if (requiredAccess === 'operator') app.post(route.path, (context) => forwardWrite(context, route, auditDescription))
   }
 }
 

@@ -9,7 +9,7 @@ import { Cookies } from './cookies.ts'
 /** The identity and permissions of the client that sent an HTTP request. */
 export type Visitor = AuthenticationResult & {
   /** The name that events use for the client, such as `web:anna`. It is missing without a login. */
-  readonly by?: string
+  readonly callerName?: string
   readonly mayRead: boolean
   /** True if the client may also read restricted data, such as the audit. */
   readonly canReadRestricted: boolean
@@ -50,7 +50,7 @@ export function identifyVisitor(
   const { identity } = authResult
   return {
     ...authResult,
-    by: identity && formatCallerName(identity),
+    callerName: identity && formatCallerName(identity),
     mayRead: identity !== undefined || allowsAnonymousRead(),
     canReadRestricted: identity !== undefined || (allowsAnonymousRead() && isLocal()),
     mayAct: identity?.role === 'operator',

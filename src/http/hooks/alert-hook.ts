@@ -38,23 +38,23 @@ export function createAlertHook(
   return {
     label: source,
     methods: senderRetries ? ['POST'] : ['POST', 'PUT'],
-    closed: 'Hooks are not configured. To enable them, set a token under `hooks`.',
+    disabledMessage: 'Hooks are not configured. To enable them, set a token under `hooks`.',
     isAuthorized: (gate, { authorization, token }) => gate.check?.(authorization, token),
-    take: (context) => receiveAlerts(source, convert, senderRetries, context),
-    async lost({ alerting, call, nowMs, bytes }, reason, isComplete) {
+    handle: (context) => receiveAlerts(source, convert, senderRetries, context),
+    async handleUnreadable({ alerting, call, nowMs, bytes }, reason, isComplete) {
       // A truncated request is not reported if its sender will retry it.
       if (!isComplete && senderRetries) return
       const { text } = parseBody(bytes, call.form)
       // A request that was rejected before its body was read may be repeated often, so notifications about it are
       // rate-limited in the same way as for senders that retry.
-      const unreadableRequest = { hook: source, why: reason, text, senderRetries: senderRetries || bytes.length === 0 }
+      const unreadableRequest = { hook: source, reason, text, senderRetries: senderRetries || bytes.length === 0 }
       await alerting.accept([unreadableRequestAlert(unreadableRequest, call, nowMs)])
     },
   }
 }
 
 /** The running totals for one request body. */
-type BodyTotals = { accepted: number; rejected: number; readonly reasons: string[]; readonly unread: unknown[] }
+type BodyTotals = { accepted: number; rejected: number; readonly reasons: string[]; readonly rejectedAlerts: unknown[] }
 
 /** Converts and stores the alerts of a request. It responds only after they are on disk. */
 async function receiveAlerts(
@@ -65,7 +65,12 @@ async function receiveAlerts(
 ): Promise<HookReply> {
   const { alerting, nowMs, call, bytes, oversizedBody } = context
   const parsed = parseBody(bytes, call.form)
-  const totals: BodyTotals = { accepted: 0, rejected: 0, reasons: parsed.ok ? [...parsed.notes] : [], unread: [] }
+  const totals: BodyTotals = {
+    accepted: 0,
+    rejected: 0,
+    reasons: parsed.ok ? [...parsed.notes] : [],
+    rejectedAlerts: [],
+  }
   let outcome: CommitOutcome = { ok: true }
   if (parsed.ok) {
     for await (const batch of convertInBatches(convert, parsed.value, nowMs)) {
@@ -81,9 +86,9 @@ async function receiveAlerts(
       ? []
       : [oversizedBodyAlert({ hook, senderRetries }, oversizedBody, totals.accepted, context)]
   if (totals.rejected > 0) {
-    const text = totals.unread.length === 0 ? parsed.text : JSON.stringify(totals.unread, null, 1)
+    const text = totals.rejectedAlerts.length === 0 ? parsed.text : JSON.stringify(totals.rejectedAlerts, null, 1)
     warningAlerts.push(
-      unreadableRequestAlert({ hook, why: totals.reasons.join('; '), text, senderRetries }, call, nowMs),
+      unreadableRequestAlert({ hook, reason: totals.reasons.join('; '), text, senderRetries }, call, nowMs),
     )
   }
   if (outcome.ok && warningAlerts.length > 0) outcome = await alerting.accept(warningAlerts)
@@ -94,12 +99,12 @@ async function receiveAlerts(
 
 function addToTotals(
   totals: BodyTotals,
-  { incoming, rejected, reasons, unread: unreadableRequest = [] }: ConvertedPayload,
+  { incoming, rejected, reasons, rejectedAlerts: unreadableRequest = [] }: ConvertedPayload,
 ): void {
   totals.accepted += incoming.length
   totals.rejected += rejected
   totals.reasons.push(...reasons.slice(0, MAX_REASONS - totals.reasons.length))
-  totals.unread.push(...unreadableRequest.slice(0, MAX_UNPARSED_ALERTS - totals.unread.length))
+  totals.rejectedAlerts.push(...unreadableRequest.slice(0, MAX_UNPARSED_ALERTS - totals.rejectedAlerts.length))
 }
 
 function buildHookReply(
@@ -132,15 +137,15 @@ async function* convertInBatches(
     yield convert(payload, nowMs)
     return
   }
-  for (let first = 0; first < alerts.length; first += BATCH_SIZE) {
-    const batchAlerts = alerts.slice(first, first + BATCH_SIZE)
-    const isLast = first + BATCH_SIZE >= alerts.length
+  for (let startIndex = 0; startIndex < alerts.length; startIndex += BATCH_SIZE) {
+    const batchAlerts = alerts.slice(startIndex, startIndex + BATCH_SIZE)
+    const isLast = startIndex + BATCH_SIZE >= alerts.length
     // Only the last batch keeps `truncatedAlerts`, so that the truncation is reported once.
     const batch =
       envelope === undefined
         ? batchAlerts
         : { ...envelope, alerts: batchAlerts, ...(isLast ? {} : { truncatedAlerts: 0 }) }
-    yield convert(batch, nowMs, { first, of: alerts.length })
+    yield convert(batch, nowMs, { startIndex, total: alerts.length })
     await nextTurn()
   }
 }

@@ -124,10 +124,10 @@ describe('a payload of Alertmanager', () => {
 
   it('a valid Alertmanager alert is accepted alongside invalid ones', () => {
     const bad = [null, [], 'x', {}, alert({ labels: {} }), alert({ labels: [] }), alert({ labels: 'alertname=X' })]
-    const { incoming, rejected, reasons, unread } = fromAlertmanager(payload(...bad, alert()), NOW)
+    const { incoming, rejected, reasons, rejectedAlerts } = fromAlertmanager(payload(...bad, alert()), NOW)
     expect(incoming).toHaveLength(1)
     expect(rejected).toBe(bad.length)
-    expect(unread).toEqual(bad)
+    expect(rejectedAlerts).toEqual(bad)
     expect(reasons).toEqual([
       'alerts.0: expected an object',
       'alerts.1: expected an object',

@@ -50,14 +50,14 @@ export function fromAlertmanager(payload: unknown, nowMs: number, batch?: BatchP
   if (!isRecord(payload)) return rejectPayload('expected an object')
   const { alerts, truncatedAlerts } = payload
   if (!Array.isArray(alerts)) return rejectPayload('alerts: expected a list')
-  const { first, of } = batch ?? { first: 0, of: alerts.length }
+  const { startIndex, total } = batch ?? { startIndex: 0, total: alerts.length }
   const extraFields = pickUnknownFields(payload, PAYLOAD_FIELDS)
-  const sharedFields = extraFields && limitExtraFields(extraFields, MAX_SHARED_FIELDS_LENGTH / of)
+  const sharedFields = extraFields && limitExtraFields(extraFields, MAX_SHARED_FIELDS_LENGTH / total)
   const incoming: AlertUpdate[] = []
   const reasons: string[] = []
   const rejectedAlerts: unknown[] = []
   const addReason = (index: number, detail: string) => {
-    if (reasons.length < MAX_REASONS) reasons.push(`alerts.${first + index}${detail}`)
+    if (reasons.length < MAX_REASONS) reasons.push(`alerts.${startIndex + index}${detail}`)
   }
   for (const [index, alert] of alerts.entries()) {
     const conversion = isRecord(alert)
@@ -79,7 +79,7 @@ export function fromAlertmanager(payload: unknown, nowMs: number, batch?: BatchP
     incoming,
     rejected: rejectedAlerts.length,
     reasons,
-    ...(rejectedAlerts.length === 0 ? {} : { unread: rejectedAlerts }),
+    ...(rejectedAlerts.length === 0 ? {} : { rejectedAlerts }),
   }
 }
 

@@ -4,17 +4,17 @@ import { formatThousands } from '../responses.ts'
 
 /**
  * The result of converting one payload. `reasons` names each invalid field without quoting its value, even if the alert
- * was accepted anyway. `unread` holds the rejected parts, and is missing if the whole payload was rejected.
+ * was accepted anyway. `rejectedAlerts` holds the rejected parts, and is missing if the whole payload was rejected.
  */
 export type ConvertedPayload = {
   readonly incoming: readonly InboxItem[]
   readonly rejected: number
   readonly reasons: readonly string[]
-  readonly unread?: readonly unknown[]
+  readonly rejectedAlerts?: readonly unknown[]
 }
 
 /** The position of a batch in a long list: the index of its first item, and the length of the list. */
-export type BatchPosition = { readonly first: number; readonly of: number }
+export type BatchPosition = { readonly startIndex: number; readonly total: number }
 
 export function rejectPayload(...reasons: string[]): ConvertedPayload {
   return { incoming: [], rejected: 1, reasons }
@@ -179,30 +179,36 @@ export function truncateWithEllipsis(text: string, max: number): string {
   return `${text.slice(0, end)}…`
 }
 
-type TruncatedMap = { readonly map: Labels; readonly left: number; readonly cut: number }
+type TruncatedMap = { readonly map: Labels; readonly droppedCount: number; readonly truncatedCount: number }
 
 function truncateMap(map: Labels, { max, maxNameLength, maxValueLength }: MapSizeLimits): TruncatedMap {
   const names = Object.keys(map)
   const fits =
     names.length <= max &&
     names.every((name) => name.length <= maxNameLength && (map[name] as string).length <= maxValueLength)
-  if (fits) return { map, left: 0, cut: 0 }
+  if (fits) return { map, droppedCount: 0, truncatedCount: 0 }
   const orderedNames = [
     ...PRIORITY_KEYS.filter((name) => Object.hasOwn(map, name)),
     ...names.filter((name) => !PRIORITY_KEYS.includes(name)),
   ]
-  let cut = 0
+  let truncatedCount = 0
   const entries = orderedNames.slice(0, max).map((name) => {
     const value = map[name] as string
-    if (name.length > maxNameLength || value.length > maxValueLength) cut += 1
+    if (name.length > maxNameLength || value.length > maxValueLength) truncatedCount += 1
     return [truncateWithEllipsis(name, maxNameLength), truncateWithEllipsis(value, maxValueLength)] as const
   })
-  return { map: Object.fromEntries(entries), left: names.length - entries.length, cut }
+  return { map: Object.fromEntries(entries), droppedCount: names.length - entries.length, truncatedCount }
 }
 
-function truncationNotes({ left, cut }: TruncatedMap, kind: string, { max, maxValueLength }: MapSizeLimits): string[] {
+function truncationNotes(
+  { droppedCount, truncatedCount }: TruncatedMap,
+  kind: string,
+  { max, maxValueLength }: MapSizeLimits,
+): string[] {
   return [
-    ...(left === 0 ? [] : [`${kind} dropped: ${left} (the limit is ${max})`]),
-    ...(cut === 0 ? [] : [`${kind} truncated: ${cut} (the limit is ${formatThousands(maxValueLength)} characters)`]),
+    ...(droppedCount === 0 ? [] : [`${kind} dropped: ${droppedCount} (the limit is ${max})`]),
+    ...(truncatedCount === 0
+      ? []
+      : [`${kind} truncated: ${truncatedCount} (the limit is ${formatThousands(maxValueLength)} characters)`]),
   ]
 }

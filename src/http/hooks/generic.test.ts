@@ -95,9 +95,9 @@ describe('an alert of a script', () => {
   })
 
   it('an invalid generic alert in a list does not block the others', () => {
-    const { incoming, rejected, reasons, unread } = fromGeneric([{ title: 'A' }, 5, { title: 'B' }], NOW)
+    const { incoming, rejected, reasons, rejectedAlerts } = fromGeneric([{ title: 'A' }, 5, { title: 'B' }], NOW)
     expect(incoming.map((each) => each.kind === 'alert' && each.labels.alertname)).toEqual(['A', 'B'])
-    expect([rejected, unread, reasons.length]).toEqual([1, [5], 1])
+    expect([rejected, rejectedAlerts, reasons.length]).toEqual([1, [5], 1])
   })
 
   it('the generic hook accepts the format of Alertmanager', () => {

@@ -23,7 +23,7 @@ const MAX_TITLE_LENGTH = 255
 export function fromGeneric(
   payload: unknown,
   nowMs: number,
-  { first }: Pick<BatchPosition, 'first'> = { first: 0 },
+  { startIndex }: Pick<BatchPosition, 'startIndex'> = { startIndex: 0 },
 ): ConvertedPayload {
   // Grafana and other programs send Alertmanager's format to whatever URL they are given.
   if (isRecord(payload) && payload.title === undefined && Array.isArray(payload.alerts)) {
@@ -36,9 +36,9 @@ export function fromGeneric(
     incoming: conversions.flatMap(({ read }) => read.incoming),
     rejected: rejectedAlerts.length,
     reasons: conversions
-      .flatMap(({ read }, index) => read.reasons.map((reason) => `${first + index}: ${reason}`))
+      .flatMap(({ read }, index) => read.reasons.map((reason) => `${startIndex + index}: ${reason}`))
       .slice(0, 5),
-    ...(rejectedAlerts.length === 0 ? {} : { unread: rejectedAlerts }),
+    ...(rejectedAlerts.length === 0 ? {} : { rejectedAlerts }),
   }
 }
 

@@ -19,22 +19,24 @@ const UNHEALTHY_STATUS = /^(?:ill|fail\w*|down|err\w*|bad|critical|not ok|false)
 export const heartbeatHook: Hook = {
   label: 'heartbeats',
   methods: ['POST', 'GET', 'HEAD'],
-  closed: 'No incoming heartbeats are configured. List their senders under `deadman.expect`.',
+  disabledMessage: 'No incoming heartbeats are configured. List their senders under `deadman.expect`.',
   maxBodyBytes: MAX_BODY_BYTES,
   isAuthorized: (gate, { name, authorization, token }) =>
     gate.checkHeartbeat === undefined
       ? gate.check?.(authorization, token)
       : gate.checkHeartbeat(name, authorization, token),
-  take: handleHeartbeat,
+  handle: handleHeartbeat,
 }
 
 /** Records a heartbeat. A request with an oversized body still proves that the sender is alive. */
 async function handleHeartbeat({ alerting, call, bytes, oversizedBody }: HookContext): Promise<HookReply> {
   const parsed = parseHeartbeat(bytes, call)
-  const { beat } = parsed
+  const { heartbeat } = parsed
   const bodyError =
-    oversizedBody === undefined ? parsed.wrong : `${bodyTooLargeMessage(oversizedBody.size, oversizedBody.maxBytes)}.`
-  const result = await alerting.heartbeat(call.name, beat)
+    oversizedBody === undefined
+      ? parsed.validationError
+      : `${bodyTooLargeMessage(oversizedBody.size, oversizedBody.maxBytes)}.`
+  const result = await alerting.receiveHeartbeat(call.name, heartbeat)
   if (result.ok)
     return acceptedReply(bodyError === undefined ? result : { ...result, sentence: `${result.sentence} ${bodyError}` })
   if (result.code === 'unknown') return errorReply('not-found', result.sentence, 'invalid')
@@ -45,13 +47,13 @@ async function handleHeartbeat({ alerting, call, bytes, oversizedBody }: HookCon
 function parseHeartbeat(
   bytes: Buffer,
   { form }: HookContext['call'],
-): { readonly beat: IncomingHeartbeat; readonly wrong?: string } {
-  if (bytes.length === 0) return { beat: { well: true, reasons: [] } }
+): { readonly heartbeat: IncomingHeartbeat; readonly validationError?: string } {
+  if (bytes.length === 0) return { heartbeat: { isHealthy: true, reasons: [] } }
   const body = parseBody(bytes, form)
   const validation = validateInput(heartbeatBody, body.ok ? body.value : undefined)
   if (validation.ok) {
     const { status, reasons, sender } = validation.value
-    return { beat: { well: status !== 'ill', reasons, sender } }
+    return { heartbeat: { isHealthy: status !== 'ill', reasons, sender } }
   }
   const bodyError = `Could not parse the request body: ${body.ok ? validation.sentence : body.sentence}`
   const fields = body.ok && isRecord(body.value) ? body.value : {}
@@ -61,7 +63,7 @@ function parseHeartbeat(
     .map((reason) => truncateWithEllipsis(coerceToString(reason), MAX_REASON_LENGTH))
     .filter((reason) => reason !== '')
   return {
-    wrong: bodyError,
-    beat: { well: !UNHEALTHY_STATUS.test(status.trim()), reasons: reasons.slice(0, MAX_REASONS) },
+    validationError: bodyError,
+    heartbeat: { isHealthy: !UNHEALTHY_STATUS.test(status.trim()), reasons: reasons.slice(0, MAX_REASONS) },
   }
 }

@@ -12,12 +12,16 @@ export type HookCall = {
   readonly token: string | undefined
   readonly form: BodyEncoding
   /** The IP address of the client. */
-  readonly from?: string | undefined
-  readonly agent?: string | undefined
+  readonly clientAddress?: string | undefined
+  readonly userAgent?: string | undefined
 }
 
-/** Describes an oversized body. `skipped` is the number of alerts that did not fit, if they could be counted. */
-export type OversizedBody = { readonly size: number; readonly maxBytes: number; readonly skipped?: number | undefined }
+/** Describes an oversized body. `skippedCount` is the number of alerts that did not fit, if they could be counted. */
+export type OversizedBody = {
+  readonly size: number
+  readonly maxBytes: number
+  readonly skippedCount?: number | undefined
+}
 
 export type HookContext = {
   readonly alerting: Alerting
@@ -34,17 +38,17 @@ export type Hook = {
   readonly label: string
   readonly methods: readonly string[]
   /** The error message for a disabled hook, which says what to configure. */
-  readonly closed: string
+  readonly disabledMessage: string
   /** The maximum size of the body in bytes. It defaults to `hooks.maxBodyBytes` from the configuration. */
   readonly maxBodyBytes?: number
   /** Reports whether the client is authorized. Returns undefined if the hook is disabled. */
   isAuthorized(auth: WebhookAuth, call: HookCall): boolean | undefined
-  take(context: HookContext): HookReply | Promise<HookReply>
+  handle(context: HookContext): HookReply | Promise<HookReply>
   /**
    * Handles an authorized request that could not be read. `bytes` holds whatever arrived of its body, and `isWhole` is
    * false if the request was cut off.
    */
-  lost?(context: HookContext, reason: string, isWhole: boolean): Promise<void>
+  handleUnreadable?(context: HookContext, reason: string, isWhole: boolean): Promise<void>
 }
 
 /**
@@ -56,7 +60,7 @@ export type HookReply = {
   readonly status: number
   readonly body: unknown
   readonly headers?: Readonly<Record<string, string>>
-  readonly counts: readonly HookResult[]
+  readonly countedResults: readonly HookResult[]
   /**
    * The message to log if the client was rejected before its payload was read, for example because of a wrong token.
    */
@@ -64,7 +68,7 @@ export type HookReply = {
 }
 
 export function acceptedReply(body: unknown, ...extraResults: HookResult[]): HookReply {
-  return { status: 200, body, counts: ['accepted', ...extraResults] }
+  return { status: 200, body, countedResults: ['accepted', ...extraResults] }
 }
 
 export function errorReply(
@@ -76,7 +80,7 @@ export function errorReply(
   return {
     status: API_ERRORS[code][0],
     body: { error: { code, sentence } },
-    counts: count === undefined ? [] : [count],
+    countedResults: count === undefined ? [] : [count],
     headers,
   }
 }

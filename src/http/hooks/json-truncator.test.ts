@@ -9,7 +9,7 @@ function fitted(text: string, maxBytes: number, step = 1000) {
   for (let at = 0; at < bytes.length; at += step) body.add(bytes.subarray(at, at + step))
   const left = body.end()
   expect(left.length).toBeLessThanOrEqual(maxBytes)
-  return { value: JSON.parse(left.toString('utf8')), skipped: body.skipped }
+  return { value: JSON.parse(left.toString('utf8')), skipped: body.skippedCount }
 }
 
 describe('a body that is too large', () => {

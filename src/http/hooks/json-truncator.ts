@@ -50,7 +50,7 @@ export class JsonTruncator {
   }
 
   /** The number of list elements that were dropped. */
-  get skipped(): number {
+  get skippedCount(): number {
     return this.#skippedCount
   }
 

@@ -12,7 +12,7 @@ export type Body = {
   /** The total number of bytes that were read, including those that were dropped. */
   readonly size: number
   /** The number of alerts that were dropped because of the size limit. It is undefined if they cannot be counted. */
-  readonly skipped?: number
+  readonly skippedCount?: number
 }
 
 /**
@@ -99,7 +99,12 @@ class BodyBuffer {
     const { size } = this
     if (this.#truncator !== undefined) {
       const bytes = this.#truncator.end()
-      return { kind: 'too-large', bytes, size, skipped: this.#truncator.skipped + (this.exceedsReadLimit ? 1 : 0) }
+      return {
+        kind: 'too-large',
+        bytes,
+        size,
+        skippedCount: this.#truncator.skippedCount + (this.exceedsReadLimit ? 1 : 0),
+      }
     }
     const bytes = this.#chunks.length === 1 ? (this.#chunks[0] as Buffer) : Buffer.concat(this.#chunks)
     return { kind: 'whole', bytes, size }

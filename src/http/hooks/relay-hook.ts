@@ -13,10 +13,10 @@ const MAX_BODY_BYTES = 1024 * 1024
 export const relayHook: Hook = {
   label: 'relay',
   methods: ['POST'],
-  closed: 'No other relay is configured. To enable this route, set the shared token under `relay`.',
+  disabledMessage: 'No other relay is configured. To enable this route, set the shared token under `relay`.',
   maxBodyBytes: MAX_BODY_BYTES,
   isAuthorized: (auth, { authorization }) => auth.checkRelay?.(authorization),
-  take: ({ alerting, bytes, oversizedBody }) => {
+  handle: ({ alerting, bytes, oversizedBody }) => {
     if (oversizedBody !== undefined) {
       const sentence = `${bodyTooLargeMessage(oversizedBody.size, oversizedBody.maxBytes)}.`
       return errorReply('too-large', sentence, 'too-large', { connection: 'close' })

@@ -254,15 +254,15 @@ describe('a heartbeat', () => {
       const body = await answer.json()
       expect(heartbeatResponse.parse(body)).toEqual(body)
     }
-    expect(alerting.beats).toEqual([['home', { well: true, reasons: [] }]])
+    expect(alerting.sendHeartbeats).toEqual([['home', { isHealthy: true, reasons: [] }]])
     expect(alerting.counted).toEqual({ heartbeats: { accepted: 1 } })
   })
 
   it('a heartbeat may report an unhealthy sender, and may have unknown fields', async () => {
     const body = { status: 'ill', reasons: ['No round for 90 s.'], sender: 'attic', later: 1 }
     expect((await post('/heartbeats/home', JSON.stringify(body))).status).toBe(200)
-    const beat = { well: false, reasons: ['No round for 90 s.'], sender: 'attic' }
-    expect(alerting.beats).toEqual([['home', beat]])
+    const beat = { isHealthy: false, reasons: ['No round for 90 s.'], sender: 'attic' }
+    expect(alerting.sendHeartbeats).toEqual([['home', beat]])
   })
 
   it('a heartbeat from another watchdog is accepted', async () => {
@@ -272,13 +272,15 @@ describe('a heartbeat', () => {
       token,
     }
     const sender = await watchdogDriver.create('home', settings)
-    const report = { well: true, reasons: [], sender: 'attic' }
+    const report = { isHealthy: true, reasons: [], sender: 'attic' }
     const { signal } = new AbortController()
-    expect(await sender.beat(report, signal)).toEqual({ ok: true })
-    expect(await sender.beat({ ...report, well: false, reasons: ['No round for 90 s.'] }, signal)).toEqual({ ok: true })
-    expect(alerting.beats.map(([, beat]) => beat)).toEqual([
-      { well: true, reasons: [], sender: 'attic' },
-      { well: false, reasons: ['No round for 90 s.'], sender: 'attic' },
+    expect(await sender.send(report, signal)).toEqual({ ok: true })
+    expect(await sender.send({ ...report, isHealthy: false, reasons: ['No round for 90 s.'] }, signal)).toEqual({
+      ok: true,
+    })
+    expect(alerting.sendHeartbeats.map(([, beat]) => beat)).toEqual([
+      { isHealthy: true, reasons: [], sender: 'attic' },
+      { isHealthy: false, reasons: ['No round for 90 s.'], sender: 'attic' },
     ])
   })
 
@@ -296,7 +298,7 @@ describe('a heartbeat', () => {
     async (body) => {
       const answer = await post('/heartbeats/home', body)
       expect([answer.status, await answer.text()]).toEqual([200, expect.stringContaining('Could not parse')])
-      expect(alerting.beats).toMatchObject([['home', { well: true }]])
+      expect(alerting.sendHeartbeats).toMatchObject([['home', { isHealthy: true }]])
     },
   )
 
@@ -304,7 +306,7 @@ describe('a heartbeat', () => {
     'a heartbeat can report an unhealthy sender with %s',
     async (body) => {
       await post('/heartbeats/home', body)
-      expect(alerting.beats).toMatchObject([['home', { well: false }]])
+      expect(alerting.sendHeartbeats).toMatchObject([['home', { isHealthy: false }]])
     },
   )
 

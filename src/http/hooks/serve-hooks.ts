@@ -24,7 +24,7 @@ export type HookServerDeps = {
   /**
    * Returns the current webhook credentials and limits. It is called for each request, so that a reload takes effect.
    */
-  readonly gate: () => WebhookAuth
+  readonly getAuth: () => WebhookAuth
   /** Called with each internal error that caused an HTTP 500 response. */
   readonly onInternalError?: ((error: unknown) => void) | undefined
   /** Called with a log message that names a rejected client. */
@@ -73,9 +73,9 @@ async function serve(
     if (hook === undefined) reply = errorReply('not-found', 'There is no such hook; see docs/hooks.md for the list.')
     else {
       reply = await handleHookRequest(deps, hook, call, incoming)
-      for (const result of reply?.counts ?? []) deps.daemon.alerting?.countWebhookResult(hook.label, result)
+      for (const result of reply?.countedResults ?? []) deps.daemon.alerting?.countWebhookResult(hook.label, result)
       const reason = reply?.rejectionLogMessage
-      if (reason !== undefined) rejectionLog.note(hook.label, call, reason, deps.daemon.now().monoMs)
+      if (reason !== undefined) rejectionLog.record(hook.label, call, reason, deps.daemon.now().monoMs)
     }
   } catch (error) {
     deps.onInternalError?.(error)
@@ -86,14 +86,15 @@ async function serve(
 
 /** Handles a hook request and returns its reply, or undefined if the client disconnected. */
 async function handleHookRequest(
-  { daemon, gate }: HookServerDeps,
+  { daemon, getAuth }: HookServerDeps,
   hook: Hook,
   call: HookCall,
   incoming: IncomingMessage,
 ): Promise<HookReply | undefined> {
-  const auth = gate()
+  const auth = getAuth()
   const isAuthorized = hook.isAuthorized(auth, call)
-  if (isAuthorized === undefined) return { ...errorReply('not-found', hook.closed), rejectionLogMessage: hook.closed }
+  if (isAuthorized === undefined)
+    return { ...errorReply('not-found', hook.disabledMessage), rejectionLogMessage: hook.disabledMessage }
   const { alerting } = daemon
   const buildContext = (bytes: Buffer, oversizedBody?: OversizedBody) => {
     return { alerting: alerting as Alerting, nowMs: daemon.now().wallMs, call, bytes, oversizedBody }
@@ -102,7 +103,7 @@ async function handleHookRequest(
   if (!hook.methods.includes(method)) {
     if (isAuthorized && alerting !== undefined && !BODYLESS_METHODS.includes(method)) {
       const reason = `The request used ${method}, so its body was not read: the method is wrong, or a redirect changed it`
-      await hook.lost?.(buildContext(Buffer.alloc(0)), reason, true)
+      await hook.handleUnreadable?.(buildContext(Buffer.alloc(0)), reason, true)
     }
     const allow = hook.methods.join(', ')
     return errorReply('method-not-allowed', `Only ${allow} is allowed here.`, 'invalid', { allow })
@@ -114,12 +115,12 @@ async function handleHookRequest(
   }
   if (alerting === undefined) return unavailableReply('Alerting is not running in this watchdog.')
   const maxBytes = hook.maxBodyBytes ?? auth.maxBodyBytes
-  const { kind, bytes, size, skipped } = await readBody(incoming, maxBytes)
+  const { kind, bytes, size, skippedCount } = await readBody(incoming, maxBytes)
   if (kind === 'gone') {
-    if (bytes.length > 0) await hook.lost?.(buildContext(bytes), 'The request was cut off', false)
+    if (bytes.length > 0) await hook.handleUnreadable?.(buildContext(bytes), 'The request was cut off', false)
     return undefined
   }
-  return hook.take(buildContext(bytes, kind === 'too-large' ? { size, maxBytes, skipped } : undefined))
+  return hook.handle(buildContext(bytes, kind === 'too-large' ? { size, maxBytes, skippedCount } : undefined))
 }
 
 function routeHookRequest(
@@ -141,8 +142,8 @@ function routeHookRequest(
       authorization: headers.authorization,
       token,
       form: { type: headers['content-type'] },
-      from: socket.remoteAddress?.replace('::ffff:', ''),
-      agent: headers['user-agent'],
+      clientAddress: socket.remoteAddress?.replace('::ffff:', ''),
+      userAgent: headers['user-agent'],
     },
   }
 }
@@ -174,14 +175,14 @@ class RejectedClientLog {
     this.#onNotice = onNotice
   }
 
-  note(hook: string, { from = 'an unknown client' }: HookCall, reason: string, nowMs: number): void {
+  record(hook: string, { clientAddress = 'an unknown client' }: HookCall, reason: string, nowMs: number): void {
     if (nowMs - this.#windowStartMs >= HOUR_MS) {
       this.#loggedClients = new Set()
       this.#windowStartMs = nowMs
     }
-    const clientKey = `${hook} ${from} ${reason}`
+    const clientKey = `${hook} ${clientAddress} ${reason}`
     if (this.#loggedClients.has(clientKey) || this.#loggedClients.size >= MAX_LOGS_PER_HOUR) return
     this.#loggedClients.add(clientKey)
-    this.#onNotice?.(`Rejected a request from ${from} to the ${hook} hook: ${reason}`)
+    this.#onNotice?.(`Rejected a request from ${clientAddress} to the ${hook} hook: ${reason}`)
   }
 }

@@ -29,7 +29,7 @@ const URL_PASSWORD = /(:\/\/[^\s/:@]*:)[^\s/@]+@/g
  */
 export type UnreadableRequest = {
   readonly hook: 'alertmanager' | 'proxmox' | 'generic'
-  readonly why: string
+  readonly reason: string
   readonly text: string
   readonly senderRetries: boolean
 }
@@ -39,7 +39,7 @@ export type UnreadableRequest = {
  * again. The client's credentials and any value that is named like a secret are redacted.
  */
 export function unreadableRequestAlert(
-  { hook, why, text, senderRetries }: UnreadableRequest,
+  { hook, reason, text, senderRetries }: UnreadableRequest,
   call: HookCall,
   nowMs: number,
 ): AlertUpdate {
@@ -57,7 +57,7 @@ export function unreadableRequestAlert(
       summary:
         title === '' ? headline : `${headline} (from a request to the ${hook} hook that could not be fully read)`,
       description: truncateWithEllipsis(
-        [`${why}.`, redactedText].filter((part) => part !== '').join('\n'),
+        [`${reason}.`, redactedText].filter((part) => part !== '').join('\n'),
         MAX_TEXT_LENGTH,
       ),
     },
@@ -116,8 +116,8 @@ const OVERSIZED_BODY_ADVICE: Readonly<Record<UnreadableRequest['hook'], string>>
 }
 
 /** Reports whether whole alerts were lost, as opposed to only the ends of long strings. */
-export function wereAlertsDropped({ skipped = 1 }: OversizedBody, accepted: number): boolean {
-  return skipped > 0 || accepted === 0
+export function wereAlertsDropped({ skippedCount = 1 }: OversizedBody, accepted: number): boolean {
+  return skippedCount > 0 || accepted === 0
 }
 
 /** Describes the size of an oversized body, and how much of it was accepted or dropped. */
@@ -125,7 +125,7 @@ export function describeOversizedBody(oversized: OversizedBody, accepted: number
   const size = bodyTooLargeMessage(oversized.size, oversized.maxBytes)
   if (accepted === 0) return `${size}: no alert could be read from the truncated body.`
   const lossText = wereAlertsDropped(oversized, accepted)
-    ? `${oversized.skipped ?? 'others'} ${oversized.skipped === 1 ? 'was' : 'were'} dropped`
+    ? `${oversized.skippedCount ?? 'others'} ${oversized.skippedCount === 1 ? 'was' : 'were'} dropped`
     : 'long values were truncated'
   return `${size}: ${accepted} of its alerts ${accepted === 1 ? 'was' : 'were'} accepted, and ${lossText}.`
 }
@@ -140,9 +140,9 @@ export function oversizedBodyAlert(
   accepted: number,
   { call, nowMs }: HookContext,
 ): AlertUpdate {
-  const { from = 'unknown', agent } = call
-  const labels = { alertname: 'HookCallUnreadable', hook, title: 'The body is too large', sender: from }
-  const sender = agent === undefined ? from : `${from} (${agent})`
+  const { clientAddress = 'unknown', userAgent } = call
+  const labels = { alertname: 'HookCallUnreadable', hook, title: 'The body is too large', sender: clientAddress }
+  const sender = userAgent === undefined ? clientAddress : `${clientAddress} (${userAgent})`
   const isLost = wereAlertsDropped(oversized, accepted)
   const retryNote = senderRetries
     ? 'The group will be sent again, but will still be too large unless you change the configuration.'
@@ -154,7 +154,7 @@ export function oversizedBodyAlert(
     fingerprint: computeFingerprint(labels),
     labels,
     annotations: {
-      summary: `${isLost ? 'Alerts were dropped' : 'Alert text was truncated'}: ${from} sent an oversized request to the ${hook} hook`,
+      summary: `${isLost ? 'Alerts were dropped' : 'Alert text was truncated'}: ${clientAddress} sent an oversized request to the ${hook} hook`,
       description: [
         `Sent by ${sender}.`,
         describeOversizedBody(oversized, accepted),

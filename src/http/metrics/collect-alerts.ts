@@ -26,7 +26,7 @@ export function collectAlerts(status: AlertingStatus, now: Instant, put: SampleR
   // Every series starts at 0, so that `increase()` sees the first request of each kind.
   for (const hook of HOOKS) {
     for (const result of HOOK_RESULTS) {
-      put('proxmox_watchdog_hook_requests_total', { hook, result }, status.hooks[hook]?.[result] ?? 0)
+      put('proxmox_watchdog_hook_requests_total', { hook, result }, status.hookRequestCounts[hook]?.[result] ?? 0)
     }
   }
 }

@@ -52,17 +52,17 @@ export function collectProbes(state: State, stats: readonly ProbeStats[], put: S
   for (const stat of stats) {
     const cluster = clusters.get(stat.target)
     // Skip the statistics of hosts that were removed by a configuration reload.
-    if (stat.of === 'host' && cluster !== undefined) collectProbe(stat, cluster, put)
+    if (stat.targetKind === 'host' && cluster !== undefined) collectProbe(stat, cluster, put)
   }
   for (const { name } of state.policy.references) {
     const referenceStats = stats.filter(
-      (stat) => stat.of === 'reference' && stat.target === name && stat.last !== undefined,
+      (stat) => stat.targetKind === 'reference' && stat.target === name && stat.last !== undefined,
     )
     if (referenceStats.length === 0) continue
     put(
       'proxmox_watchdog_reference_up',
       { reference: name },
-      asNumber(referenceStats.some((stat) => stat.last?.says === 'life')),
+      asNumber(referenceStats.some((stat) => stat.last?.outcome === 'life')),
     )
   }
   const round = state.roundNow.now
@@ -75,12 +75,12 @@ export function collectProbes(state: State, stats: readonly ProbeStats[], put: S
 function collectProbe(stat: ProbeStats, cluster: string, put: SampleRecorder): void {
   const labels = { host: stat.target, cluster, channel: stat.channel, kind: stat.kind }
   if (stat.last !== undefined) {
-    put('proxmox_watchdog_probe_success', labels, asNumber(stat.last.says === 'life'))
+    put('proxmox_watchdog_probe_success', labels, asNumber(stat.last.outcome === 'life'))
     put('proxmox_watchdog_probe_duration_seconds', labels, Math.round(stat.last.durationMs * 1000) / 1_000_000)
   }
-  put('proxmox_watchdog_probe_attempts_total', labels, stat.life + stat.silence + stat.broken)
+  put('proxmox_watchdog_probe_attempts_total', labels, stat.replyCount + stat.silence + stat.errorCount)
   put('proxmox_watchdog_probe_failures_total', labels, stat.silence)
-  put('proxmox_watchdog_probe_broken_total', labels, stat.broken)
+  put('proxmox_watchdog_probe_broken_total', labels, stat.errorCount)
 }
 
 const OPERATION_KINDS: readonly PowerOperation['kind'][] = ['cycle', 'off', 'on']

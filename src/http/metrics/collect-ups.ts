@@ -169,7 +169,7 @@ function renderMetricFamilies(
 ): string {
   const text = new MetricText()
   for (const [name, { help, samples }] of [...families].sort(([a], [b]) => (a < b ? -1 : 1))) {
-    text.family(`${NUT_METRIC_PREFIX}${name}`, 'gauge', help)
+    text.startFamily(`${NUT_METRIC_PREFIX}${name}`, 'gauge', help)
     for (const [labels, value] of samples) text.sample(`${NUT_METRIC_PREFIX}${name}`, labels, value)
   }
   return text.toString()

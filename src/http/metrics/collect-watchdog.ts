@@ -18,8 +18,8 @@ export function collectWatchdog(daemon: Daemon, put: SampleRecorder): void {
   for (const candidate of ['dry-run', 'act']) {
     put('proxmox_watchdog_mode_info', { mode: candidate }, asNumber(candidate === mode))
   }
-  put('proxmox_watchdog_build_info', { version: daemon.about.version, node: process.version }, 1)
-  put('process_start_time_seconds', {}, daemon.about.startedAt.wallMs / 1000)
+  put('proxmox_watchdog_build_info', { version: daemon.info.version, node: process.version }, 1)
+  put('process_start_time_seconds', {}, daemon.info.startedAt.wallMs / 1000)
   const { user, system } = process.cpuUsage()
   put('process_cpu_seconds_total', {}, (user + system) / 1_000_000)
   put('process_resident_memory_bytes', {}, process.memoryUsage.rss())
@@ -27,18 +27,18 @@ export function collectWatchdog(daemon: Daemon, put: SampleRecorder): void {
 }
 
 function collectInstances(
-  { role, leader, trouble, unreplicatedRowCount, transactionMs, instances }: PairStatus,
+  { role, leader, etcdError, unreplicatedRowCount, transactionMs, instances }: PairStatus,
   put: SampleRecorder,
 ): void {
   put('proxmox_watchdog_pair_leader', {}, asNumber(role === 'leader'))
-  put('proxmox_watchdog_pair_etcd_up', {}, asNumber(trouble === undefined))
+  put('proxmox_watchdog_pair_etcd_up', {}, asNumber(etcdError === undefined))
   put('proxmox_watchdog_pair_uncopied_rows', {}, unreplicatedRowCount)
   if (transactionMs !== undefined) put('proxmox_watchdog_pair_transaction_seconds', {}, transactionMs / 1000)
   if (leader?.since !== undefined) {
     put('proxmox_watchdog_pair_leader_since_timestamp_seconds', { leader: leader.name }, leader.since.wallMs / 1000)
   }
   for (const { name: vantage, role, hostVerdicts } of instances) {
-    if (trouble === undefined)
+    if (etcdError === undefined)
       put('proxmox_watchdog_pair_instance_up', { vantage }, asNumber(role !== 'not-responding'))
     for (const [host, { verdict, answerMs, loss }] of Object.entries(hostVerdicts)) {
       const labels = { vantage, host }

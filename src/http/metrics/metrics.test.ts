@@ -306,6 +306,6 @@ describe.skipIf(missing !== undefined)('promtool check metrics', () => {
       timeoutMs: 30_000,
     })
     expect(checked.stdout + checked.stderr).toBe('')
-    expect(checked.end).toEqual({ kind: 'exited', exitCode: 0 })
+    expect(checked.termination).toEqual({ kind: 'exited', exitCode: 0 })
   })
 })

@@ -82,12 +82,12 @@ class MetricFamilies {
   toString(): string {
     const text = new MetricText()
     for (const [name, { type, help, formerName }] of Object.entries<Metric>(METRICS)) {
-      text.family(name, type, help)
+      text.startFamily(name, type, help)
       const samples = this.#samples.get(name)
       if (samples !== undefined) text.append(samples)
       if (formerName === undefined) continue
-      text.family(formerName, type, `Former name of ${name}.`)
-      text.lines(samples?.toString().replaceAll(name, formerName) ?? '')
+      text.startFamily(formerName, type, `Former name of ${name}.`)
+      text.appendLines(samples?.toString().replaceAll(name, formerName) ?? '')
     }
     return text.toString()
   }

@@ -19,7 +19,12 @@ export type OverviewFeedDeps = {
   readonly onInternalError?: (error: unknown) => void
 }
 
-type FeedSubscriber = { readonly out: Writable; readonly mayRead: () => boolean; version?: string; lastSentMs: number }
+type FeedSubscriber = {
+  readonly stream: Writable
+  readonly canRead: () => boolean
+  version?: string
+  lastSentMs: number
+}
 
 /** Keeps every open page up to date from one shared overview. It is idle while no page is open. */
 export class OverviewFeed {
@@ -43,11 +48,11 @@ export class OverviewFeed {
     return this.#buildUpdate(version)
   }
 
-  /** Writes server-sent events to `out` until the client disconnects, stalls or loses read access. */
-  follow(out: Writable, version: string | undefined, mayRead: () => boolean): void {
-    const subscriber = { out, mayRead, version, lastSentMs: performance.now() - STREAM_HEARTBEAT_MS }
+  /** Writes server-sent events to `stream` until the client disconnects, stalls or loses read access. */
+  follow(stream: Writable, version: string | undefined, canRead: () => boolean): void {
+    const subscriber = { stream, canRead, version, lastSentMs: performance.now() - STREAM_HEARTBEAT_MS }
     this.#subscribers.add(subscriber)
-    out.once('close', () => this.#subscribers.delete(subscriber))
+    stream.once('close', () => this.#subscribers.delete(subscriber))
     void this.#tick()
   }
 
@@ -63,7 +68,7 @@ export class OverviewFeed {
     this.#nextRefreshMs = Number.POSITIVE_INFINITY
     this.#lastRefresh = this.#deps
       .overview()
-      .then((overview) => this.#tracker.take(overview))
+      .then((overview) => this.#tracker.update(overview))
       .finally(() => {
         this.#nextRefreshMs =
           startedMs + Math.max(REFRESH_INTERVAL_MS, (1 + IDLE_FACTOR) * (performance.now() - startedMs))
@@ -72,7 +77,7 @@ export class OverviewFeed {
   }
 
   #buildUpdate(version: string | undefined): OverviewUpdate {
-    return { ...this.#tracker.since(version), now: this.#deps.wallMs() }
+    return { ...this.#tracker.changesSince(version), now: this.#deps.wallMs() }
   }
 
   async #tick(): Promise<void> {
@@ -98,14 +103,14 @@ export class OverviewFeed {
     for (const subscriber of this.#subscribers) {
       const idleMs = nowMs - subscriber.lastSentMs
       if (subscriber.version === version && idleMs < STREAM_HEARTBEAT_MS - REFRESH_INTERVAL_MS) continue
-      const isStalled = subscriber.out.writableNeedDrain
-      if (subscriber.out.destroyed || !subscriber.mayRead() || (isStalled && idleMs > MAX_STALL_MS))
+      const isStalled = subscriber.stream.writableNeedDrain
+      if (subscriber.stream.destroyed || !subscriber.canRead() || (isStalled && idleMs > MAX_STALL_MS))
         this.#disconnect(subscriber)
       else if (!isStalled) {
         const frame =
           frames.get(subscriber.version) ?? Buffer.from(formatEventFrame(this.#buildUpdate(subscriber.version)))
         frames.set(subscriber.version, frame)
-        subscriber.out.write(frame)
+        subscriber.stream.write(frame)
         subscriber.version = version
         subscriber.lastSentMs = nowMs
       }
@@ -114,7 +119,7 @@ export class OverviewFeed {
 
   #disconnect(subscriber: FeedSubscriber): void {
     this.#subscribers.delete(subscriber)
-    if (subscriber.out.writableNeedDrain) subscriber.out.destroy()
-    else subscriber.out.end()
+    if (subscriber.stream.writableNeedDrain) subscriber.stream.destroy()
+    else subscriber.stream.end()
   }
 }

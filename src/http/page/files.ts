@@ -62,15 +62,16 @@ async function readPrebuiltBundle(folder: string): Promise<Bundle> {
  * no files.
  */
 async function bundleFromSource(): Promise<Bundle> {
-  const { end, stdout, stderr, timedOut } = await runChild({
+  const { termination, stdout, stderr, timedOut } = await runChild({
     command: process.execPath,
     args: [join(import.meta.dirname, '../../../scripts/page/bundle.ts')],
     env: { NO_COLOR: '1' },
     timeoutMs: BUNDLE_TIMEOUT_MS,
     maxOutputBytes: BUNDLE_OUTPUT_BYTES,
   })
-  if (end.kind !== 'exited' || end.exitCode !== 0) {
-    const reason = end.kind === 'not-started' ? end.sentence : timedOut ? 'Bundling timed out.' : stderr.trim()
+  if (termination.kind !== 'exited' || termination.exitCode !== 0) {
+    const reason =
+      termination.kind === 'not-started' ? termination.sentence : timedOut ? 'Bundling timed out.' : stderr.trim()
     throw new Error(
       `The web page could not be bundled. Run npm ci in the Git checkout, then reload the page. ${reason}`,
     )

@@ -31,7 +31,7 @@ export function buildGuestList(daemon: Daemon): GuestList {
  * the form `CLUSTER/qemu/100`.
  */
 type GuestFindings = {
-  readonly failing: ReadonlySet<string>
+  readonly failingGuestKeys: ReadonlySet<string>
   readonly lastBackups: ReadonlyMap<string, number | undefined>
 }
 
@@ -46,7 +46,7 @@ function collectGuestFindings(daemon: Daemon): GuestFindings {
   const lastBackups = buildBackupsView(daemon).guests.map(
     ({ cluster, id, lastGood }) => [`${cluster}/${id}`, lastGood && Date.parse(lastGood.at)] as const,
   )
-  return { failing: new Set(failing), lastBackups: new Map(lastBackups) }
+  return { failingGuestKeys: new Set(failing), lastBackups: new Map(lastBackups) }
 }
 
 function buildGuestRows({ cluster }: ClusterModel, guests: readonly GuestModel[], findings: GuestFindings): GuestRow[] {
@@ -59,7 +59,7 @@ function buildGuestRows({ cluster }: ClusterModel, guests: readonly GuestModel[]
       name: name || id,
       node,
       tags: guest.tags,
-      ...getGuestDisplayState(guest, findings.failing.has(`${cluster}/${id}`)),
+      ...getGuestDisplayState(guest, findings.failingGuestKeys.has(`${cluster}/${id}`)),
       cpuRatio: guest.running ? roundedRatio(row.cpuRatio, 1) : undefined,
       memoryRatio: guest.running ? roundedRatio(row.memoryBytes, row.memoryMaxBytes) : undefined,
       ha: guest.ha?.state,
@@ -181,7 +181,7 @@ export async function previewGuestAction(daemon: Daemon, action: Omit<GuestActio
   if (orders === undefined)
     return { will: [], refused: { code: 'no-such-cluster', sentence: 'No Proxmox cluster is configured.' } }
   const isStart = action.order === 'start-guest'
-  const refusal = await orders.refusal(isStart ? 'start' : 'resume', action)
+  const refusal = await orders.findHold(isStart ? 'start' : 'resume', action)
   const guest = findClusterByName(daemon, action.cluster)?.model.guests.find(({ id }) => id === action.guest)
   const refused = refusal && { code: refusal.code, sentence: refusal.sentence }
   if (guest === undefined) return { will: [], refused }

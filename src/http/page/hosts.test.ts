@@ -41,7 +41,7 @@ class Site {
         roundNow: { now: { ...roundNow.now!, at: this.now } },
         hostsNow: { pve2: hostNow('pve2', verdict, 0) },
       }
-      this.archive.record(state, () => ({ at: this.now, answerMs: 0.3, watts: 60 }))
+      this.archive.record(state, () => ({ at: this.now, responseTimeMs: 0.3, watts: 60 }))
       this.archive.saveIfDue()
     }
     return this

@@ -133,8 +133,8 @@ function nodesByHost(state: State, models: readonly ClusterModel[]) {
     for (const node of model.nodes) {
       const host = hosts.get(node.name)
       if (host === undefined) continue
-      const { name, own, row, online } = node
-      const load = own?.fresh === true ? own.value : row
+      const { name, own, resourceRow, online } = node
+      const load = own?.fresh === true ? own.value : resourceRow
       const summary: NodeSummary = {
         name,
         cpuRatio: load && roundedRatio(load.cpuRatio, 1),
@@ -208,7 +208,7 @@ export function buildHostHistory(daemon: Daemon, host: string, spanMs: number): 
   const samples = [...archivedSamples, ...rounds].filter(({ wallMs }) => wallMs >= now.wallMs - spanMs)
   return {
     timesS: samples.map(({ wallMs }) => wallMs / 1000),
-    answerMs: samples.map(({ answerMs }) => answerMs ?? null),
+    answerMs: samples.map(({ responseTimeMs }) => responseTimeMs ?? null),
     watts: samples.map(({ watts }) => watts ?? null),
   }
 }

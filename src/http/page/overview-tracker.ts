@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { Overview, OverviewTables, OverviewUpdate, Row, TableUpdate } from '../../api/page.ts'
 
-type Versioned<T> = { readonly value: T; readonly changed: number }
+type Versioned<T> = { readonly value: T; readonly changedInVersion: number }
 type Table = {
   readonly source: readonly Row[]
   readonly rows: ReadonlyMap<Row['id'], Versioned<Row>>
@@ -31,13 +31,13 @@ export class OverviewTracker {
     return `${this.#epoch}-${this.#revision}`
   }
 
-  take(overview: Overview): void {
+  update(overview: Overview): void {
     const next = this.#revision + 1
     const stamp = <T>(previous: Versioned<T> | undefined, value: T): Versioned<T> => {
       if (previous !== undefined && isDeepStrictEqual(previous.value, value))
-        return { value, changed: previous.changed }
+        return { value, changedInVersion: previous.changedInVersion }
       this.#revision = next
-      return { value, changed: next }
+      return { value, changedInVersion: next }
     }
     for (const [name, value] of Object.entries(overview)) {
       const previous = this.#tables.get(name)
@@ -51,11 +51,11 @@ export class OverviewTracker {
   }
 
   /** Returns the changes since `version`, or the full overview if this process did not issue that version. */
-  since(version: string | undefined): Omit<OverviewUpdate, 'now'> {
+  changesSince(version: string | undefined): Omit<OverviewUpdate, 'now'> {
     if (version === this.version) return { version }
     const [epoch, count] = version?.split('-') ?? []
     const clientRevision = epoch === this.#epoch && Number(count) < this.#revision ? Number(count) : 0
-    const isNew = ({ changed }: Versioned<unknown>) => changed > clientRevision
+    const isNew = ({ changedInVersion }: Versioned<unknown>) => changedInVersion > clientRevision
     const sections = [...this.#sections].filter(([, part]) => isNew(part)).map(([name, { value }]) => [name, value])
     const tables = [...this.#tables].flatMap(([name, table]): [string, TableUpdate<Row>][] => {
       const rows = [...table.rows.values()].filter(isNew).map(({ value }) => value)

@@ -22,7 +22,7 @@ export function createForecaster(
   daemon: Pick<Daemon, 'state' | 'now'>,
   closing: AbortSignal,
 ): () => Promise<ForecastResult> {
-  let lastRun: { readonly state: State; readonly planned: Promise<ForecastResult>; endedMs?: number } | undefined
+  let lastRun: { readonly state: State; readonly forecast: Promise<ForecastResult>; endedMs?: number } | undefined
   const isOutdated = (state: State) =>
     lastRun?.endedMs !== undefined &&
     (performance.now() - lastRun.endedMs > CACHE_MS ||
@@ -31,9 +31,9 @@ export function createForecaster(
   return async () => {
     const state = daemon.state()
     if (lastRun === undefined || isOutdated(state))
-      lastRun = { state, planned: forecastInChildProcess({ state, at: daemon.now() }, closing) }
+      lastRun = { state, forecast: forecastInChildProcess({ state, at: daemon.now() }, closing) }
     const currentRun = lastRun
-    const result = await currentRun.planned
+    const result = await currentRun.forecast
     currentRun.endedMs ??= performance.now()
     return result
   }
@@ -48,6 +48,6 @@ async function forecastInChildProcess(input: ForecastInput, signal: AbortSignal)
     heapMib: MAX_HEAP_MIB,
     signal,
   })
-  if (result.ok) return { ok: true, plan: result.answer }
+  if (result.ok) return { ok: true, plan: result.response }
   return { ok: false, sentence: `The forecast ${result.sentence}. Try \`proxmox-watchdog ups plan\`.` }
 }

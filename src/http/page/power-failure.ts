@@ -29,11 +29,11 @@ export function buildPowerFailureSection(state: State, now: Instant): OverviewSe
 
 /** Describes the stage that is due first, which need not be the first one in the plan. */
 function describeNextStage(state: State, outage: PowerOutage, now: Instant): CountdownMessage | undefined {
-  const [next] = upcomingStages(state, outage, now).toSorted((a, b) => a.inMs - b.inMs)
+  const [next] = upcomingStages(state, outage, now).toSorted((a, b) => a.dueInMs - b.dueInMs)
   if (next === undefined) return undefined
-  const { stage, inMs } = next
+  const { stage, dueInMs } = next
   const postponed = stage.postponedToMs === undefined ? '' : ' (postponed)'
   const sentence = `The next stage ${outage.dryRun ? 'would be' : 'is'} “${stage.name}”${postponed}: ${describeStageShutdowns(stage.plan)}.`
   // An overdue stage has no countdown, because it waits for the previous stage to finish.
-  return { sentence, due: inMs > 0 && Number.isFinite(inMs) ? Math.round(now.wallMs + inMs) : undefined }
+  return { sentence, due: dueInMs > 0 && Number.isFinite(dueInMs) ? Math.round(now.wallMs + dueInMs) : undefined }
 }

@@ -37,7 +37,7 @@ type SwitchOrderRequest = Extract<OperatorRequest, { order: 'switch' }>
  * really happen.
  */
 export function previewOrder(daemon: Daemon, order: OperatorRequest): PreviewDetails {
-  const sentence = daemon.pair?.refusal()
+  const sentence = daemon.pair?.getRefusalReason()
   if (sentence !== undefined) return { will: [], refused: { code: 'not-leader', sentence } }
   const viewContext = createViewContext(daemon)
   const draft = new Draft(viewContext.state, viewContext.now)

@@ -114,7 +114,7 @@ function everything() {
     shells: () => [],
     state: () => journal.state(),
     report() {},
-    late() {},
+    reportRearmOverdue() {},
   })
   const silenced = [{ id: 3, matchers: ['a=b'], startsMs: 0, endsMs: NOON.wallMs + HOUR, by: 'cli:root', comment: '' }]
   return { watchdogs, alerting: Object.assign(alertingWithProblems(), { incidents: [incident(3)], silenced }) }

@@ -116,7 +116,7 @@ function refusedPreview(code: string, sentence: string): PreviewDetails {
 }
 
 function previewAcknowledge({ alerting }: Daemon, alert: number): PreviewDetails {
-  const incident = alerting?.show(alert)?.incident
+  const incident = alerting?.getIncident(alert)?.incident
   if (incident === undefined) return refusedPreview('unknown-alert', `There is no alert ${alert}.`)
   const summary = asClause(getAlertSummary(incident))
   if (incident.status !== 'firing') return refusedPreview('not-firing', `“${summary}” has already been resolved.`)
@@ -192,7 +192,7 @@ async function previewDisarm(daemon: Daemon, request: DisarmRequest): Promise<Pr
 }
 
 function previewArm(daemon: Daemon, name: NodeSelector): PreviewDetails {
-  const progress = daemon.nodeWatchdogs?.()?.work(name)
+  const progress = daemon.nodeWatchdogs?.()?.getProgress(name)
   if (progress === undefined)
     return refusedPreview('no-such-node', `The name ${name.node} does not match exactly one Proxmox node.`)
   const { row } = progress

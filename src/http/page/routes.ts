@@ -81,11 +81,11 @@ export function addPageApi(app: Hono, { daemon, onInternalError, closeSignal }: 
 
   app.post(PAGE_PATHS.preview, async (context) => {
     // A preview needs the operator role, because it may query Proxmox or log in to a node.
-    const { by, mayAct } = getVisitor(context)
+    const { callerName, mayAct } = getVisitor(context)
     if (!mayAct)
       return errorResponse(
         context,
-        by === undefined ? 'unauthorized' : 'forbidden',
+        callerName === undefined ? 'unauthorized' : 'forbidden',
         'Log in as an operator to make changes.',
       )
     const body = await parseJsonBody(context, z.looseObject({}))

@@ -41,7 +41,7 @@ export function renderPve(data: ScrapeData, groups: MetricGroups): string {
  * last reported state.
  */
 function writeUpMetric(status: ClusterStatus | undefined, rows: ResourceRows | undefined, text: MetricText): void {
-  text.family(
+  text.startFamily(
     'pve_up',
     'gauge',
     'Whether the node is online, the guest is running, the storage is available, or the cluster has quorum.',
@@ -49,15 +49,16 @@ function writeUpMetric(status: ClusterStatus | undefined, rows: ResourceRows | u
   if (status?.name !== undefined) text.sample('pve_up', formatLabels({ id: clusterId(status) }), status.quorate)
   for (const { name, online } of status?.members ?? [])
     text.sample('pve_up', formatLabels({ id: `node/${name}` }), online)
-  for (const row of rows?.guests ?? []) text.sample('pve_up', row.labels, row.alive && row.status === 'running')
-  for (const row of rows?.storages ?? []) text.sample('pve_up', row.labels, row.alive && row.status === 'available')
+  for (const row of rows?.guests ?? []) text.sample('pve_up', row.labels, row.isNodeOnline && row.status === 'running')
+  for (const row of rows?.storages ?? [])
+    text.sample('pve_up', row.labels, row.isNodeOnline && row.status === 'available')
 }
 
 /** Writes the metrics that exist once per cluster. */
 function writeCluster({ status, resources, version, backups, qdevice }: ScrapeData, text: MetricText): void {
   if (status !== undefined) {
     const levels = new Map(resources?.nodes.map(({ node, level }) => [node, level]))
-    text.family('pve_node_info', 'gauge', 'Information about the node, as labels.')
+    text.startFamily('pve_node_info', 'gauge', 'Information about the node, as labels.')
     for (const { name, nodeId } of status.members) {
       const labels = { id: `node/${name}`, level: levels.get(name) ?? '', name, nodeid: String(nodeId) }
       text.sample('pve_node_info', formatLabels(labels), 1)
@@ -65,7 +66,7 @@ function writeCluster({ status, resources, version, backups, qdevice }: ScrapeDa
     writeClusterInfo(status, text)
   }
   if (version !== undefined) {
-    text.family('pve_version_info', 'gauge', 'The Proxmox VE version, as labels.')
+    text.startFamily('pve_version_info', 'gauge', 'The Proxmox VE version, as labels.')
     const { release, repoId, version: full } = version
     text.sample('pve_version_info', formatLabels({ release, repoid: repoId, version: full }), 1)
   }
@@ -77,7 +78,7 @@ const clusterId = ({ name = '' }: ClusterStatus) => `cluster/${name}`
 
 function writeClusterInfo(status: ClusterStatus, text: MetricText): void {
   if (status.name === undefined) return
-  text.family('pve_cluster_info', 'gauge', 'Information about the cluster, as labels.')
+  text.startFamily('pve_cluster_info', 'gauge', 'Information about the cluster, as labels.')
   const labels = {
     id: clusterId(status),
     nodes: String(status.members.length),
@@ -88,21 +89,21 @@ function writeClusterInfo(status: ClusterStatus, text: MetricText): void {
 }
 
 function writeBackups({ notBackedUp }: BackupSettings, status: ClusterStatus | undefined, text: MetricText): void {
-  text.family('pve_not_backed_up_total', 'gauge', 'Number of guests not covered by any backup job.')
+  text.startFamily('pve_not_backed_up_total', 'gauge', 'Number of guests not covered by any backup job.')
   // A standalone node has no cluster name, so its own name is used.
   const name = status?.name ?? status?.members.find(({ local }) => local)?.name
   if (name !== undefined) {
     text.sample('pve_not_backed_up_total', formatLabels({ id: `cluster/${name}` }), notBackedUp.length)
   }
-  text.family('pve_not_backed_up_info', 'gauge', 'Set to 1 for each guest not covered by any backup job.')
+  text.startFamily('pve_not_backed_up_info', 'gauge', 'Set to 1 for each guest not covered by any backup job.')
   for (const { id } of notBackedUp) text.sample('pve_not_backed_up_info', formatLabels({ id }), 1)
 }
 
 function writeQDevice(qdevice: QDevice, id: string, text: MetricText): void {
   if (qdevice.state === 'none') return
-  text.family('pve_qdevice_up', 'gauge', 'Whether the QDevice is connected.')
+  text.startFamily('pve_qdevice_up', 'gauge', 'Whether the QDevice is connected.')
   text.sample('pve_qdevice_up', formatLabels({ id }), qdevice.state === 'connected')
-  text.family('pve_qdevice_info', 'gauge', 'Information about the QDevice, as labels.')
+  text.startFamily('pve_qdevice_info', 'gauge', 'Information about the QDevice, as labels.')
   const labels = {
     algorithm: qdevice.algorithm ?? '',
     id,
@@ -117,7 +118,7 @@ function writeQDevice(qdevice: QDevice, id: string, text: MetricText): void {
 
 /** Writes the metrics that each node reports only for itself: the settings of its guests, and its replication jobs. */
 function writeNodes(nodes: readonly NodeLocalData[], guestTypes: ReadonlyMap<number, string>, text: MetricText): void {
-  text.family('pve_onboot_status', 'gauge', 'Whether the guest starts when its node boots.')
+  text.startFamily('pve_onboot_status', 'gauge', 'Whether the guest starts when its node boots.')
   for (const { node, guests = {} } of nodes) {
     for (const [id, { onboot }] of Object.entries(guests)) {
       text.sample('pve_onboot_status', formatLabels({ id, node, type: id.split('/')[0] ?? '' }), onboot)
@@ -149,10 +150,10 @@ function writeReplication(
   text: MetricText,
 ): void {
   for (const [name, field, help] of REPLICATION_METRICS) {
-    text.family(name, 'gauge', help)
+    text.startFamily(name, 'gauge', help)
     for (const job of jobs) text.sample(name, formatLabels({ id: job.id }), job[field])
   }
-  text.family('pve_replication_info', 'gauge', 'Information about the replication job, as labels.')
+  text.startFamily('pve_replication_info', 'gauge', 'Information about the replication job, as labels.')
   for (const { id, guest, source, target, type } of jobs) {
     const labels = {
       guest: `${guestTypes.get(guest) ?? 'qemu'}/${guest}`,
@@ -170,7 +171,11 @@ function writeReplication(
  * does not have these metrics.
  */
 function writeScrapeMetrics({ views, now }: ScrapeData, text: MetricText): void {
-  text.family('pve_scrape_section_age_seconds', 'gauge', 'Time since this type of data was last fetched from the node.')
+  text.startFamily(
+    'pve_scrape_section_age_seconds',
+    'gauge',
+    'Time since this type of data was last fetched from the node.',
+  )
   for (const view of views) {
     for (const section of SECTIONS) {
       const reading = getSectionReading(view, section)
@@ -179,7 +184,7 @@ function writeScrapeMetrics({ views, now }: ScrapeData, text: MetricText): void 
       text.sample('pve_scrape_section_age_seconds', formatLabels({ node: view.node, section }), ageS)
     }
   }
-  text.family(
+  text.startFamily(
     'pve_scrape_section_error',
     'gauge',
     'Set to 1 while fetching this type of data fails, with the error code as a label.',

@@ -3,13 +3,13 @@ import { formatLabels, type MetricText } from '../metric-text.ts'
 
 /** The resource rows with their label text, which is computed once because many metric families use it. */
 export type ResourceRows = {
-  readonly guests: readonly (GuestRow & { readonly labels: string; readonly alive: boolean })[]
+  readonly guests: readonly (GuestRow & { readonly labels: string; readonly isNodeOnline: boolean })[]
   readonly nodes: readonly (NodeRow & { readonly id: string; readonly labels: string })[]
-  readonly storages: readonly (StorageRow & { readonly labels: string; readonly alive: boolean })[]
+  readonly storages: readonly (StorageRow & { readonly labels: string; readonly isNodeOnline: boolean })[]
 }
 
 /**
- * Prepares the rows for rendering. `alive` is false if the row's node is offline, because Proxmox then keeps reporting
+ * Prepares the rows for rendering. `isNodeOnline` is false if the row's node is offline, because Proxmox then keeps reporting
  * the last known values.
  */
 export function toResourceRows({ guests, nodes, storages }: Resources): ResourceRows {
@@ -17,7 +17,7 @@ export function toResourceRows({ guests, nodes, storages }: Resources): Resource
   const withLabels = <T extends { readonly id: string; readonly node: string }>(row: T) => ({
     ...row,
     labels: formatLabels({ id: row.id }),
-    alive: !offlineNodes.has(row.node),
+    isNodeOnline: !offlineNodes.has(row.node),
   })
   return {
     guests: guests.map(withLabels),
@@ -36,25 +36,26 @@ export function writeResources(rows: ResourceRows, text: MetricText): void {
 }
 
 function writeSizes({ guests, nodes, storages }: ResourceRows, text: MetricText): void {
-  text.family('pve_disk_size_bytes', 'gauge', 'Size of a storage, a node’s root disk, or a guest’s disk.')
+  text.startFamily('pve_disk_size_bytes', 'gauge', 'Size of a storage, a node’s root disk, or a guest’s disk.')
   // An inactive storage has no size.
   const storagesWithSize = storages.filter(({ totalBytes, status }) => totalBytes > 0 || status === 'available')
   for (const row of guests) text.sample('pve_disk_size_bytes', row.labels, row.diskMaxBytes)
   for (const row of nodes) text.sample('pve_disk_size_bytes', row.labels, row.diskMaxBytes)
   for (const row of storagesWithSize) text.sample('pve_disk_size_bytes', row.labels, row.totalBytes)
-  text.family(
+  text.startFamily(
     'pve_disk_usage_bytes',
     'gauge',
     'Used disk space. Always 0 for VMs, because Proxmox cannot see their disk usage.',
   )
-  for (const row of guests) if (row.alive) text.sample('pve_disk_usage_bytes', row.labels, row.diskBytes)
+  for (const row of guests) if (row.isNodeOnline) text.sample('pve_disk_usage_bytes', row.labels, row.diskBytes)
   for (const row of nodes) if (row.online) text.sample('pve_disk_usage_bytes', row.labels, row.diskBytes)
-  for (const row of storagesWithSize) if (row.alive) text.sample('pve_disk_usage_bytes', row.labels, row.usedBytes)
-  text.family('pve_memory_size_bytes', 'gauge', 'Total memory of a node, or the memory limit of a guest.')
+  for (const row of storagesWithSize)
+    if (row.isNodeOnline) text.sample('pve_disk_usage_bytes', row.labels, row.usedBytes)
+  text.startFamily('pve_memory_size_bytes', 'gauge', 'Total memory of a node, or the memory limit of a guest.')
   for (const row of guests) text.sample('pve_memory_size_bytes', row.labels, row.memoryMaxBytes)
   for (const row of nodes) text.sample('pve_memory_size_bytes', row.labels, row.memoryMaxBytes)
-  text.family('pve_memory_usage_bytes', 'gauge', 'Used memory of a node or a guest.')
-  for (const row of guests) if (row.alive) text.sample('pve_memory_usage_bytes', row.labels, row.memoryBytes)
+  text.startFamily('pve_memory_usage_bytes', 'gauge', 'Used memory of a node or a guest.')
+  for (const row of guests) if (row.isNodeOnline) text.sample('pve_memory_usage_bytes', row.labels, row.memoryBytes)
   for (const row of nodes) if (row.online) text.sample('pve_memory_usage_bytes', row.labels, row.memoryBytes)
 }
 
@@ -83,49 +84,51 @@ const TRAFFIC_METRICS = [
 
 function writeTraffic({ guests }: ResourceRows, text: MetricText): void {
   for (const [gauge, counter, field, help] of TRAFFIC_METRICS) {
-    text.family(gauge, 'gauge', `${help} Legacy name for ${counter}.`)
-    for (const row of guests) if (row.alive) text.sample(gauge, row.labels, row[field])
+    text.startFamily(gauge, 'gauge', `${help} Legacy name for ${counter}.`)
+    for (const row of guests) if (row.isNodeOnline) text.sample(gauge, row.labels, row[field])
   }
   for (const [, counter, field, help] of TRAFFIC_METRICS) {
-    text.family(counter, 'counter', help)
-    for (const row of guests) if (row.alive) text.sample(counter, row.labels, row[field])
+    text.startFamily(counter, 'counter', help)
+    for (const row of guests) if (row.isNodeOnline) text.sample(counter, row.labels, row[field])
   }
 }
 
 function writeLoad({ guests, nodes, storages }: ResourceRows, text: MetricText): void {
-  text.family('pve_cpu_usage_ratio', 'gauge', 'CPU usage of a node or a guest, from 0 to 1.')
-  for (const row of guests) if (row.alive) text.sample('pve_cpu_usage_ratio', row.labels, row.cpuRatio)
+  text.startFamily('pve_cpu_usage_ratio', 'gauge', 'CPU usage of a node or a guest, from 0 to 1.')
+  for (const row of guests) if (row.isNodeOnline) text.sample('pve_cpu_usage_ratio', row.labels, row.cpuRatio)
   for (const row of nodes) if (row.online) text.sample('pve_cpu_usage_ratio', row.labels, row.cpuRatio)
-  text.family('pve_cpu_usage_limit', 'gauge', 'Number of CPUs available to a node or a guest.')
+  text.startFamily('pve_cpu_usage_limit', 'gauge', 'Number of CPUs available to a node or a guest.')
   for (const row of guests) text.sample('pve_cpu_usage_limit', row.labels, row.cpus)
   for (const row of nodes) text.sample('pve_cpu_usage_limit', row.labels, row.cpus)
-  text.family('pve_uptime_seconds', 'gauge', 'How long a node or a guest has been running.')
-  for (const row of guests) if (row.alive) text.sample('pve_uptime_seconds', row.labels, row.uptimeS)
+  text.startFamily('pve_uptime_seconds', 'gauge', 'How long a node or a guest has been running.')
+  for (const row of guests) if (row.isNodeOnline) text.sample('pve_uptime_seconds', row.labels, row.uptimeS)
   for (const row of nodes) if (row.online) text.sample('pve_uptime_seconds', row.labels, row.uptimeS)
-  text.family('pve_storage_shared', 'gauge', 'Whether several nodes share the storage.')
+  text.startFamily('pve_storage_shared', 'gauge', 'Whether several nodes share the storage.')
   for (const row of storages) text.sample('pve_storage_shared', row.labels, row.shared)
 }
 
 function writeStates({ guests, nodes }: ResourceRows, text: MetricText): void {
-  text.family(
+  text.startFamily(
     'pve_ha_state',
     'gauge',
     'Set to 1 for the current HA state. All states are 0 for a guest not managed by HA.',
   )
   for (const { labels, haState } of guests)
-    text.lines(formatStateLines('pve_ha_state', labels, GUEST_HA_STATES, haState))
-  for (const { labels, haState } of nodes) text.lines(formatStateLines('pve_ha_state', labels, NODE_HA_STATES, haState))
-  text.family('pve_lock_state', 'gauge', 'Set to 1 for the guest’s current lock type, and 0 for all other types.')
-  for (const { labels, lock } of guests) text.lines(formatStateLines('pve_lock_state', labels, GUEST_LOCK_TYPES, lock))
+    text.appendLines(formatStateLines('pve_ha_state', labels, GUEST_HA_STATES, haState))
+  for (const { labels, haState } of nodes)
+    text.appendLines(formatStateLines('pve_ha_state', labels, NODE_HA_STATES, haState))
+  text.startFamily('pve_lock_state', 'gauge', 'Set to 1 for the guest’s current lock type, and 0 for all other types.')
+  for (const { labels, lock } of guests)
+    text.appendLines(formatStateLines('pve_lock_state', labels, GUEST_LOCK_TYPES, lock))
 }
 
 function writeInfo({ guests, storages }: ResourceRows, text: MetricText): void {
-  text.family('pve_guest_info', 'gauge', 'Information about the guest, as labels.')
+  text.startFamily('pve_guest_info', 'gauge', 'Information about the guest, as labels.')
   for (const { id, name, node, tags, template, type } of guests) {
     const labels = { id, name, node, tags: tags.join(';'), template: template ? '1' : '0', type }
     text.sample('pve_guest_info', formatLabels(labels), 1)
   }
-  text.family('pve_storage_info', 'gauge', 'Information about the storage, as labels.')
+  text.startFamily('pve_storage_info', 'gauge', 'Information about the storage, as labels.')
   for (const { id, node, storage, pluginType, content } of storages) {
     // Proxmox lists the content types in a different order each time, which would create a new series each time.
     const sortedContent = content.split(',').sort().join(',')

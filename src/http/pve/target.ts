@@ -133,7 +133,7 @@ function buildNodeScrapeData(snapshot: ClusterSnapshot, view: NodeView | undefin
 }
 
 function buildClusterWideData(snapshot: ClusterSnapshot, views: readonly NodeView[]): Partial<ScrapeData> {
-  const quorateViews = views.filter(({ node }) => snapshot.model.viewComparison.views[node]?.standing === 'fresh')
+  const quorateViews = views.filter(({ node }) => snapshot.model.viewComparison.views[node]?.viewQuality === 'fresh')
   // Even a node without quorum reliably reports that it has no quorum, as well as the state of its own guests.
   const status = findNewestSection(snapshot, quorateViews, 'status') ?? findNewestSection(snapshot, views, 'status')
   const resources = findNewestSection(snapshot, quorateViews, 'resources') ?? mergeNodeLocalResources(snapshot, views)

@@ -39,7 +39,7 @@ const post = (path: string, body: object | string) =>
 /** Asserts that a body matches its schema, and has no extra fields other than former names. */
 function exactly<Schema extends z.ZodType>(schema: Schema, body: unknown): z.output<Schema> {
   const parsed = schema.parse(body)
-  const [route = ''] = Object.entries(ROUTES).find(([, { answer }]) => Object.is(answer, schema)) ?? []
+  const [route = ''] = Object.entries(ROUTES).find(([, { response }]) => Object.is(response, schema)) ?? []
   expect(withBothNames(route, parsed)).toEqual(body)
   return parsed
 }
@@ -109,7 +109,7 @@ describe('reading about alerts', () => {
   })
 
   it('the health check summarizes alerting, and still works if alerting fails', async () => {
-    served.daemon.proved = { well: false, reasons: ['chat takes nothing.'] }
+    served.daemon.proved = { isHealthy: false, reasons: ['chat takes nothing.'] }
     expect(healthSchema.parse(await (await get('/healthz')).json())).toMatchObject({
       proved: { healthy: false, reasons: ['chat takes nothing.'] },
       alerting: { firing: { critical: 1 }, queued: 17, dead: 2, channels: 3, failing: [{ channel: 'chat' }] },

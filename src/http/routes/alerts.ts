@@ -78,7 +78,7 @@ function noSuchAlert(context: Context): Response {
 
 function findAlert(alerting: Alerting, text: string) {
   const id = parseRowId(text)
-  return id === undefined ? undefined : alerting.show(id)
+  return id === undefined ? undefined : alerting.getIncident(id)
 }
 
 type AlertChangeHandler<Body> = (alerting: Alerting, body: Body, context: Context) => Response | Promise<Response>
@@ -99,7 +99,7 @@ export function addAlertWriteRoutes(app: Hono, daemon: Daemon): void {
     return id === undefined ? noSuchAlert(context) : changeResponse(context, alerting.acknowledge(id, by, comment))
   })
   post(ROUTES.silence.path, silenceRequest, (alerting, request, context) =>
-    changeResponse(context, alerting.silence(request)),
+    changeResponse(context, alerting.createSilence(request)),
   )
   post(ROUTES.endSilence.path, endSilenceRequest, (alerting, { by }, context) => {
     const id = parseRowId(context.req.param('id'))

@@ -35,7 +35,7 @@ export function addNodeWatchdogRoutes(app: Hono, daemon: Daemon): void {
   )
   app.get(ROUTES.nodeWatchdogWork.path, (context) =>
     withNode(context, daemon, async (watchdogs, name) => {
-      const progress = watchdogs.work(name)
+      const progress = watchdogs.getProgress(name)
       return progress === undefined
         ? noSuchNode(context, name)
         : routeResponse(context, 'nodeWatchdogWork', toProgressResponse(progress, daemon.now()))
@@ -86,9 +86,12 @@ function noSuchNode(context: Context, { node }: NodeSelector): Response {
   return errorResponse(context, 'no-such-node', `The Proxmox node name ${node} is unknown or ambiguous.`)
 }
 
-function toProgressResponse({ row, working, steps }: NodeWatchdogProgress, now: Instant): NodeWatchdogProgressResponse {
+function toProgressResponse(
+  { row, isInProgress, steps }: NodeWatchdogProgress,
+  now: Instant,
+): NodeWatchdogProgressResponse {
   return {
-    working,
+    working: isInProgress,
     steps: steps.map(({ id, at, sentence }) => ({ id, at: toPastTime(at, now), sentence })),
     request: row && {
       goal: row.goal,
@@ -128,7 +131,10 @@ function toStatusResponse(status: NodeWatchdogStatus, now: Instant): NodeWatchdo
       devices: [...inspection.devices],
       modules: inspection.modules.map(({ name }) => name),
       units: Object.fromEntries(
-        Object.entries(inspection.units).map(([name, { enabled, active }]) => [name, { enabled, active }]),
+        Object.entries(inspection.units).map(([name, { enabled, activeState }]) => [
+          name,
+          { enabled, active: activeState },
+        ]),
       ),
       configuredModule: inspection.configuredModule,
     })),

@@ -42,7 +42,7 @@ export function addPatchingControlRoutes(app: Hono, daemon: Daemon): void {
     withPatching(async (context, patching) => {
       const body = await parseJsonBody(context, restorePointRequest)
       if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
-      const answer = await patching.act(body.value)
+      const answer = await patching.handleRequest(body.value)
       return context.json(answer, answer.ok ? 200 : ROUTES.restorePoint.refusalStatus)
     }),
   )

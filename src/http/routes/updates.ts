@@ -51,7 +51,7 @@ export function addUpdateControlRoutes(app: Hono, daemon: Daemon): void {
     const body = await parseJsonBody(context, recoveryTestRequest)
     if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
     const { by, ...options } = body.value
-    const { ok, code, sentence } = (await daemon.updates?.()?.prove(options, by)) ?? PROOFS_NOT_CONFIGURED
+    const { ok, code, sentence } = (await daemon.updates?.()?.startOutletTest(options, by)) ?? PROOFS_NOT_CONFIGURED
     return context.json({ ok, code, sentence }, ok ? 200 : ROUTES.runProof.refusalStatus)
   })
   for (const order of ['run', 'pause', 'resume', 'abort'] as const) {

@@ -23,7 +23,7 @@ export function addUpsControlRoutes(app: Hono, daemon: Daemon): void {
     const upsControl = getControl()
     return upsControl === undefined
       ? notConfiguredResponse(context)
-      : context.json({ parts: await upsControl.rehearse() })
+      : context.json({ parts: await upsControl.checkPlan() })
   })
   app.get(ROUTES.upsCommands.path, async (context) => {
     const query = validateInput(upsCommandsQuery, context.req.query())

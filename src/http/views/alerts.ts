@@ -53,12 +53,15 @@ export function toAlertResponse(incident: Incident, now: Instant): Alert {
   }
 }
 
-export function toAlertReport({ incident, timeline, deliveries, folded }: IncidentDetail, now: Instant): AlertReport {
+export function toAlertReport(
+  { incident, timeline, deliveries, inhibitedCount }: IncidentDetail,
+  now: Instant,
+): AlertReport {
   return {
     alert: toAlertResponse(incident, now),
     timeline: timeline.map(({ atMs, kind, sentence }) => ({ at: toIsoTimestamp(atMs), kind, sentence })),
     deliveries: deliveries.map((delivery) => toDeliveryResponse(delivery, now)),
-    inhibits: folded,
+    inhibits: inhibitedCount,
     extra: mapDefined(incident.extra, (extra) => ({ ...extra })),
   }
 }
@@ -103,7 +106,9 @@ export function toAlertingReport(status: AlertingStatus, now: Instant): Alerting
     drillDue: mapDefined(status.drillDueMs, (ms) => futureTimeFromWallMs(ms, now)),
     heartbeatsOut: status.heartbeatsOut.map((heartbeat) => toOutgoingHeartbeat(heartbeat, now)),
     heartbeatsIn: status.heartbeatsIn.map((heartbeat) => toIncomingHeartbeat(heartbeat, now)),
-    hooks: Object.fromEntries(Object.entries(status.hooks).map(([hook, results]) => [hook, { ...results }])),
+    hooks: Object.fromEntries(
+      Object.entries(status.hookRequestCounts).map(([hook, results]) => [hook, { ...results }]),
+    ),
   }
 }
 
@@ -168,12 +173,12 @@ function toChannelResponse(channel: ChannelStatus, now: Instant): NotificationCh
   }
 }
 
-function toServerResponse({ name, unreachableSinceMs, trouble }: ServerStatus, now: Instant) {
+function toServerResponse({ name, unreachableSinceMs, error }: ServerStatus, now: Instant) {
   return {
     name,
     away: mapDefined(unreachableSinceMs, (ms) => ({
       since: pastTimeFromWallMs(ms, now),
-      error: trouble && { ...trouble },
+      error: error && { ...error },
     })),
   }
 }

@@ -29,7 +29,7 @@ export function toClusterView(model: ClusterModel): Cluster {
     name: model.cluster,
     ownName: model.ownName,
     trusted: model.trusted,
-    believed: viewComparison.believed,
+    believed: viewComparison.trustedNode,
     viewsAgree: viewsAgree(viewComparison) ?? null,
     differences: listDifferences(model),
     quorum: toQuorumView(model),
@@ -87,27 +87,27 @@ function toQuorumView(model: ClusterModel): Quorum | undefined {
 
 function toNodeView(node: NodeModel, { viewComparison }: ClusterModel): ClusterNode {
   const currentViews = Object.values(viewComparison.views).filter(
-    ({ standing }) => standing === 'fresh' || standing === 'no-quorum',
+    ({ viewQuality }) => viewQuality === 'fresh' || viewQuality === 'no-quorum',
   )
   const nodeStatus = node.own?.fresh === true ? node.own.value : undefined
   return {
     name: node.name,
     online: node.online ?? null,
-    standing: node.standing,
+    standing: node.viewQuality,
     viewAgeMs: node.viewAgeMs,
-    sees: [...(viewComparison.views[node.name]?.sees ?? [])],
-    seenBy: currentViews.filter(({ sees }) => sees.includes(node.name)).map((view) => view.node),
-    notSeenBy: currentViews.filter(({ sees }) => !sees.includes(node.name)).map((view) => view.node),
+    sees: [...(viewComparison.views[node.name]?.visibleNodes ?? [])],
+    seenBy: currentViews.filter(({ visibleNodes }) => visibleNodes.includes(node.name)).map((view) => view.node),
+    notSeenBy: currentViews.filter(({ visibleNodes }) => !visibleNodes.includes(node.name)).map((view) => view.node),
     losingCostsQuorum: node.costsQuorum,
     uptimeS: node.uptimeS,
     version: node.version,
     kernel: node.kernel,
-    cpuRatio: nodeStatus?.cpuRatio ?? node.row?.cpuRatio,
-    cpus: nodeStatus?.cpus ?? node.row?.cpus,
-    memoryBytes: nodeStatus?.memoryBytes ?? node.row?.memoryBytes,
-    memoryMaxBytes: nodeStatus?.memoryMaxBytes ?? node.row?.memoryMaxBytes,
-    rootUsedBytes: nodeStatus?.rootUsedBytes ?? node.row?.diskBytes,
-    rootTotalBytes: nodeStatus?.rootTotalBytes ?? node.row?.diskMaxBytes,
+    cpuRatio: nodeStatus?.cpuRatio ?? node.resourceRow?.cpuRatio,
+    cpus: nodeStatus?.cpus ?? node.resourceRow?.cpus,
+    memoryBytes: nodeStatus?.memoryBytes ?? node.resourceRow?.memoryBytes,
+    memoryMaxBytes: nodeStatus?.memoryMaxBytes ?? node.resourceRow?.memoryMaxBytes,
+    rootUsedBytes: nodeStatus?.rootUsedBytes ?? node.resourceRow?.diskBytes,
+    rootTotalBytes: nodeStatus?.rootTotalBytes ?? node.resourceRow?.diskMaxBytes,
     loads: nodeStatus === undefined ? undefined : [...nodeStatus.loads],
     haState: node.haState,
     lrm: mapDefined(node.lrm, ({ state, watchdog, dead }) => ({ state, watchdog, dead })),
@@ -139,8 +139,8 @@ function toHaView({ ha }: ClusterModel): Cluster['ha'] {
 }
 
 function listReadFailures(model: ClusterModel): ClusterReadFailure[] {
-  const { nodes, unreached } = model
-  const endpoints = Object.entries(unreached).map(([endpoint, { code, sentence }]) => ({
+  const { nodes, unreachedEndpoints } = model
+  const endpoints = Object.entries(unreachedEndpoints).map(([endpoint, { code, sentence }]) => ({
     ...{ node: endpoint, code, sentence },
   }))
   const sections = nodes.flatMap((node) =>

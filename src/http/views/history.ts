@@ -20,7 +20,7 @@ import { toIsoTimestamp } from './timestamps.ts'
 
 export type HistoryResult = Result<{ history: History }, CodedFailure<ApiErrorCode>>
 
-type ResourceHistory = { readonly name: string; readonly points: readonly RrdPoint[]; readonly why?: string }
+type ResourceHistory = { readonly name: string; readonly points: readonly RrdPoint[]; readonly error?: string }
 
 const HOUR_S = 3_600
 
@@ -39,24 +39,24 @@ export async function fetchHistory(
   const toS = Math.min(query.to === undefined ? nowS : Date.parse(query.to) / 1000, nowS)
   const fromS = query.from === undefined ? toS - HOUR_S : Date.parse(query.from) / 1000
   if (fromS >= toS) return { ok: false, code: 'bad-request', sentence: 'The time range is in the future.' }
-  const { timeframe, reaches } = selectTimeframe(fromS, nowS)
+  const { timeframe, coversRange } = selectTimeframe(fromS, nowS)
   const members: ResourceHistory[] = []
   // Query in batches, because a large cluster would otherwise exceed the limit on concurrent queries.
   for (let offset = 0; offset < target.members.length; offset += MAX_CONCURRENT_QUERIES) {
     const batch = target.members
       .slice(offset, offset + MAX_CONCURRENT_QUERIES)
       .map(async ({ name, id }): Promise<ResourceHistory> => {
-        const outcome = await queue.ask(watch, { target: id, timeframe, cf: query.cf }, now.monoMs)
-        return outcome.ok ? { name, points: outcome.value } : { name, points: [], why: outcome.sentence }
+        const outcome = await queue.query(watch, { target: id, timeframe, cf: query.cf }, now.monoMs)
+        return outcome.ok ? { name, points: outcome.value } : { name, points: [], error: outcome.sentence }
       })
     members.push(...(await Promise.all(batch)))
   }
-  const failed = members.filter(({ why }) => why !== undefined)
+  const failed = members.filter(({ error }) => error !== undefined)
   if (members.length === failed.length) {
-    const sentence = failed[0]?.why ?? 'No cluster nodes have been discovered yet.'
+    const sentence = failed[0]?.error ?? 'No cluster nodes have been discovered yet.'
     return { ok: false, code: 'unavailable', sentence }
   }
-  return { ok: true, history: buildHistory({ target, query, members, fromS, toS, timeframe, reaches, model }) }
+  return { ok: true, history: buildHistory({ target, query, members, fromS, toS, timeframe, coversRange, model }) }
 }
 
 type HistoryInputs = {
@@ -66,11 +66,11 @@ type HistoryInputs = {
   readonly fromS: number
   readonly toS: number
   readonly timeframe: Timeframe
-  readonly reaches: boolean
+  readonly coversRange: boolean
   readonly model: WatchedClusterModel['model']
 }
 
-function buildHistory({ target, query, members, fromS, toS, timeframe, reaches, model }: HistoryInputs): History {
+function buildHistory({ target, query, members, fromS, toS, timeframe, coversRange, model }: HistoryInputs): History {
   const steps = members.flatMap(({ points }) => detectResolutionS(points) ?? [])
   const stepS = steps.length === 0 ? undefined : Math.max(...steps)
   const downsampled = members.map(({ points }) => downsample(points, stepS ?? 0))
@@ -89,11 +89,11 @@ function buildHistory({ target, query, members, fromS, toS, timeframe, reaches, 
     to: toIsoTimestamp(toS * 1000),
     timeframe,
     resolutionS: stepS ?? null,
-    reaches: reaches && firstDataS !== undefined && firstDataS <= fromS + (stepS ?? 0),
+    reaches: coversRange && firstDataS !== undefined && firstDataS <= fromS + (stepS ?? 0),
     firstDataS,
     lines: lines.map(toHistoryLine),
-    missing: members.flatMap(({ name, points, why }, index) => {
-      if (why !== undefined) return [`${name}: ${why}`]
+    missing: members.flatMap(({ name, points, error }, index) => {
+      if (error !== undefined) return [`${name}: ${error}`]
       const hasData = definitions.some(
         (definition) => summarizeSamples(combineSeries(definition, [inRange[index] ?? []]).samples) !== undefined,
       )
@@ -192,7 +192,7 @@ export class HistoryQueue {
   readonly #cache = new Map<string, CacheEntry>()
   #inFlight = 0
 
-  ask(watch: ClusterWatch, query: ProxmoxQuery, monoMs: number): Promise<HistoryPointsResult> {
+  query(watch: ClusterWatch, query: ProxmoxQuery, monoMs: number): Promise<HistoryPointsResult> {
     const key = [watch.cluster, query.target, query.timeframe, query.cf].join('\n')
     const cachedEntry = this.#cache.get(key)
     // A configuration reload replaces the cluster poller with a new object, which invalidates the cache entry.

@@ -30,11 +30,11 @@ export function createViewContext(daemon: Daemon): ViewContext {
     now,
     outlets,
     outletsByHost: Map.groupBy(outlets, ({ host }) => host),
-    stats: new Map(daemon.probeStats().map((stat) => [probeStatKey(stat.of, stat.target, stat.channel), stat])),
+    stats: new Map(daemon.probeStats().map((stat) => [probeStatKey(stat.targetKind, stat.target, stat.channel), stat])),
   }
 }
 
-export function probeStatKey(targetKind: ProbeStats['of'], target: string, probe: string): string {
+export function probeStatKey(targetKind: ProbeStats['targetKind'], target: string, probe: string): string {
   return `${targetKind}\n${target}\n${probe}`
 }
 

@@ -23,10 +23,10 @@ export function buildStatusView(daemon: Daemon, recentEvents: readonly StoredEve
   )
   const problems = listProblemViews(daemon)
   return {
-    version: daemon.about.version,
+    version: daemon.info.version,
     at: toIsoTimestamp(now.wallMs),
-    started: toPastTime(daemon.about.startedAt, now),
-    configuration: daemon.about.configuration,
+    started: toPastTime(daemon.info.startedAt, now),
+    configuration: daemon.info.configuration,
     mode: getEffectiveMode(state),
     dryRunForced: state.meta.meta?.forcedDryRun,
     round: {
@@ -63,11 +63,11 @@ function listReferenceViews(context: ViewContext): Status['references'] {
     return {
       name,
       address,
-      answers: completedProbes.length === 0 ? null : completedProbes.some(({ last }) => last?.says === 'life'),
+      answers: completedProbes.length === 0 ? null : completedProbes.some(({ last }) => last?.outcome === 'life'),
       probes: probeResults.map(({ probe, last }) => ({
         name: probe,
         proves: 'none' as const,
-        says: last?.says,
+        says: last?.outcome,
         detail: last?.detail,
         asked: mapDefined(last?.at, (at) => toPastTime(at, context.now)),
         durationMs: last?.durationMs,
@@ -84,7 +84,7 @@ export function buildHealthView(daemon: Daemon): Health {
     reasons: [...reasons],
     lastRound: mapDefined(lastRoundAt, (at) => toPastTime(at, now)),
     storeWritable: isStoreWritable(daemon),
-    proved: mapDefined(daemon.proof?.(), (proof) => ({ healthy: proof.well, reasons: [...proof.reasons] })),
+    proved: mapDefined(daemon.checkHealth?.(), (proof) => ({ healthy: proof.isHealthy, reasons: [...proof.reasons] })),
     alerting: tryAlertingSummary(daemon),
   }
 }

@@ -63,7 +63,7 @@ function toUpsOutageView(outage: PowerOutage, now: Instant, upcoming: readonly U
       name,
       postponedTo: mapDefined(
         postponed.find(({ index }) => index === at),
-        ({ inMs }) => toFutureTime(addMs(now, inMs), now),
+        ({ dueInMs }) => toFutureTime(addMs(now, dueInMs), now),
       ),
       begun: mapDefined(begunAt, (at) => toPastTime(at, now)),
       why,

@@ -123,10 +123,10 @@ function resettableConnectionOptions(
   return { defaultPort, createConnection }
 }
 
-function toHttpFailure({ cause, detail, sent }: ExchangeError, timeoutMs: number, maxBytes: number): HttpFailure {
-  if (cause === 'aborted') return httpFailure('aborted', 'the request was cancelled', sent)
+function toHttpFailure({ cause, detail, wasSent }: ExchangeError, timeoutMs: number, maxBytes: number): HttpFailure {
+  if (cause === 'aborted') return httpFailure('aborted', 'the request was cancelled', wasSent)
   if (cause === 'timeout')
-    return httpFailure('timeout', `no complete response within ${formatDurationText(timeoutMs)}`, sent)
+    return httpFailure('timeout', `no complete response within ${formatDurationText(timeoutMs)}`, wasSent)
   if (cause === 'late') return httpFailure('timeout', 'the request could not be sent in time', false)
   if (cause === 'invalid') return httpFailure('unreachable', `the request could not be created (${detail})`, false)
   if (cause === 'untrusted') return httpFailure('tls', detail, false)
@@ -137,7 +137,7 @@ function toHttpFailure({ cause, detail, sent }: ExchangeError, timeoutMs: number
   }
   if (detail.startsWith('HPE_'))
     return httpFailure('malformed-answer', `the response is not valid HTTP (${detail})`, true)
-  const mayHaveArrived = (sent || cause === 'truncated') && !CONNECT_ERROR_CODES.has(detail)
+  const mayHaveArrived = (wasSent || cause === 'truncated') && !CONNECT_ERROR_CODES.has(detail)
   return httpFailure('unreachable', `the connection failed (${detail})`, mayHaveArrived)
 }
 

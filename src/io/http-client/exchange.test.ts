@@ -28,10 +28,10 @@ const nextTurn = () => new Promise((resolve) => setImmediate(resolve))
 
 test('a connection is reused after a success, and only a reused connection counts as stale', async () => {
   const { seen, get } = await keptAlive()
-  expect(await get('/reset')).toMatchObject({ cause: 'connection', sent: true, stale: false })
+  expect(await get('/reset')).toMatchObject({ cause: 'connection', wasSent: true, isStaleConnection: false })
   expect(await get('/')).toMatchObject({ text: 'ok' })
   await nextTurn()
-  expect(await get('/reset')).toMatchObject({ cause: 'connection', sent: true, stale: true })
+  expect(await get('/reset')).toMatchObject({ cause: 'connection', wasSent: true, isStaleConnection: true })
   expect(seen.connections).toBe(2)
 })
 

@@ -39,11 +39,11 @@ export type ExchangeError = {
   readonly cause: 'invalid' | 'connection' | 'untrusted' | 'late' | 'timeout' | 'aborted' | 'truncated' | 'too-large'
   /** Node's error code, such as `ECONNRESET`, or the reason why the certificate was rejected. Otherwise it is empty. */
   readonly detail: string
-  readonly sent: boolean
+  readonly wasSent: boolean
   /**
    * Whether the server had already closed the reused connection, in which case the request may succeed on a new one.
    */
-  readonly stale: boolean
+  readonly isStaleConnection: boolean
   readonly wireBytes: number
 }
 
@@ -58,7 +58,7 @@ export function exchange(
   const { signal, timeoutMs, pin, canSend, maxBytes, tailBytes = Number.POSITIVE_INFINITY } = options
   const { promise, resolve } = Promise.withResolvers<ExchangeResponse | ExchangeError>()
   let outgoing: ClientRequest | undefined
-  let sent = false
+  let wasSent = false
   let finished = false
   let wireBytes = 0
   const finish = (result: ExchangeResponse | ExchangeError) => {
@@ -68,14 +68,14 @@ export function exchange(
     // The cleanup is deferred because it must not run inside Node's own event handler. Resetting the socket beneath TLS
     // closes it immediately, Node 24 then frees its HTTP parser twice, and a later call crashes the process.
     queueMicrotask(() => {
-      if (!result.ok && sent) options.onAbandon?.()
+      if (!result.ok && wasSent) options.onAbandon?.()
       // This leaves a kept-alive connection open if it has already returned to its agent.
       outgoing?.destroy()
     })
     resolve(result)
   }
-  const fail = (cause: ExchangeError['cause'], detail = '', stale = false) =>
-    finish({ ok: false, cause, detail, sent, stale, wireBytes })
+  const fail = (cause: ExchangeError['cause'], detail = '', isStaleConnection = false) =>
+    finish({ ok: false, cause, detail, wasSent, isStaleConnection, wireBytes })
   const abort = () => fail('aborted')
   const timer = timeoutMs === undefined ? undefined : setTimeout(() => fail('timeout'), timeoutMs)
 
@@ -110,14 +110,14 @@ export function exchange(
     const send = () => {
       if (finished) return
       if (canSend?.() === false) return fail('late')
-      sent = true
+      wasSent = true
       request.end(options.body)
     }
     if (pin === undefined && canSend === undefined) return send()
     request.on('socket', (socket) => {
       if (request.reusedSocket) return send()
       socket.once(request.protocol === 'https:' ? 'secureConnect' : 'connect', () => {
-        const certificateError = pin?.refusal(socket as TLSSocket)
+        const certificateError = pin?.getRejectionReason(socket as TLSSocket)
         if (certificateError === undefined) send()
         else fail('untrusted', certificateError)
       })

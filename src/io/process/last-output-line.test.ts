@@ -3,7 +3,7 @@ import { lastOutputLine, redactSecretEncodings } from './last-output-line.ts'
 import type { ChildOutcome } from './run-child.ts'
 
 const said = (stdout: string, stderr: string, more: Partial<ChildOutcome> = {}): ChildOutcome => ({
-  end: { kind: 'exited', exitCode: 1 },
+  termination: { kind: 'exited', exitCode: 1 },
   stdout,
   stderr,
   durationMs: 1,

@@ -37,7 +37,7 @@ describe('a program that ends by itself', () => {
   test('runChild returns the output and the exit code', async () => {
     const outcome = await sh('echo out; echo err >&2; exit 3')
     expect(outcome).toMatchObject({
-      end: { kind: 'exited', exitCode: 3 },
+      termination: { kind: 'exited', exitCode: 3 },
       stdout: 'out\n',
       stderr: 'err\n',
       timedOut: false,
@@ -53,7 +53,7 @@ describe('a program that ends by itself', () => {
   })
 
   test('a child gets an empty input by default', async () => {
-    expect((await runChild({ command: 'cat', args: [], timeoutMs: 20_000 })).end).toEqual({
+    expect((await runChild({ command: 'cat', args: [], timeoutMs: 20_000 })).termination).toEqual({
       kind: 'exited',
       exitCode: 0,
     })
@@ -61,11 +61,11 @@ describe('a program that ends by itself', () => {
 
   test('a child may leave its input unread', async () => {
     const outcome = await sh('exec 0<&-; echo done', { stdin: 'x'.repeat(2_000_000) })
-    expect(outcome).toMatchObject({ end: { kind: 'exited', exitCode: 0 }, stdout: 'done\n' })
+    expect(outcome).toMatchObject({ termination: { kind: 'exited', exitCode: 0 }, stdout: 'done\n' })
   })
 
   test('a child that is killed externally is reported with the signal', async () => {
-    expect((await sh('kill -9 $$')).end).toEqual({ kind: 'signalled', signal: 'SIGKILL' })
+    expect((await sh('kill -9 $$')).termination).toEqual({ kind: 'signalled', signal: 'SIGKILL' })
   })
 
   test('a character that is split across chunks stays intact', async () => {
@@ -91,7 +91,7 @@ describe('a program that ends by itself', () => {
 
   test('excess output is discarded without blocking the child', async () => {
     const outcome = await sh('head -c 3000000 /dev/zero; echo end >&2', { maxOutputBytes: 1000 })
-    expect(outcome).toMatchObject({ end: { kind: 'exited', exitCode: 0 }, truncated: true, stderr: 'end\n' })
+    expect(outcome).toMatchObject({ termination: { kind: 'exited', exitCode: 0 }, truncated: true, stderr: 'end\n' })
     expect(outcome.stdout.length).toBe(1000)
   })
 })
@@ -99,7 +99,7 @@ describe('a program that ends by itself', () => {
 describe('a program that cannot be started', () => {
   test('a missing program is reported as not started', async () => {
     const outcome = await runChild({ command: 'no-such-program', args: [], timeoutMs: 1000, stdin: 'x' })
-    expect(outcome.end).toEqual({
+    expect(outcome.termination).toEqual({
       kind: 'not-started',
       code: 'ENOENT',
       sentence: 'no-such-program is not installed or not in the PATH',
@@ -108,7 +108,7 @@ describe('a program that cannot be started', () => {
 
   test('a program is looked up in the PATH of the child', async () => {
     const outcome = await runChild({ command: 'cat', args: [], timeoutMs: 1000, env: { PATH: dir } })
-    expect(outcome.end).toMatchObject({ kind: 'not-started', code: 'ENOENT' })
+    expect(outcome.termination).toMatchObject({ kind: 'not-started', code: 'ENOENT' })
   })
 
   test('a missing program is reported as missing even if a PATH directory is inaccessible', async (context) => {
@@ -117,24 +117,24 @@ describe('a program that cannot be started', () => {
     mkdirSync(closed, { mode: 0o000 })
     const outcome = await runChild({ command: 'cat', args: [], timeoutMs: 1000, env: { PATH: `${closed}:${dir}` } })
     chmodSync(closed, 0o700)
-    expect(outcome.end).toMatchObject({ kind: 'not-started', code: 'ENOENT' })
+    expect(outcome.termination).toMatchObject({ kind: 'not-started', code: 'ENOENT' })
   })
 
   test('a non-executable program is reported as not started', async () => {
     const path = join(dir, 'plain')
     writeFileSync(path, '#!/bin/sh\n', { mode: 0o644 })
     const outcome = await runChild({ command: path, args: [], timeoutMs: 1000 })
-    expect(outcome.end).toMatchObject({ kind: 'not-started', code: 'EACCES' })
+    expect(outcome.termination).toMatchObject({ kind: 'not-started', code: 'EACCES' })
   })
 
   test('a program with overlong arguments is reported as not started', async () => {
     const outcome = await runChild({ command: 'echo', args: ['x'.repeat(4_000_000)], timeoutMs: 1000 })
-    expect(outcome.end).toMatchObject({ kind: 'not-started', code: 'E2BIG' })
+    expect(outcome.termination).toMatchObject({ kind: 'not-started', code: 'E2BIG' })
   })
 
   test('a program is not started if the signal has already aborted', async () => {
     const outcome = await sh(`touch ${dir}/ran`, { signal: AbortSignal.abort() })
-    expect(outcome).toMatchObject({ end: { kind: 'not-started', code: 'ABORTED' }, aborted: true })
+    expect(outcome).toMatchObject({ termination: { kind: 'not-started', code: 'ABORTED' }, aborted: true })
     expect(existsSync(join(dir, 'ran'))).toBe(false)
   })
 })
@@ -143,7 +143,7 @@ describe('a program that hangs', () => {
   test('a hanging program is killed at its timeout, and its output is kept', async () => {
     const outcome = await sh('echo early; sleep 600', { timeoutMs: 300 })
     expect(outcome).toMatchObject({
-      end: { kind: 'signalled', signal: 'SIGTERM' },
+      termination: { kind: 'signalled', signal: 'SIGTERM' },
       stdout: 'early\n',
       timedOut: true,
       aborted: false,
@@ -161,7 +161,7 @@ describe('a program that hangs', () => {
 
   test('a program that ignores SIGTERM gets SIGKILL', async () => {
     const outcome = await sh("trap '' TERM; while :; do sleep 0.05; done", { timeoutMs: 200, killGraceMs: 100 })
-    expect(outcome).toMatchObject({ end: { kind: 'signalled', signal: 'SIGKILL' }, timedOut: true })
+    expect(outcome).toMatchObject({ termination: { kind: 'signalled', signal: 'SIGKILL' }, timedOut: true })
   })
 
   test('the children of a hanging program are killed too, even if they ignore SIGTERM', async () => {
@@ -173,7 +173,7 @@ describe('a program that hangs', () => {
 
   test('a background child that holds the output pipe does not delay the result', async () => {
     const outcome = await sh(`sleep 600 & echo $! > ${dir}/pid; echo said; exit 0`)
-    expect(outcome).toMatchObject({ end: { kind: 'exited', exitCode: 0 }, stdout: 'said\n', timedOut: false })
+    expect(outcome).toMatchObject({ termination: { kind: 'exited', exitCode: 0 }, stdout: 'said\n', timedOut: false })
     await gone(await contentOf(join(dir, 'pid')))
   })
 })

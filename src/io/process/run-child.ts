@@ -34,7 +34,7 @@ export type ChildTermination =
   | { readonly kind: 'unkillable' }
 
 export type ChildOutcome = {
-  readonly end: ChildTermination
+  readonly termination: ChildTermination
   readonly stdout: string
   readonly stderr: string
   readonly durationMs: number
@@ -97,7 +97,7 @@ function supervise(
   let exit: ChildTermination | undefined
 
   const schedule = (ms: number, callback: () => void) => timers.add(setTimeout(callback, ms))
-  const finish = (end: ChildTermination) => {
+  const finish = (termination: ChildTermination) => {
     for (const timer of timers) clearTimeout(timer)
     request.signal?.removeEventListener('abort', onAbort)
     child.removeAllListeners()
@@ -106,7 +106,7 @@ function supervise(
     for (const stream of [child.stdin, child.stdout, child.stderr]) stream?.destroy()
     child.unref()
     resolve({
-      end,
+      termination,
       stdout: stdout.text(),
       stderr: stderr.text(),
       durationMs: performance.now() - startedMs,
@@ -128,7 +128,7 @@ function supervise(
 
   child.on('error', (error) => {
     // This event also fires if a signal could not be sent. Only a child without a pid was never started.
-    if (child.pid === undefined) finish(notStartedOutcome(request, errorCode(error), startedMs).end)
+    if (child.pid === undefined) finish(notStartedOutcome(request, errorCode(error), startedMs).termination)
   })
   child.on('exit', (exitCode, signal) => {
     exit = signal === null ? { kind: 'exited', exitCode: exitCode ?? 0 } : { kind: 'signalled', signal }
@@ -168,7 +168,7 @@ function signalGroup(child: ChildProcess, signal: NodeJS.Signals): void {
 function notStartedOutcome(request: ChildRequest, originalCode: string, startedMs: number): ChildOutcome {
   const code = originalCode === 'EACCES' && isMissingFromPath(request) ? 'ENOENT' : originalCode
   return {
-    end: { kind: 'not-started', code, sentence: notStartedMessage(request.command, code) },
+    termination: { kind: 'not-started', code, sentence: notStartedMessage(request.command, code) },
     stdout: '',
     stderr: '',
     durationMs: performance.now() - startedMs,

@@ -15,8 +15,8 @@ export function runInSubprocess<Answer>(
   program: URL,
   request: object,
   limits: SubprocessLimits,
-): Promise<Result<{ answer: Answer }>> {
-  const { promise, resolve } = Promise.withResolvers<Result<{ answer: Answer }>>()
+): Promise<Result<{ response: Answer }>> {
+  const { promise, resolve } = Promise.withResolvers<Result<{ response: Answer }>>()
   const fail = (sentence: string) => resolve({ ok: false, sentence })
   const child = fork(program, {
     execArgv: ['--disable-warning=ExperimentalWarning', `--max-old-space-size=${limits.heapMib}`],
@@ -26,7 +26,7 @@ export function runInSubprocess<Answer>(
     killSignal: 'SIGKILL',
   })
   const timer = setTimeout(() => fail(`took longer than ${formatDurationText(limits.timeoutMs)}`), limits.timeoutMs)
-  child.on('message', (answer) => resolve({ ok: true, answer: answer as Answer }))
+  child.on('message', (answer) => resolve({ ok: true, response: answer as Answer }))
   child.on('error', ({ message }) => fail(`could not be run (${message})`))
   child.on('close', () => fail(`failed or used more than ${limits.heapMib} MiB of memory`))
   child.on('spawn', () => child.send(request))

@@ -29,12 +29,12 @@ export const tlsSchema = () =>
 export type TlsSettings = z.output<ReturnType<typeof tlsSchema>>
 
 /**
- * A certificate policy. Pass `context` to `tls.connect` with `rejectUnauthorized: false`, and call `refusal` after the
+ * A certificate policy. Pass `context` to `tls.connect` with `rejectUnauthorized: false`, and call `getRejectionReason` after the
  * handshake and before sending anything. It returns the reason if the certificate must be rejected.
  */
 export type Pin = {
   readonly context: SecureContext
-  refusal(socket: TLSSocket): string | undefined
+  getRejectionReason(socket: TLSSocket): string | undefined
 }
 
 export type LoadPinResult = Result<{ pin: Pin }>
@@ -54,13 +54,14 @@ export function loadPin(settings: TlsSettings): LoadPinResult {
   if ('ca' in settings) return loadCa(settings.ca)
   // The list of authorities is empty, because the system's hundred or more would use memory and are not needed here.
   contextWithoutCa ??= createContextWithCa([])
-  if (!('fingerprint' in settings)) return { ok: true, pin: { context: contextWithoutCa, refusal: () => undefined } }
+  if (!('fingerprint' in settings))
+    return { ok: true, pin: { context: contextWithoutCa, getRejectionReason: () => undefined } }
   const expected = normalizeFingerprint(settings.fingerprint)
   return {
     ok: true,
     pin: {
       context: contextWithoutCa,
-      refusal: (socket) => {
+      getRejectionReason: (socket) => {
         const actual = socket.getPeerX509Certificate()?.fingerprint256
         if (actual === undefined) return 'the server presented no certificate, but a fingerprint is pinned'
         return normalizeFingerprint(actual) === expected
@@ -87,7 +88,7 @@ function loadCa(path: string): LoadPinResult {
     return { ok: false, sentence: `the CA file ${path} does not begin with a PEM certificate` }
   }
   const context = createContextWithCa(pem)
-  return { ok: true, pin: { context, refusal: caVerificationError } }
+  return { ok: true, pin: { context, getRejectionReason: caVerificationError } }
 }
 
 /** Loads `node:tls` lazily, because every configuration needs the schema in this file but not every one uses TLS. */

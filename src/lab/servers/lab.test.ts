@@ -62,7 +62,7 @@ test('lab hosts respond like Proxmox hosts, with a certificate that can be verif
 
 test('a hung host responds on no port until it is healed, while other hosts keep responding', async () => {
   const lab = await start()
-  expect(await lab.act({ kind: 'hang', host: 'pve1' })).toMatchObject({ ok: true })
+  expect(await lab.applyAction({ kind: 'hang', host: 'pve1' })).toMatchObject({ ok: true })
   const heard = await Promise.all([
     ask('https', hostOf(lab)),
     ask('banner', hostOf(lab)),
@@ -73,13 +73,13 @@ test('a hung host responds on no port until it is healed, while other hosts keep
   expect(heard.slice(0, 3)).toEqual(['silent', 'silent', 'silent'])
   expect(heard[3]).toBe(SSH_BANNER)
   expect(heard[4]).toMatch(/^HTTP/)
-  await lab.act({ kind: 'heal', host: 'pve1' })
+  await lab.applyAction({ kind: 'heal', host: 'pve1' })
   expect(await ask('banner', hostOf(lab))).toBe(SSH_BANNER)
 })
 
 test('a wedged host accepts connections but sends nothing', async () => {
   const lab = await start()
-  await lab.act({ kind: 'wedge', host: 'pve1' })
+  await lab.applyAction({ kind: 'wedge', host: 'pve1' })
   expect(await ask('banner', hostOf(lab))).toBe('accepted')
   expect(await ask('https', hostOf(lab))).toBe('accepted')
 })
@@ -96,7 +96,7 @@ test('an open keep-alive connection gets no more responses once its host hangs',
   socket.on('error', () => {})
   socket.write('GET / HTTP/1.1\r\nHost: x\r\n\r\n')
   await expect.poll(() => heard).toContain('pve1')
-  await lab.act({ kind: 'hang', host: 'pve1' })
+  await lab.applyAction({ kind: 'hang', host: 'pve1' })
   heard = ''
   socket.write('GET / HTTP/1.1\r\nHost: x\r\n\r\n')
   await setTimeout(200)
@@ -111,40 +111,40 @@ test('a cut network, an isolated watchdog and a failed gateway all cause timeout
     return ask('banner', { ...hostOf(lab), address, bannerPort: port })
   }
   expect(await gateway()).toBe('accepted')
-  await lab.act({ kind: 'gateway-down' })
-  await lab.act({ kind: 'cut-net', host: 'pve2' })
+  await lab.applyAction({ kind: 'gateway-down' })
+  await lab.applyAction({ kind: 'cut-net', host: 'pve2' })
   expect(await Promise.all([gateway(), ask('banner', hostOf(lab, 'pve2'))])).toEqual(['silent', 'silent'])
   expect(await ask('banner', hostOf(lab))).toBe(SSH_BANNER)
-  await lab.act({ kind: 'gateway-up' })
+  await lab.applyAction({ kind: 'gateway-up' })
   expect(await gateway()).toBe('accepted')
-  await lab.act({ kind: 'isolate-watcher' })
+  await lab.applyAction({ kind: 'isolate-watcher' })
   expect(await Promise.all([gateway(), ask('banner', hostOf(lab)), ask('https', hostOf(lab, 'pve3'))])).toEqual([
     'silent',
     'silent',
     'silent',
   ])
-  await lab.act({ kind: 'rejoin-watcher' })
+  await lab.applyAction({ kind: 'rejoin-watcher' })
   expect(await ask('banner', hostOf(lab, 'pve3'))).toBe(SSH_BANNER)
   expect(await ask('banner', hostOf(lab, 'pve2'))).toBe('silent')
 })
 
 test('a host boots in lab time, which runs faster than real time', async () => {
   const lab = await start({ timeScale: 500 })
-  await lab.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: false })
+  await lab.applyAction({ kind: 'person-switches', strip: 'strip', outlet: 0, on: false })
   expect(await ask('banner', hostOf(lab))).toBe('silent')
-  await lab.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: true })
+  await lab.applyAction({ kind: 'person-switches', strip: 'strip', outlet: 0, on: true })
   expect(hostOf(lab).state).toBe('booting')
-  expect(await lab.until((state) => state.hosts[0]!.state === 'up', 5000)).toBe(true)
-  await lab.settled()
+  expect(await lab.waitUntil((state) => state.hosts[0]!.state === 'up', 5000)).toBe(true)
+  await lab.waitUntilSynced()
   expect(await ask('banner', hostOf(lab))).toBe(SSH_BANNER)
   expect(lab.state().cuts).toMatchObject([{ host: 'pve1', by: 'person', byOutlet: 'strip/0', previousHostState: 'up' }])
 })
 
 test('the lab reports an impossible action, and `until` times out', async () => {
   const lab = await start()
-  expect(await lab.act({ kind: 'hang', host: 'pve9' })).toMatchObject({ ok: false, code: 'no-such-host' })
-  expect(await lab.until(() => false, 20)).toBe(false)
-  const waiting = lab.until(() => false, 60_000)
+  expect(await lab.applyAction({ kind: 'hang', host: 'pve9' })).toMatchObject({ ok: false, code: 'no-such-host' })
+  expect(await lab.waitUntil(() => false, 20)).toBe(false)
+  const waiting = lab.waitUntil(() => false, 60_000)
   await lab.stop()
   expect(await waiting).toBe(false)
   expect(() => lab.strip('other')).toThrow(RangeError)
@@ -176,8 +176,8 @@ test('if a strip cannot start, the lab stops the servers that had started', asyn
 test('stopping the lab closes all sockets and child processes, so its ports can be reused', async () => {
   const before = readdirSync('/proc/self/fd').length
   const lab = await start({ timeScale: 100 })
-  await lab.act({ kind: 'hang', host: 'pve1' })
-  await lab.act({ kind: 'isolate-watcher' })
+  await lab.applyAction({ kind: 'hang', host: 'pve1' })
+  await lab.applyAction({ kind: 'isolate-watcher' })
   const { hosts } = lab.state()
   await lab.stop()
   await lab.stop()

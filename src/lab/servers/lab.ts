@@ -56,11 +56,11 @@ export class Lab {
   catchUp(): void {
     if (this.#stopped) return
     const eventCount = advanceTo(this.world, Math.max(this.world.nowMs, this.#clock.nowMs()))
-    if (eventCount > 0) this.changed()
+    if (eventCount > 0) this.notifyChanged()
   }
 
   /** Updates the sockets and sets a timer for the next event. Call this after every change to the simulated world. */
-  changed(): void {
+  notifyChanged(): void {
     if (this.#stopped) return
     const socketSync = Promise.all([...this.#syncSockets()]).then(() => {})
     this.#pendingSync = Promise.all([
@@ -72,16 +72,16 @@ export class Lab {
   }
 
   /** Applies an action and resolves when the sockets reflect it. Throws `LabError` if they cannot be updated. */
-  async act(action: Action): Promise<LabActionResult> {
+  async applyAction(action: Action): Promise<LabActionResult> {
     this.catchUp()
     const result = applyLabAction(this.world, action)
-    if (result.ok) this.changed()
-    await this.settled()
+    if (result.ok) this.notifyChanged()
+    await this.waitUntilSynced()
     return result
   }
 
   /** Resolves when all sockets match the simulated world. */
-  async settled(): Promise<void> {
+  async waitUntilSynced(): Promise<void> {
     await this.#pendingSync
     const syncError = this.#syncErrors.shift()
     if (syncError !== undefined) throw syncError
@@ -117,7 +117,7 @@ export class Lab {
    * Resolves to true as soon as the condition holds, or to false if `realTimeoutMs` of real time passes or the lab stops
    * first. The condition is checked after each action, request and scheduled event, not continuously.
    */
-  async until(predicate: (state: LabState) => boolean, realTimeoutMs: number): Promise<boolean> {
+  async waitUntil(predicate: (state: LabState) => boolean, realTimeoutMs: number): Promise<boolean> {
     if (predicate(this.state())) return true
     return new Promise((resolve) => {
       const finish = (isMet: boolean) => {

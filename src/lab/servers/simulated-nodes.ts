@@ -14,7 +14,7 @@ import type { Lab } from './lab.ts'
 type SimulatedNode = {
   readonly cluster: string
   readonly node: ClusterNode
-  readonly inside: SimulatedPackageSystem
+  readonly packageSystem: SimulatedPackageSystem
   readonly mux: WatchdogMux
 }
 
@@ -35,16 +35,20 @@ export class SimulatedNodes implements NodeAccess {
       },
       // The action takes effect immediately. Errors can be ignored, because the lab already logs a warning if a socket
       // cannot be updated.
-      act: (action: Action) => void lab.act(action).catch(() => {}),
+      applyAction: (action: Action) => void lab.applyAction(action).catch(() => {}),
     }
     this.#nodes = lab.world.clusters.flatMap((cluster) =>
       cluster.nodes.map((node) => {
-        const inside = new SimulatedPackageSystem(labHandle, node)
-        Object.assign(inside, { runningKernel: node.runningKernel, installedKernel: node.runningKernel, packages: [] })
-        inside.servedStorages = cluster.storages
+        const packageSystem = new SimulatedPackageSystem(labHandle, node)
+        Object.assign(packageSystem, {
+          runningKernel: node.runningKernel,
+          installedKernel: node.runningKernel,
+          packages: [],
+        })
+        packageSystem.servedStorages = cluster.storages
           .filter(({ servedBy }) => servedBy === node.host.name)
           .map(({ name }) => name)
-        return { cluster: cluster.name, node, inside, mux: new WatchdogMux(labHandle, cluster, node) }
+        return { cluster: cluster.name, node, packageSystem, mux: new WatchdogMux(labHandle, cluster, node) }
       }),
     )
     this.publishUpdates()
@@ -54,21 +58,21 @@ export class SimulatedNodes implements NodeAccess {
   /** Makes a new kernel and a new security update available on every node. */
   publishUpdates(): { readonly ok: boolean; readonly sentence: string } {
     this.#syncNodes()
-    const busyNode = this.#nodes.find(({ inside }) => inside.dpkg !== undefined)
+    const busyNode = this.#nodes.find(({ packageSystem }) => packageSystem.dpkgRun !== undefined)
     if (busyNode !== undefined) {
       return { ok: false, sentence: `${busyNode.node.name} is installing updates. Try again when it has finished.` }
     }
     this.#releaseCount += 1
     const kernel = `6.14.11-${4 + this.#releaseCount}`
-    for (const { inside } of this.#nodes) {
-      const ssl = inside.versions[SECURITY_UPDATE_PACKAGE]
-      const installedSsl = inside.packages.includes(SECURITY_UPDATE_PACKAGE) ? ssl?.from : ssl?.to
-      inside.versions = {
-        [KERNEL_PACKAGE]: { from: inside.installedKernel.replace(/-pve$/, ''), to: kernel },
+    for (const { packageSystem } of this.#nodes) {
+      const ssl = packageSystem.versions[SECURITY_UPDATE_PACKAGE]
+      const installedSsl = packageSystem.packages.includes(SECURITY_UPDATE_PACKAGE) ? ssl?.from : ssl?.to
+      packageSystem.versions = {
+        [KERNEL_PACKAGE]: { from: packageSystem.installedKernel.replace(/-pve$/, ''), to: kernel },
         [SECURITY_UPDATE_PACKAGE]: { from: installedSsl ?? '3.5.1-1', to: `3.5.1-1+deb13u${this.#releaseCount}` },
       }
-      inside.offeredKernel = `${kernel}-pve`
-      inside.packages = [KERNEL_PACKAGE, SECURITY_UPDATE_PACKAGE]
+      packageSystem.offeredKernel = `${kernel}-pve`
+      packageSystem.packages = [KERNEL_PACKAGE, SECURITY_UPDATE_PACKAGE]
     }
     this.#syncNodes()
     return { ok: true, sentence: `kernel ${kernel}-pve and a security update are pending on every node` }
@@ -77,18 +81,20 @@ export class SimulatedNodes implements NodeAccess {
   updater(cluster: string): WritableUpdater {
     return {
       cluster,
-      inspect: async (node, unit) => this.#runOnNode(cluster, node, ({ inside }) => inside.inspect(unit)),
-      check: async (node, securityOnly) => this.#runOnNode(cluster, node, ({ inside }) => inside.check(securityOnly)),
-      act: async (node, action) => this.#runOnNode(cluster, node, ({ inside }) => inside.act(action)),
+      inspect: async (node, unit) => this.#runOnNode(cluster, node, ({ packageSystem }) => packageSystem.inspect(unit)),
+      check: async (node, securityOnly) =>
+        this.#runOnNode(cluster, node, ({ packageSystem }) => packageSystem.check(securityOnly)),
+      runAction: async (node, action) =>
+        this.#runOnNode(cluster, node, ({ packageSystem }) => packageSystem.runAction(action)),
     }
   }
 
   shell(cluster: string): WritableShell {
     return {
       cluster,
-      reaches: (node) => this.#findNode(cluster, node) !== undefined,
-      inspect: async (node) => this.#runOnNode(cluster, node, ({ mux }) => ({ ok: true, facts: mux.facts() })),
-      act: async (node, act) => this.#runOnNode(cluster, node, ({ mux }) => mux.act(act)),
+      hasAccess: (node) => this.#findNode(cluster, node) !== undefined,
+      inspect: async (node) => this.#runOnNode(cluster, node, ({ mux }) => ({ ok: true, facts: mux.getFacts() })),
+      runCommand: async (node, act) => this.#runOnNode(cluster, node, ({ mux }) => mux.runCommand(act)),
     }
   }
 
@@ -119,13 +125,13 @@ export class SimulatedNodes implements NodeAccess {
    * packages and kernels.
    */
   #syncNodes(): void {
-    for (const { node, inside } of this.#nodes) {
-      inside.follow()
-      node.updates = Object.entries(inside.versions)
-        .filter(([name]) => inside.packages.includes(name))
+    for (const { node, packageSystem } of this.#nodes) {
+      packageSystem.follow()
+      node.updates = Object.entries(packageSystem.versions)
+        .filter(([name]) => packageSystem.packages.includes(name))
         .map(([name, versions]) => ({ package: name, ...versions }))
-      node.runningKernel = inside.runningKernel
-      node.newestKernel = inside.installedKernel
+      node.runningKernel = packageSystem.runningKernel
+      node.newestKernel = packageSystem.installedKernel
     }
   }
 }

@@ -27,10 +27,10 @@ export async function startLab(options: LabOptions): Promise<Lab> {
   const ports = { ...DEFAULT_LAB_PORTS, ...options.ports }
   // Each cluster node uses the address of its host.
   for (const { nodes } of world.clusters) for (const node of nodes) node.address = requireAddress(addresses, node.name)
-  const opened: { stop(): Promise<void> }[] = []
+  const startedServers: { stop(): Promise<void> }[] = []
   try {
     const gateway = await openGateway(requireAddress(addresses, 'gateway'), ports.gateway)
-    opened.push(gateway)
+    startedServers.push(gateway)
     const hosts = new Map<string, HostServer>()
     const strips = new Map<string, StripServer>()
     const switches = new Map<string, SwitchServer>()
@@ -39,11 +39,11 @@ export async function startLab(options: LabOptions): Promise<Lab> {
     const wallClock = new NodeWallClock(wallStartMs(), world.nowMs, wallScale)
     const pve = createProxmoxApi(options, world, wallClock, () => lab)
     const pbs = await openBackupServer(addresses.pbs, options.backupServerPort, wallClock, () => lab)
-    if (pbs !== undefined) opened.push(pbs)
+    if (pbs !== undefined) startedServers.push(pbs)
     const upsd = await openUpsd(world, addresses, ports.upsd, () => lab)
-    if (upsd !== undefined) opened.push(upsd)
+    if (upsd !== undefined) startedServers.push(upsd)
     const lab: Lab = new Lab(world, clock, { hosts, strips, switches, gateway, pve, upsd, pbs })
-    opened.push(lab)
+    startedServers.push(lab)
     for (const { name } of world.hosts) {
       const serveApi: ApiRequestHandler = (request, response, isResponding) =>
         pve.serve(name, request, response, isResponding)
@@ -51,12 +51,12 @@ export async function startLab(options: LabOptions): Promise<Lab> {
       const address = requireAddress(addresses, name)
       hosts.set(name, await serveHost(name, address, ports, isNode ? serveApi : undefined, pve.getCertificate(name)))
     }
-    await openStrips({ world, addresses, ports, options, realMs, lab, strips, switches, opened })
-    lab.changed()
-    await lab.settled()
+    await openStrips({ world, addresses, ports, options, realMs, lab, strips, switches, startedServers })
+    lab.notifyChanged()
+    await lab.waitUntilSynced()
     return lab
   } catch (error) {
-    await Promise.all(opened.map((server) => server.stop()))
+    await Promise.all(startedServers.map((server) => server.stop()))
     throw error
   }
 }
@@ -72,7 +72,7 @@ async function openUpsd(
   lab: () => Lab,
 ): Promise<UpsdServer | undefined> {
   if (world.upses.length === 0) return undefined
-  const deps = { world, catchUp: () => lab().catchUp(), changed: () => lab().changed() }
+  const deps = { world, catchUp: () => lab().catchUp(), onChange: () => lab().notifyChanged() }
   return UpsdServer.open(requireAddress(addresses, 'upsd'), port, deps)
 }
 
@@ -83,7 +83,7 @@ async function openUpsd(
 function createProxmoxApi(options: LabOptions, world: World, wallClock: NodeWallClock, lab: () => Lab): PveApi {
   const proxmoxOptions = options.proxmox ?? {}
   return new PveApi(
-    { world, wall: wallClock, catchUp: () => lab().catchUp(), changed: () => lab().changed() },
+    { world, wallClock, catchUp: () => lab().catchUp(), onWorldChange: () => lab().notifyChanged() },
     proxmoxOptions,
   )
 }
@@ -97,7 +97,7 @@ type OpenStripsOptions = {
   readonly lab: Lab
   readonly strips: Map<string, StripServer>
   readonly switches: Map<string, SwitchServer>
-  readonly opened: { stop(): Promise<void> }[]
+  readonly startedServers: { stop(): Promise<void> }[]
 }
 
 async function openStrips(setup: OpenStripsOptions): Promise<void> {
@@ -108,7 +108,7 @@ async function openStrips(setup: OpenStripsOptions): Promise<void> {
     realMs,
     randomBytes: (count) => Buffer.from(Array.from({ length: count }, () => Math.floor(random() * 256))),
     catchUp: () => lab.catchUp(),
-    changed: () => lab.changed(),
+    onChange: () => lab.notifyChanged(),
   }
   for (const strip of world.strips) {
     const address = requireAddress(setup.addresses, strip.name)
@@ -124,7 +124,7 @@ async function openStrips(setup: OpenStripsOptions): Promise<void> {
       transport,
       credentials,
     })
-    setup.opened.push(server)
+    setup.startedServers.push(server)
     setup.strips.set(strip.name, server)
   }
 }

@@ -26,9 +26,9 @@ export function actOnHost(world: World, host: Host, action: HostAction): LabActi
     case 'hold-power-button':
       return holdPowerButton(world, host)
     case 'break-boot':
-      host.failingBoots = action.boots
+      host.failingBoots = action.bootCount
       return actionSucceeded(
-        `the next ${action.boots === 1 ? 'boot' : `${action.boots} boots`} of ${host.name} will hang`,
+        `the next ${action.bootCount === 1 ? 'boot' : `${action.bootCount} boots`} of ${host.name} will hang`,
       )
     case 'set-boot-time':
       host.kernelBootMs = Math.round((action.bootMs * host.kernelBootMs) / host.bootMs)

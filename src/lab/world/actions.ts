@@ -19,8 +19,8 @@ type HostActionVariants =
   | { readonly kind: 'press-power-button'; readonly host: string }
   /** Holds the power button for five seconds, which forces the host into standby without a shutdown. */
   | { readonly kind: 'hold-power-button'; readonly host: string }
-  /** Makes the host hang during each of its next `boots` boots. */
-  | { readonly kind: 'break-boot'; readonly host: string; readonly boots: number }
+  /** Makes the host hang during each of its next `bootCount` boots. */
+  | { readonly kind: 'break-boot'; readonly host: string; readonly bootCount: number }
   | { readonly kind: 'set-boot-time'; readonly host: string; readonly bootMs: number }
   /** Sets the watts that the running host draws in addition to its idle power. */
   | { readonly kind: 'set-load'; readonly host: string; readonly watts: number; readonly forMs?: number }

@@ -18,7 +18,7 @@ export function advanceTo(world: World, nowMs: number): number {
     if (next === undefined || next.atMs > nowMs) break
     world.queue.shift()
     world.nowMs = next.atMs
-    runEvent(world, next.due)
+    runEvent(world, next.event)
     eventCount += 1
   }
   world.nowMs = nowMs
@@ -28,7 +28,7 @@ export function advanceTo(world: World, nowMs: number): number {
 function runEvent(world: World, event: ScheduledEvent): void {
   switch (event.kind) {
     case 'relay-lands':
-      setRelay(world, event.outlet, event.on, event.by)
+      setRelay(world, event.outlet, event.on, event.cause)
       break
     case 'timer-fires':
       fireTimer(world, event.outlet, event.timer)
@@ -38,7 +38,7 @@ function runEvent(world: World, event: ScheduledEvent): void {
       updateHostMeters(world, event.host)
       break
     case 'strip-started':
-      if (event.strip.boots === event.boots) event.strip.rebooting = false
+      if (event.strip.bootCount === event.bootCount) event.strip.rebooting = false
       break
     case 'battery-empty':
       if (event.ups.epoch === event.epoch) emptyBattery(world, event.ups)

@@ -45,7 +45,7 @@ function createStrip(world: World, spec: StripSpec): Strip {
     online: true,
     powered: true,
     rebooting: false,
-    boots: 0,
+    bootCount: 0,
   }
   for (let index = 0; index < (spec.outletCount ?? 6); index += 1) {
     strip.outlets.push({

@@ -48,7 +48,7 @@ export type Strip = {
   /** Whether the strip is booting, during which it does not respond. */
   rebooting: boolean
   /** Incremented on each boot, so that volatile state such as sessions and timers can be dropped. */
-  boots: number
+  bootCount: number
 }
 
 export type Host = {
@@ -103,7 +103,7 @@ export type Ups = {
   fsd: boolean
   fault: UpsFault
   /** NUT variables that the driver reports instead of the true values. */
-  says: Readonly<Record<string, string>>
+  variableOverrides: Readonly<Record<string, string>>
   beeperEnabled: boolean
   testedAtMs?: number
   /** Incremented on each load change, which invalidates the scheduled `battery-empty` event. */

@@ -17,7 +17,7 @@ export const SECURITY_UPDATE_PACKAGE = 'libssl3'
 /** The additional power, in watts, that a host draws while all its CPUs are busy. */
 const BUSY_WATTS = 35
 
-type LabHandle = { readonly nowMs: number; act(action: Action): unknown }
+type LabHandle = { readonly nowMs: number; applyAction(action: Action): unknown }
 
 /** Reports whether the node is reachable over the network, through its API or SSH. */
 export function isNodeReachable({ host }: ClusterNode): boolean {
@@ -47,9 +47,9 @@ export class SimulatedPackageSystem {
 
   runningKernel = OLD_KERNEL
   fallbackKernel?: string
-  boots = 0
+  bootCount = 0
   readonly units = new Map<string, UpgradeUnit>()
-  dpkg?: { readonly unit: string; readonly endsMs: number; readonly packages: readonly string[] }
+  dpkgRun?: { readonly unit: string; readonly endsMs: number; readonly packages: readonly string[] }
   readonly #lab: LabHandle
   readonly #node: ClusterNode
   #oneShotKernel?: string
@@ -69,17 +69,18 @@ export class SimulatedPackageSystem {
     if (isBooting || bootCount > this.#bootCount) {
       this.#bootEpoch = host.epoch
       this.#bootCount = bootCount + (isBooting ? 1 : 0)
-      this.boots += 1
+      this.bootCount += 1
       this.rebootReasons = []
       this.runningKernel = this.#oneShotKernel ?? this.fallbackKernel ?? this.installedKernel
       this.#oneShotKernel = undefined
-      if (this.newKernelHangs && this.runningKernel === this.offeredKernel) this.#lab.act({ kind: 'hang', host: name })
+      if (this.newKernelHangs && this.runningKernel === this.offeredKernel)
+        this.#lab.applyAction({ kind: 'hang', host: name })
     }
-    if (this.dpkg === undefined || host.state === 'hung') return
-    if (host.state === 'up' && this.#lab.nowMs < this.dpkg.endsMs) return
-    const { unit, packages } = this.dpkg
+    if (this.dpkgRun === undefined || host.state === 'hung') return
+    if (host.state === 'up' && this.#lab.nowMs < this.dpkgRun.endsMs) return
+    const { unit, packages } = this.dpkgRun
     const sentence = host.state === 'up' ? this.upgradeError : `The upgrade of ${name} was interrupted.`
-    this.dpkg = undefined
+    this.dpkgRun = undefined
     this.units.set(unit, { state: sentence === undefined ? 'done' : 'failed', sentence })
     if (sentence !== undefined) return
     if (packages.includes(KERNEL_PACKAGE)) this.installedKernel = this.offeredKernel
@@ -98,7 +99,7 @@ export class SimulatedPackageSystem {
       servicesDown,
     } = this
     const facts: HostFacts = {
-      bootId: `boot-${this.boots}`,
+      bootId: `boot-${this.bootCount}`,
       boot: {
         loader: 'grub',
         runningKernel,
@@ -107,7 +108,7 @@ export class SimulatedPackageSystem {
         oneShotUnsupportedReason,
         fallbackKernel,
       },
-      packagesBusy: this.dpkg !== undefined,
+      packagesBusy: this.dpkgRun !== undefined,
       upgrade: unit === undefined ? undefined : (this.units.get(unit) ?? { state: 'missing' }),
       problems,
       rebootReasons,
@@ -125,15 +126,15 @@ export class SimulatedPackageSystem {
     return this.#commandFailure(this.aptError) ?? { ok: true, pending: { packages, rebootReasons, problems: [] } }
   }
 
-  act(action: HostAction): Result {
+  runAction(action: HostAction): Result {
     const refusal = this.#commandFailure()
     if (refusal !== undefined) return refusal
     const { nowMs } = this.#lab
     if (action.do === 'maintenance') {
-      this.#lab.act({ kind: action.enable ? 'node-maintenance' : 'node-maintenance-end', host: action.target })
+      this.#lab.applyAction({ kind: action.enable ? 'node-maintenance' : 'node-maintenance-end', host: action.target })
     } else if (action.do === 'upgrade' && !this.units.has(action.unit)) {
       this.units.set(action.unit, { state: 'running' })
-      this.dpkg = {
+      this.dpkgRun = {
         unit: action.unit,
         endsMs: nowMs + this.upgradeMs,
         packages: this.#pendingPackages(action.securityOnly),
@@ -142,13 +143,18 @@ export class SimulatedPackageSystem {
       this.#oneShotKernel = action.kernel
       this.fallbackKernel = action.fallback
     } else if (action.do === 'load') {
-      this.#lab.act({ kind: 'set-load', host: this.#node.name, watts: BUSY_WATTS, forMs: action.seconds * 1000 })
+      this.#lab.applyAction({
+        kind: 'set-load',
+        host: this.#node.name,
+        watts: BUSY_WATTS,
+        forMs: action.seconds * 1000,
+      })
     } else if (action.do === 'end-trial') {
       this.#oneShotKernel = undefined
       this.fallbackKernel = undefined
-    } else if (action.do === 'reboot' && action.bootId === `boot-${this.boots}` && this.onReboot !== 'ignores') {
-      this.#lab.act({ kind: 'reboot', host: this.#node.name })
-      if (this.onReboot === 'hangs') this.#lab.act({ kind: 'wedge', host: this.#node.name })
+    } else if (action.do === 'reboot' && action.bootId === `boot-${this.bootCount}` && this.onReboot !== 'ignores') {
+      this.#lab.applyAction({ kind: 'reboot', host: this.#node.name })
+      if (this.onReboot === 'hangs') this.#lab.applyAction({ kind: 'wedge', host: this.#node.name })
     }
     return { ok: true }
   }

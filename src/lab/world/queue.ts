@@ -4,12 +4,12 @@ import type { ScheduledEvent, World } from './types.ts'
 const MAX_QUEUED_EVENTS = 10_000
 
 /** Schedules an event at `atMs`, or now if that is in the past. Events with the same time keep their order. */
-export function enqueue(world: World, atMs: number, due: ScheduledEvent): void {
+export function enqueue(world: World, atMs: number, event: ScheduledEvent): void {
   if (world.queue.length >= MAX_QUEUED_EVENTS) throw new RangeError("the lab's event queue is full")
   const at = Math.max(atMs, world.nowMs)
   let index = world.queue.length
   while (index > 0 && (world.queue[index - 1]?.atMs ?? 0) > at) index -= 1
-  world.queue.splice(index, 0, { atMs: at, due })
+  world.queue.splice(index, 0, { atMs: at, event })
 }
 
 /** Returns the time of the next scheduled event in simulated milliseconds, or undefined if there is none. */

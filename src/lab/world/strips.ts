@@ -28,10 +28,10 @@ export function isStripReachable(world: World, strip: Strip): boolean {
 export function sendRelayCommand(world: World, outlet: Outlet, on: boolean, options: RelayCommandOptions = {}): void {
   if (options.applies !== false) {
     if (options.appliesAtMs === undefined || options.appliesAtMs <= world.nowMs) setRelay(world, outlet, on, 'command')
-    else enqueue(world, options.appliesAtMs, { kind: 'relay-lands', outlet, on, by: 'command' })
+    else enqueue(world, options.appliesAtMs, { kind: 'relay-lands', outlet, on, cause: 'command' })
   }
   if (options.repeatsAtMs !== undefined) {
-    enqueue(world, options.repeatsAtMs, { kind: 'relay-lands', outlet, on, by: 'command' })
+    enqueue(world, options.repeatsAtMs, { kind: 'relay-lands', outlet, on, cause: 'command' })
   }
 }
 
@@ -81,10 +81,10 @@ export function fireTimer(world: World, outlet: Outlet, timer: Outlet['timer']):
 
 /** Restarts the strip, which loses its timers and does not respond for a while. */
 export function restartStrip(world: World, strip: Strip): void {
-  strip.boots += 1
+  strip.bootCount += 1
   strip.rebooting = true
   for (const outlet of strip.outlets) clearTimers(outlet)
-  enqueue(world, world.nowMs + strip.rebootMs, { kind: 'strip-started', strip, boots: strip.boots })
+  enqueue(world, world.nowMs + strip.rebootMs, { kind: 'strip-started', strip, bootCount: strip.bootCount })
 }
 
 /** Sets every relay to the state that the strip restores after a power loss. */

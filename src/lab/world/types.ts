@@ -29,13 +29,13 @@ export type RelayChange = {
 export type ScheduledEvent =
   | { readonly kind: 'boot-done' | 'shutdown-done' | 'panic-reboot'; readonly host: Host; readonly epoch: number }
   | { readonly kind: 'load-ends'; readonly host: Host }
-  | { readonly kind: 'strip-started'; readonly strip: Strip; readonly boots: number }
+  | { readonly kind: 'strip-started'; readonly strip: Strip; readonly bootCount: number }
   | { readonly kind: 'timer-fires'; readonly outlet: Outlet; readonly timer: OutletTimer }
-  | { readonly kind: 'relay-lands'; readonly outlet: Outlet; readonly on: boolean; readonly by: PowerChangeCause }
+  | { readonly kind: 'relay-lands'; readonly outlet: Outlet; readonly on: boolean; readonly cause: PowerChangeCause }
   | { readonly kind: 'battery-empty'; readonly ups: Ups; readonly epoch: number }
   | { readonly kind: 'cluster-step'; readonly cluster: Cluster; readonly atMs: number }
 
-export type QueuedEvent = { readonly atMs: number; readonly due: ScheduledEvent }
+export type QueuedEvent = { readonly atMs: number; readonly event: ScheduledEvent }
 
 export type World = {
   nowMs: number

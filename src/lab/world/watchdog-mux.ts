@@ -6,7 +6,7 @@ import type { Cluster, Node } from './cluster/types.ts'
 
 const MUX_PID = 812
 
-type LabHandle = { act(action: Action): unknown }
+type LabHandle = { applyAction(action: Action): unknown }
 
 /** Simulates watchdog-mux and softdog on a node, for the shell commands that inspect and control them. */
 export class WatchdogMux {
@@ -25,7 +25,7 @@ export class WatchdogMux {
     this.#bootCount = node.bootCount
   }
 
-  facts(): NodeWatchdogFacts {
+  getFacts(): NodeWatchdogFacts {
     this.#resetAfterReboot()
     const isRunning = this.#isRunning
     const state = isRunning ? 'active' : 'inactive'
@@ -38,14 +38,18 @@ export class WatchdogMux {
       devices: this.#isSoftdogLoaded ? [device] : [],
       modules: this.#isSoftdogLoaded ? [{ name: 'softdog', parameters: { nowayout: '0', soft_margin: '60' } }] : [],
       units: {
-        'watchdog-mux': { enabled: this.#isMasked ? 'masked' : 'static', active: state, pid: isRunning ? MUX_PID : 0 },
-        'pve-ha-crm': { enabled: 'enabled', active: 'active', pid: MUX_PID + 1 },
-        'pve-ha-lrm': { enabled: 'enabled', active: 'active', pid: MUX_PID + 2 },
+        'watchdog-mux': {
+          enabled: this.#isMasked ? 'masked' : 'static',
+          activeState: state,
+          pid: isRunning ? MUX_PID : 0,
+        },
+        'pve-ha-crm': { enabled: 'enabled', activeState: 'active', pid: MUX_PID + 1 },
+        'pve-ha-lrm': { enabled: 'enabled', activeState: 'active', pid: MUX_PID + 2 },
       },
     }
   }
 
-  act(command: NodeCommand): Result {
+  runCommand(command: NodeCommand): Result {
     this.#resetAfterReboot()
     const { name } = this.#node
     const refuse = (reason: string) => failure('refused', `${name} refused: ${reason}.`)
@@ -68,7 +72,7 @@ export class WatchdogMux {
         this.#isSoftdogLoaded = false
         break
       case 'shut-down':
-        this.#lab.act({ kind: 'shutdown', host: name })
+        this.#lab.applyAction({ kind: 'shutdown', host: name })
     }
     return { ok: true }
   }

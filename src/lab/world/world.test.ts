@@ -215,12 +215,12 @@ test('a mains outage cuts all power, and firmware and relay settings decide what
   does(world, { kind: 'mains-on' })
   does(world, { kind: 'mains-on' })
   expect(world.hosts.map((h) => h.state)).toEqual(['booting', 'booting', 'booting', 'off', 'booting'])
-  expect(findStrip(world, 'strip')?.boots).toBe(1)
+  expect(findStrip(world, 'strip')?.bootCount).toBe(1)
 })
 
 test('a boot can fail, be slow or be interrupted, which cancels its scheduled events', () => {
   const world = createWorld(homeLab())
-  does(world, { kind: 'break-boot', host: 'pve1', boots: 1 })
+  does(world, { kind: 'break-boot', host: 'pve1', bootCount: 1 })
   does(world, { kind: 'set-boot-time', host: 'pve1', bootMs: 30_000 })
   does(world, { kind: 'reboot', host: 'pve1' })
   advanceTo(world, 20_000)

@@ -329,7 +329,7 @@ describe('together with the state', () => {
     transactOrThrow(store.alerts, (rows) => {
       for (const name of ['a', 'b', 'c', 'd', 'e']) rows.insertIncident(incident(name, { status: 'resolved' }))
     })
-    expect(store.prune()).toEqual({ ok: true, removed: 2 + 3, more: false })
+    expect(store.prune()).toEqual({ ok: true, removed: 2 + 3, hasMore: false })
     expect(store.alerts.listIncidents({ limit: 9 }).map(({ fingerprint }) => fingerprint)).toEqual(['e', 'd'])
   })
 

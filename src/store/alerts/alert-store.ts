@@ -141,7 +141,7 @@ const MAX_SCANNED_DELIVERIES = 2_000
  * yet.
  */
 export function findOldestPendingTimes(sql: AlertSql): OldestPendingTimes {
-  const inboxMs = sql.number('select received_ms from inbox where id > 0 order by id limit 1')
+  const inboxMs = sql.selectNumber('select received_ms from inbox where id > 0 order by id limit 1')
   const queuedMs = oldestCriticalDeliveryMs(sql, 'queued')
   const sendingMs = oldestCriticalDeliveryMs(sql, 'sending')
   const criticalMs =
@@ -152,7 +152,7 @@ export function findOldestPendingTimes(sql: AlertSql): OldestPendingTimes {
 function oldestCriticalDeliveryMs(sql: AlertSql, state: 'queued' | 'sending'): number | undefined {
   // At most one delivery per channel is in the state `sending`, so the index by state finds those rows quickly enough.
   const index = state === 'queued' ? 'delivery_critical' : 'delivery_by_state'
-  return sql.number(
+  return sql.selectNumber(
     `select created_ms from (
        select created_ms, notification from delivery indexed by ${index}
        where id > 0 and state = '${state}' and severity in ('critical', 'emergency') order by id limit ?
@@ -165,9 +165,9 @@ function oldestCriticalDeliveryMs(sql: AlertSql, state: 'queued' | 'sending'): n
   )
 }
 
-function createKeyValueAccessors(sql: AlertSql): Pick<AlertRows, 'keep' | 'kept' | 'forget'> {
+function createKeyValueAccessors(sql: AlertSql): Pick<AlertRows, 'putRecord' | 'listRecords' | 'deleteRecord'> {
   return {
-    keep(kind, key, value) {
+    putRecord(kind, key, value) {
       sql.run(
         'insert into kept (kind, key, value) values (?, ?, ?) on conflict (kind, key) do update set value = excluded.value',
         kind,
@@ -175,7 +175,7 @@ function createKeyValueAccessors(sql: AlertSql): Pick<AlertRows, 'keep' | 'kept'
         JSON.stringify(value) ?? 'null',
       )
     },
-    kept(kind) {
+    listRecords(kind) {
       const decodeRow = (row: { readonly key?: unknown; readonly value?: unknown }) => {
         const json = parseJsonColumn(row.value as string)
         return 'unreadable' in json ? json : { pair: [row.key as string, json.value] as const }
@@ -184,7 +184,7 @@ function createKeyValueAccessors(sql: AlertSql): Pick<AlertRows, 'keep' | 'kept'
         .readable('kept', decodeRow, 'select * from kept where kind = ? order by key', kind)
         .map(({ pair }) => pair)
     },
-    forget(kind, key) {
+    deleteRecord(kind, key) {
       sql.run('delete from kept where kind = ? and key = ?', kind, key)
     },
   }

@@ -106,21 +106,21 @@ test('an unreadable silence and an unreadable record are quarantined', () => {
   const silence = { startsMs: 0, endsMs: 9, by: 'b', comment: '' }
   rows((all) => {
     for (let index = 0; index < 3; index += 1) all.insertSilence({ ...silence, matchers: ['a=b'] })
-    all.keep('drill', 'a', 1)
-    all.keep('drill', 'b', 2)
+    all.putRecord('drill', 'a', 1)
+    all.putRecord('drill', 'b', 2)
   })
   set('silence', 'matchers', `'[5]'`, 1)
   set('silence', 'matchers', `'['`, 3)
   set('kept', 'value', `'{'`)
   expect(rows((all) => all.silences(1)).map(({ id }) => id)).toEqual([2])
-  expect(rows((all) => all.kept('drill'))).toEqual([['b', 2]])
+  expect(rows((all) => all.listRecords('drill'))).toEqual([['b', 2]])
   expect(quarantined()).toHaveLength(3)
 })
 
 test('an unknown enum value is read as the more severe option, so alerts are still sent', () => {
   rows((all) => {
     all.insertIncident(incident('f'))
-    all.hold(heldEvent('k', { severity: 'info' }))
+    all.holdEvent(heldEvent('k', { severity: 'info' }))
     all.insertNotification(notification(), [eventForIncident(1)])
     all.insertDelivery(delivery(), [eventForIncident(1)])
     all.addTimelineEntries([{ incident: 1, atMs: 1, kind: 'fired', sentence: 's' }])

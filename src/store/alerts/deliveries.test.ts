@@ -214,7 +214,7 @@ describe('the state of a key', () => {
 
   test('a key goes from unknown to held, and is delivered once any channel has delivered it', () => {
     expect(state()).toBe('unknown')
-    rows((all) => all.hold(heldEvent('k')))
+    rows((all) => all.holdEvent(heldEvent('k')))
     expect(state()).toBe('held')
     rows((all) => all.removeHeldEvents([1]))
     expect(state()).toBe('unknown')

@@ -64,7 +64,7 @@ export function createDeliveryAccessors(sql: AlertSql): DeliveryAccessors {
 function filterNewEvents(sql: AlertSql, channel: string, events: readonly AlertEvent[]): readonly AlertEvent[] {
   const byKey = new Map(events.toReversed().map((event) => [event.key, event]))
   const findEventRow = (key: string) =>
-    sql.row('select 1 from delivery_event where key = ? and channel = ?', key, channel)
+    sql.queryRow('select 1 from delivery_event where key = ? and channel = ?', key, channel)
   return events.filter((event) => byKey.get(event.key) === event && findEventRow(event.key) === undefined)
 }
 
@@ -117,7 +117,7 @@ function listIncidentDeliveries(sql: AlertSql, incident: number, query: Delivery
 export function listChannelQueues(sql: AlertSql): readonly ChannelQueue[] {
   const channels: string[] = []
   for (let last = ''; ; ) {
-    const next: SQLOutputValue | undefined = sql.row(SELECT_NEXT_CHANNEL, last)?.channel
+    const next: SQLOutputValue | undefined = sql.queryRow(SELECT_NEXT_CHANNEL, last)?.channel
     if (typeof next !== 'string') return channels.map((channel) => getChannelQueue(sql, channel))
     channels.push(next)
     last = next
@@ -125,9 +125,9 @@ export function listChannelQueues(sql: AlertSql): readonly ChannelQueue[] {
 }
 
 function getChannelQueue(sql: AlertSql, channel: string): ChannelQueue {
-  const count = (state: DeliveryState) => sql.number(COUNT_DELIVERIES, channel, state) ?? 0
+  const count = (state: DeliveryState) => sql.selectNumber(COUNT_DELIVERIES, channel, state) ?? 0
   const oldestTimes = (['queued', 'sending'] as const).flatMap(
-    (state) => sql.number(SELECT_OLDEST_DELIVERY, channel, state) ?? [],
+    (state) => sql.selectNumber(SELECT_OLDEST_DELIVERY, channel, state) ?? [],
   )
   return {
     channel,
@@ -157,7 +157,7 @@ export function createQueueAccessors(sql: AlertSql): QueueAccessors {
         channel,
         nowMs,
       )
-      const row = sql.row(
+      const row = sql.queryRow(
         `select * from delivery indexed by delivery_order
          where channel = ? and state = 'queued' and waiting = 0 and due_ms <= ? order by priority, id limit 1`,
         channel,
@@ -198,7 +198,7 @@ export function createQueueAccessors(sql: AlertSql): QueueAccessors {
 
 function nextDeliveryMs(sql: AlertSql, channel: string): number | undefined {
   const dueTimes = [0, 1].map((waiting) =>
-    sql.number(
+    sql.selectNumber(
       `select min(due_ms) from delivery where channel = ? and state = 'queued' and waiting = ?`,
       channel,
       waiting,
@@ -230,11 +230,11 @@ function removeDeliveryEvents(
     delivery,
     incidentIds,
   )
-  return sql.number('select count(*) from delivery_event where delivery = ? and told_by is null', delivery) ?? 0
+  return sql.selectNumber('select count(*) from delivery_event where delivery = ? and told_by is null', delivery) ?? 0
 }
 
 function getChannelEventState(sql: AlertSql, channel: string, key: string): Delivery['state'] | undefined {
-  const row = sql.row(
+  const row = sql.queryRow(
     `select told_by, (select state from delivery where id = coalesce(told_by, delivery_event.delivery)) as state
      from delivery_event where key = ? and channel = ?`,
     key,
@@ -259,8 +259,8 @@ function getEventDeliveryState(sql: AlertSql, key: string): 'delivered' | 'held'
   if (states.includes('delivered')) return 'delivered'
   if (states.includes('queued') || states.includes('sending')) return 'held'
   const pendingRow =
-    sql.row('select 1 from held where key = ? limit 1', key) ??
-    sql.row(
+    sql.queryRow('select 1 from held where key = ? limit 1', key) ??
+    sql.queryRow(
       `select 1 from notification_event join notification on notification.id = notification
        where key = ? and notification.state = 'open' limit 1`,
       key,

@@ -34,7 +34,7 @@ describe('the next due time', () => {
   })
 
   test.each<[string, (all: AlertRows) => unknown]>([
-    ['held', (all) => all.hold(heldEvent('k', { dueMs: 50 }))],
+    ['held', (all) => all.holdEvent(heldEvent('k', { dueMs: 50 }))],
     ['a next step', (all) => all.insertNotification(notification({ nextStepMs: 50 }), [])],
     ['a reminder', (all) => all.insertIncident(incident('f', { told: true, remindAtMs: 50 }))],
     ['a silence that ends', (all) => all.insertSilence(silence(0, 50))],
@@ -43,9 +43,9 @@ describe('the next due time', () => {
   ])('the next due time considers %s', (_, make) => {
     rows(make)
     expect(at()).toBe(50)
-    rows((all) => all.hold(heldEvent('later', { group: 'h', dueMs: 60 })))
+    rows((all) => all.holdEvent(heldEvent('later', { group: 'h', dueMs: 60 })))
     expect(at()).toBe(50)
-    rows((all) => all.hold(heldEvent('earlier', { group: 'i', dueMs: 40 })))
+    rows((all) => all.holdEvent(heldEvent('earlier', { group: 'i', dueMs: 40 })))
     expect(at()).toBe(40)
   })
 
@@ -73,7 +73,7 @@ describe('the next due time', () => {
   })
 
   test('overdue work still counts as due', () => {
-    rows((all) => all.hold(heldEvent('k', { dueMs: 50 })))
+    rows((all) => all.holdEvent(heldEvent('k', { dueMs: 50 })))
     expect(at(1_000)).toBe(50)
   })
 })
@@ -104,7 +104,7 @@ async function makeAll(ms: number, source: 'own' | 'alertmanager'): Promise<void
     all.insertIncident(incident(`f${ms}`, { ...all4, source, acknowledged, muted }))
     all.addTimelineEntries([{ incident: 1, atMs: ms, kind: 'fired', sentence: 's' }])
     all.insertSilence({ matchers: [], startsMs: ms, endsMs: ms, by: 'b', comment: '' })
-    all.hold(heldEvent(`k${ms}`, { atMs: ms, heldAtMs: ms, dueMs: ms }))
+    all.holdEvent(heldEvent(`k${ms}`, { atMs: ms, heldAtMs: ms, dueMs: ms }))
     const events = [eventForIncident(1, { atMs: ms, key: `e${ms}` })]
     all.insertNotification(notification({ createdMs: ms, nextStepMs: ms }), events)
     all.insertDelivery(delivery({ createdMs: ms, dueMs: ms, expiresMs: ms, deliveredMs: ms }), events)
@@ -175,8 +175,8 @@ describe('after a jump of the clock', () => {
 
   test('the due times of groups follow their events after a clock jump', () => {
     rows((all) => {
-      all.hold(heldEvent('a', { group: 'a', dueMs: 10_000 }))
-      all.hold(heldEvent('b', { group: 'b', dueMs: 500 }))
+      all.holdEvent(heldEvent('a', { group: 'a', dueMs: 10_000 }))
+      all.holdEvent(heldEvent('b', { group: 'b', dueMs: 500 }))
       all.shiftTimes(1_000, -9_000)
     })
     expect(rows((all) => all.nextDueMs(0))).toBe(500)
@@ -188,15 +188,21 @@ describe('clamping due times', () => {
   test('an implausibly late due time is reset to now, and legitimate ones stay', () => {
     const far = 1_000 + 30 * DAY
     rows((all) => {
-      all.hold(heldEvent('far', { group: 'far', dueMs: far }))
-      all.hold(heldEvent('near', { group: 'near', dueMs: 1_000 + DAY }))
+      all.holdEvent(heldEvent('far', { group: 'far', dueMs: far }))
+      all.holdEvent(heldEvent('near', { group: 'near', dueMs: 1_000 + DAY }))
       all.insertNotification(notification({ nextStepMs: far }), [])
       all.insertIncident(incident('f', { told: true, remindAtMs: far }))
       all.insertDelivery(delivery({ dueMs: far, createdMs: far, expiresMs: far + DAY }), [eventForIncident(1)])
       all.insertDelivery(delivery({ dueMs: far, createdMs: 0, expiresMs: far + DAY }), [eventForIncident(2)])
       all.insertDelivery(delivery({ dueMs: far, state: 'dead' }), [eventForIncident(3)])
       all.insertSilence({ matchers: [], startsMs: 0, endsMs: far, by: 'b', comment: '' })
-      all.clampDueTimes(1_000, { deliveryMs: DAY, heldMs: DAY, quietMs: DAY, stepMs: DAY, reminderMs: DAY })
+      all.clampDueTimes(1_000, {
+        deliveryMs: DAY,
+        groupingDelayMs: DAY,
+        quietHoursDelayMs: DAY,
+        stepMs: DAY,
+        reminderMs: DAY,
+      })
     })
     expect(rows((all) => all.dueHeldEvents(1_000, 10)).map(({ key }) => key)).toEqual(['far'])
     expect(rows((all) => all.dueNotifications(1_000, 10))).toHaveLength(1)
@@ -212,11 +218,17 @@ describe('clamping due times', () => {
 
   test('each kind of due time is clamped by its own limit', () => {
     rows((all) => {
-      all.hold(heldEvent('group', { group: 'a', dueMs: 5_000 }))
-      all.hold(heldEvent('morning', { group: 'b', why: 'quiet-hours', dueMs: 5_000 }))
+      all.holdEvent(heldEvent('group', { group: 'a', dueMs: 5_000 }))
+      all.holdEvent(heldEvent('morning', { group: 'b', why: 'quiet-hours', dueMs: 5_000 }))
       all.insertNotification(notification({ nextStepMs: 5_000 }), [])
       all.insertDelivery(delivery({ dueMs: 5_000, createdMs: 0 }), [eventForIncident(1)])
-      all.clampDueTimes(1_000, { deliveryMs: 0, heldMs: 3_000, quietMs: DAY, stepMs: 4_000, reminderMs: DAY })
+      all.clampDueTimes(1_000, {
+        deliveryMs: 0,
+        groupingDelayMs: 3_000,
+        quietHoursDelayMs: DAY,
+        stepMs: 4_000,
+        reminderMs: DAY,
+      })
     })
     expect(rows((all) => all.dueHeldEvents(1_000, 10)).map(({ key }) => key)).toEqual(['group'])
     expect(rows((all) => all.dueNotifications(1_000, 10))).toEqual([])

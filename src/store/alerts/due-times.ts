@@ -24,8 +24,8 @@ const CLAMP_STATEMENTS: readonly ClampStatement[] = [
   ['deliveryMs', `update delivery indexed by delivery_due set due_ms = ? where state = 'queued' and due_ms > ?`],
 ]
 const HELD_EVENT_CLAMP_STATEMENTS: readonly ClampStatement[] = [
-  ['heldMs', `update held set due_ms = ? where due_ms > ? and why <> 'quiet-hours'`],
-  ['quietMs', `update held set due_ms = ? where due_ms > ? and why = 'quiet-hours'`],
+  ['groupingDelayMs', `update held set due_ms = ? where due_ms > ? and why <> 'quiet-hours'`],
+  ['quietHoursDelayMs', `update held set due_ms = ? where due_ms > ? and why = 'quiet-hours'`],
 ]
 
 /** The columns that hold times from this machine's clock. */
@@ -60,8 +60,8 @@ export function createDueTimeAccessors(sql: AlertSql): Pick<AlertRows, 'nextDueM
   return {
     nextDueMs(nowMs) {
       const times = [
-        ...NEXT_DUE_QUERIES.map((query) => sql.number(query)),
-        ...NEXT_SILENCE_QUERIES.map((query) => sql.number(query, nowMs)),
+        ...NEXT_DUE_QUERIES.map((query) => sql.selectNumber(query)),
+        ...NEXT_SILENCE_QUERIES.map((query) => sql.selectNumber(query, nowMs)),
       ]
       const dueTimes = times.filter((time) => time !== undefined)
       return dueTimes.length === 0 ? undefined : Math.min(...dueTimes)
@@ -84,7 +84,7 @@ type Table = keyof typeof LOCAL_TIME_COLUMNS
 function readMaxIds(sql: AlertSql): Readonly<Record<Table, number>> {
   const entries = Object.keys(LOCAL_TIME_COLUMNS).map((table) => [
     table,
-    sql.number(`select max(id) from ${table}`) ?? 0,
+    sql.selectNumber(`select max(id) from ${table}`) ?? 0,
   ])
   return Object.fromEntries(entries) as Record<Table, number>
 }

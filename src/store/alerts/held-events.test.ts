@@ -12,7 +12,7 @@ const rows = <T>(work: (all: AlertRows) => T): T => transactOrThrow(alerts, work
 const due = (nowMs: number, limit = 100) => rows((all) => all.dueHeldEvents(nowMs, limit)).map(({ key }) => key)
 const hold = (...some: Parameters<typeof heldEvent>[]) =>
   rows((all) => {
-    for (const one of some) all.hold(heldEvent(...one))
+    for (const one of some) all.holdEvent(heldEvent(...one))
   })
 
 describe('held events', () => {
@@ -24,7 +24,7 @@ describe('held events', () => {
       atMs: 1.5,
       group: 'a\u0000"',
     })
-    rows((all) => all.hold(event))
+    rows((all) => all.holdEvent(event))
     expect(rows((all) => all.dueHeldEvents(2_000, 10))).toEqual([{ ...event, id: 1 }])
   })
 

@@ -21,9 +21,9 @@ type GroupId = { readonly receiver: string; readonly group: string }
 
 export function createHeldEventAccessors(
   sql: AlertSql,
-): Pick<AlertRows, 'hold' | 'dueHeldEvents' | 'removeHeldEvents' | 'hasReceiverEvent'> {
+): Pick<AlertRows, 'holdEvent' | 'dueHeldEvents' | 'removeHeldEvents' | 'hasReceiverEvent'> {
   return {
-    hold(event) {
+    holdEvent(event) {
       const { receiver, group, key } = event
       if (isEventKnown(sql, receiver, key)) return
       const urgency = SEVERITIES_BY_URGENCY.indexOf(event.severity)
@@ -56,8 +56,8 @@ export function createHeldEventAccessors(
 
 function isEventKnown(sql: AlertSql, receiver: string, key: string): boolean {
   const found =
-    sql.row('select 1 from held where key = ? and receiver = ?', key, receiver) ??
-    sql.row('select 1 from notification_event where key = ? and receiver = ? limit 1', key, receiver)
+    sql.queryRow('select 1 from held where key = ? and receiver = ?', key, receiver) ??
+    sql.queryRow('select 1 from notification_event where key = ? and receiver = ? limit 1', key, receiver)
   return found !== undefined
 }
 

@@ -20,7 +20,7 @@ export function insertInboxRow(sql: AlertSql, json: string, receivedMs: number):
 }
 
 export function inboxSize(sql: AlertSql): number {
-  return sql.number('select count(*) from inbox indexed by inbox_ids') ?? 0
+  return sql.selectNumber('select count(*) from inbox indexed by inbox_ids') ?? 0
 }
 
 export function createInboxAccessors(sql: AlertSql): Pick<AlertRows, 'inbox' | 'removeInboxRows'> {
@@ -106,7 +106,7 @@ function validationError(value: unknown): string | undefined {
 type PendingRow = {
   readonly json: string
   readonly receivedMs: number
-  readonly answer: (outcome: CommitOutcome) => void
+  readonly resolve: (outcome: CommitOutcome) => void
 }
 
 /** The size of a transaction is limited, so that the engine's commits never wait behind a long one. */
@@ -139,7 +139,7 @@ export class GroupCommit {
       return Promise.resolve(failure('busy', `The alert queue is full: ${backlogText}. Try again later.`))
     }
     const { promise, resolve } = Promise.withResolvers<CommitOutcome>()
-    this.#pendingRows.push({ json, receivedMs, answer: resolve })
+    this.#pendingRows.push({ json, receivedMs, resolve })
     this.#pendingCharacters += json.length
     this.#schedule()
     return promise
@@ -163,7 +163,7 @@ export class GroupCommit {
   #writeGroup(): void {
     const group = this.#takeGroup()
     const outcome = this.#write(group)
-    for (const { answer } of group) answer(outcome)
+    for (const { resolve } of group) resolve(outcome)
   }
 
   #takeGroup(): readonly PendingRow[] {

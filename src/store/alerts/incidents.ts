@@ -103,7 +103,7 @@ export function createIncidentAccessors(sql: AlertSql): IncidentAccessors {
       sql.run(UPDATE, ...toColumnValues(incident), incident.id)
     },
     countInhibitedBy: (incident) =>
-      sql.number(
+      sql.selectNumber(
         `select count(*) from incident indexed by incident_folded where status = 'firing' and muted_by = 'inhibition' and muted_by_id = ?`,
         incident,
       ) ?? 0,

@@ -50,20 +50,20 @@ test('the older message counts again after the newer one is forgotten', () => {
 
 test('small records are kept by kind and key, until they are forgotten', () => {
   rows((all) => {
-    all.keep('heartbeat', 'b', { periodMs: 5, list: [1, null] })
-    all.keep('heartbeat', 'a', 'text')
-    all.keep('drill', 'a', 1)
-    all.keep('heartbeat', 'b', { periodMs: 6 })
-    all.keep('channel', '__proto__', undefined)
+    all.putRecord('heartbeat', 'b', { periodMs: 5, list: [1, null] })
+    all.putRecord('heartbeat', 'a', 'text')
+    all.putRecord('drill', 'a', 1)
+    all.putRecord('heartbeat', 'b', { periodMs: 6 })
+    all.putRecord('channel', '__proto__', undefined)
   })
-  expect(rows((all) => all.kept('heartbeat'))).toEqual([
+  expect(rows((all) => all.listRecords('heartbeat'))).toEqual([
     ['a', 'text'],
     ['b', { periodMs: 6 }],
   ])
-  expect(rows((all) => [all.kept('channel'), all.kept('relay')])).toEqual([[['__proto__', null]], []])
+  expect(rows((all) => [all.listRecords('channel'), all.listRecords('relay')])).toEqual([[['__proto__', null]], []])
   rows((all) => {
-    all.forget('heartbeat', 'a')
-    all.forget('heartbeat', 'never')
+    all.deleteRecord('heartbeat', 'a')
+    all.deleteRecord('heartbeat', 'never')
   })
-  expect(rows((all) => [all.kept('heartbeat').length, all.kept('drill')])).toEqual([1, [['a', 1]]])
+  expect(rows((all) => [all.listRecords('heartbeat').length, all.listRecords('drill')])).toEqual([1, [['a', 1]]])
 })

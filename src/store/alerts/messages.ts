@@ -37,18 +37,18 @@ export function createMessageAccessors(
 }
 
 function findPostedMessage(sql: AlertSql, channel: string, incident: number): PostedMessage | undefined {
-  const id = sql.number(
+  const id = sql.selectNumber(
     'select max(message) from message_incident where channel = ? and incident = ?',
     channel,
     incident,
   )
   if (id === undefined) return undefined
-  const ref = sql.row('select ref from message where id = ?', id)?.ref
+  const ref = sql.queryRow('select ref from message where id = ?', id)?.ref
   if (typeof ref !== 'string') return undefined
   const incidents = sql.rows('select incident from message_incident where message = ? order by place', id)
   return { ref, incidents: incidents.map((row) => row.incident as number) }
 }
 
 function findMessageId(sql: AlertSql, channel: string, ref: string): number | undefined {
-  return sql.number('select id from message where channel = ? and ref = ?', channel, ref)
+  return sql.selectNumber('select id from message where channel = ? and ref = ?', channel, ref)
 }

@@ -49,7 +49,7 @@ export function createNotificationAccessors(sql: AlertSql): NotificationAccessor
       sql.run(UPDATE, ...toColumnValues(notification), notification.id)
     },
     notification(id) {
-      const row = sql.row('select * from notification where id = ?', id)
+      const row = sql.queryRow('select * from notification where id = ?', id)
       return row === undefined ? undefined : decodeNotification(row)
     },
     notificationEvents: (id) =>

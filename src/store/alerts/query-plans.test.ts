@@ -31,7 +31,7 @@ const CALLS: Record<keyof AlertRows, (rows: AlertRows) => unknown> = {
   silences: (rows) => rows.silences(1),
   insertSilence: (rows) => rows.insertSilence({ matchers: [], startsMs: 1, endsMs: 2, by: 'b', comment: 'c' }),
   updateSilence: (rows) => rows.updateSilence({ id: 1, matchers: [], startsMs: 1, endsMs: 2, by: 'b', comment: 'c' }),
-  hold: (rows) => rows.hold(heldEvent('k')),
+  holdEvent: (rows) => rows.holdEvent(heldEvent('k')),
   dueHeldEvents: (rows) => rows.dueHeldEvents(9_000, 10),
   removeHeldEvents: (rows) => rows.removeHeldEvents([1]),
   hasReceiverEvent: (rows) => rows.hasReceiverEvent('r', 'k'),
@@ -57,12 +57,13 @@ const CALLS: Record<keyof AlertRows, (rows: AlertRows) => unknown> = {
   findPostedMessage: (rows) => rows.findPostedMessage('discord', 1),
   putMessage: (rows) => rows.putMessage('discord', 'r', [1], 1),
   removeMessage: (rows) => rows.removeMessage('discord', 'r'),
-  keep: (rows) => rows.keep('drill', 'k', 1),
-  kept: (rows) => rows.kept('drill'),
-  forget: (rows) => rows.forget('drill', 'k'),
+  putRecord: (rows) => rows.putRecord('drill', 'k', 1),
+  listRecords: (rows) => rows.listRecords('drill'),
+  deleteRecord: (rows) => rows.deleteRecord('drill', 'k'),
   nextDueMs: (rows) => rows.nextDueMs(1),
   shiftTimes: (rows) => rows.shiftTimes(1, -1),
-  clampDueTimes: (rows) => rows.clampDueTimes(1, { deliveryMs: 1, heldMs: 1, quietMs: 1, stepMs: 1, reminderMs: 1 }),
+  clampDueTimes: (rows) =>
+    rows.clampDueTimes(1, { deliveryMs: 1, groupingDelayMs: 1, quietHoursDelayMs: 1, stepMs: 1, reminderMs: 1 }),
 }
 
 test('no statement scans a whole table, and every index is used', async () => {
@@ -77,7 +78,7 @@ test('no statement scans a whole table, and every index is used', async () => {
   const writer = new Writer(database, 'in memory')
   const store = new SqliteAlertStore(writer, { wallMs: () => 1, onUnreadable: () => undefined })
   for (const call of Object.values(CALLS)) store.transact((rows) => void call(rows))
-  store.transact((rows) => rows.hold(heldEvent('k2')))
+  store.transact((rows) => rows.holdEvent(heldEvent('k2')))
   await store.accept([alertUpdate()], 1)
   for (const status of [undefined, 'firing'] as const) store.listIncidents({ status, limit: 10 })
   for (const more of [{}, { channel: 'discord' }, { states: ['dead'] as const }, { incident: 1 }]) {

@@ -82,13 +82,13 @@ describe('by age', () => {
     const [first, second] = [over(OLD), over(OLD)]
     const third = another()
     settle()
-    expect(prune()).toEqual({ removed: 8, more: false })
+    expect(prune()).toEqual({ removed: 8, hasMore: false })
     expect(ids('incident')).toEqual([third])
     const tables = ['delivery', 'notification', 'message', 'message_incident']
     expect(tables.map(count)).toEqual([1, 1, 1, 1])
     expect(['timeline', 'delivery_event', 'notification_event'].map(count)).toEqual([2, 2, 2])
     expect(rows((all) => [first, second].flatMap((id) => all.timeline(id, 9)))).toEqual([])
-    expect(prune()).toEqual({ removed: 0, more: false })
+    expect(prune()).toEqual({ removed: 0, hasMore: false })
   })
 
   test.each<[string, Partial<Incident>, Partial<Delivery>, string[]]>([
@@ -110,7 +110,7 @@ describe('by age', () => {
   })
 
   test.each<[string, (all: AlertRows, id: number) => unknown]>([
-    ['an event of it is held', (all, id) => all.hold(heldEvent('k', { incident: id }))],
+    ['an event of it is held', (all, id) => all.holdEvent(heldEvent('k', { incident: id }))],
     [
       'a chain about it is open',
       (all, id) => all.insertNotification(notification({ createdMs: OLD }), [eventForIncident(id, { key: 'k' })]),
@@ -148,7 +148,7 @@ describe('by age', () => {
 
   test('the inbox and held events are never pruned', async () => {
     await alerts.accept([sampleNote], OLD)
-    rows((all) => all.hold(heldEvent('k', { heldAtMs: OLD, dueMs: OLD })))
+    rows((all) => all.holdEvent(heldEvent('k', { heldAtMs: OLD, dueMs: OLD })))
     another()
     settle()
     prune()
@@ -174,9 +174,9 @@ describe('by number', () => {
         all.insertIncident(incident(`n${index}`, { status: index === 7 ? 'firing' : 'resolved', updatedMs: 5 }))
       }
     })
-    expect(prune()).toEqual({ removed: 1_000, more: true })
-    expect(prune()).toEqual({ removed: 999, more: false })
-    expect(prune()).toEqual({ removed: 0, more: false })
+    expect(prune()).toEqual({ removed: 1_000, hasMore: true })
+    expect(prune()).toEqual({ removed: 999, hasMore: false })
+    expect(prune()).toEqual({ removed: 0, hasMore: false })
     expect(ids('incident').slice(0, 2)).toEqual([8, 2_001])
     expect(count('incident')).toBe(1_001)
   })
@@ -186,7 +186,7 @@ describe('by number', () => {
       for (let index = 0; index < 1_100; index += 1)
         all.insertDelivery(delivery(), [eventForIncident(1, { key: `${index}` })])
     })
-    expect(prune()).toEqual({ removed: 0, more: false })
+    expect(prune()).toEqual({ removed: 0, hasMore: false })
   })
 })
 

@@ -21,7 +21,7 @@ export const DEFAULT_MAX_ALERTS = 200_000
 const BATCH_SIZE = 100
 const MAX_BATCHES = 10
 
-type PruneResult = { readonly removed: number; readonly more: boolean }
+type PruneResult = { readonly removed: number; readonly hasMore: boolean }
 /** The lowest IDs to keep under the count limit and under the age limit. */
 type RetentionCutoffs = { readonly minIdByCount: number; readonly minIdByAge: number }
 
@@ -48,12 +48,12 @@ export class AlertRetention {
   }
 
   /**
-   * Removes old rows. `more` is true if rows remain for the next call. Committed batches stay removed if a later one
+   * Removes old rows. `hasMore` is true if rows remain for the next call. Committed batches stay removed if a later one
    * fails.
    */
   prune(now: Instant): WriteResult<PruneResult> {
     const isClockStable = this.#clockStability.isStable(now)
-    const total = { removed: 0, more: false }
+    const total = { removed: 0, hasMore: false }
     const steps = [
       ...PRUNED_TABLES.map((tableSpec) => () => this.#pruneTable(tableSpec, now, isClockStable)),
       () => this.#pruneSilences(now, isClockStable),
@@ -62,7 +62,7 @@ export class AlertRetention {
       const outcome = step()
       if (!outcome.ok) return outcome
       total.removed += outcome.value.removed
-      total.more ||= outcome.value.more
+      total.hasMore ||= outcome.value.hasMore
     }
     return { ok: true, value: total }
   }
@@ -80,17 +80,17 @@ export class AlertRetention {
       if (!result.ok) return result
       removed += result.value.length
       afterId = result.value.at(-1) ?? afterId
-      if (result.value.length < BATCH_SIZE) return { ok: true, value: { removed, more: false } }
+      if (result.value.length < BATCH_SIZE) return { ok: true, value: { removed, hasMore: false } }
     }
-    return { ok: true, value: { removed, more: true } }
+    return { ok: true, value: { removed, hasMore: true } }
   }
 
   #computeCutoffs({ table, createdAtColumn }: PrunedTable, now: Instant, isClockStable: boolean): RetentionCutoffs {
-    const maxId = this.#sql.number(`select max(id) from ${table}`) ?? 0
+    const maxId = this.#sql.selectNumber(`select max(id) from ${table}`) ?? 0
     const minIdByCount = maxId - this.#limits.maxAlerts + 1
     if (!isClockStable) this.#firstUnexpiredIds.clear()
     if (!isClockStable) return { minIdByCount, minIdByAge: 0 }
-    const byAge = this.#sql.number(
+    const byAge = this.#sql.selectNumber(
       `select id from ${table} where id >= ? and ${createdAtColumn} between ? and ? order by id limit 1`,
       this.#firstUnexpiredIds.get(table) ?? 0,
       now.wallMs - this.#limits.retentionMs,
@@ -101,14 +101,14 @@ export class AlertRetention {
   }
 
   #findExpiredIds(
-    { table, lastMs, over }: PrunedTable,
+    { table, lastUsedSql, finishedCondition }: PrunedTable,
     now: Instant,
     afterId: number,
     { minIdByCount, minIdByAge }: RetentionCutoffs,
   ): readonly number[] {
     const rows = this.#sql.rows(
-      `select id from ${table} where id > ? and id < ? and ${over}
-       and (id < ? or (id < ? and ${lastMs} not between ? and ?)) order by id limit ?`,
+      `select id from ${table} where id > ? and id < ? and ${finishedCondition}
+       and (id < ? or (id < ? and ${lastUsedSql} not between ? and ?)) order by id limit ?`,
       afterId,
       Math.max(minIdByCount, minIdByAge),
       minIdByCount,
@@ -133,7 +133,7 @@ export class AlertRetention {
    * wrong when it was created.
    */
   #pruneSilences(now: Instant, isClockStable: boolean): WriteResult<PruneResult> {
-    if (!isClockStable) return { ok: true, value: { removed: 0, more: false } }
+    if (!isClockStable) return { ok: true, value: { removed: 0, hasMore: false } }
     const result = this.#writer.write('Could not delete old silences', () =>
       this.#sql.run(
         'delete from silence where id in (select id from silence where ends_ms < ? order by ends_ms limit ?)',
@@ -141,7 +141,7 @@ export class AlertRetention {
         BATCH_SIZE,
       ),
     )
-    return result.ok ? { ok: true, value: { removed: result.value, more: result.value === BATCH_SIZE } } : result
+    return result.ok ? { ok: true, value: { removed: result.value, hasMore: result.value === BATCH_SIZE } } : result
   }
 }
 
@@ -151,9 +151,9 @@ type PrunedTable = {
   /** The column with the creation time. The IDs give the true order of the rows even if the clock was wrong. */
   readonly createdAtColumn: string
   /** The SQL expression for the time at which a row was last used. */
-  readonly lastMs: string
+  readonly lastUsedSql: string
   /** The SQL condition for a finished row. Other rows are kept regardless of age and count. */
-  readonly over: string
+  readonly finishedCondition: string
   /** The dependent table whose rows are removed too. */
   readonly dependentTable?: { readonly table: string; readonly column: string }
 }
@@ -170,23 +170,23 @@ const PRUNED_TABLES: readonly PrunedTable[] = [
   {
     table: 'delivery',
     createdAtColumn: 'created_ms',
-    lastMs: 'coalesce(delivered_ms, due_ms)',
-    over: `state not in ('queued', 'sending') and not ${hasFiringIncidentSql('delivery_event', 'delivery')}`,
+    lastUsedSql: 'coalesce(delivered_ms, due_ms)',
+    finishedCondition: `state not in ('queued', 'sending') and not ${hasFiringIncidentSql('delivery_event', 'delivery')}`,
     dependentTable: { table: 'delivery_event', column: 'delivery' },
   },
   {
     table: 'notification',
     createdAtColumn: 'created_ms',
-    lastMs: 'created_ms',
-    over: `state <> 'open' and not exists (select 1 from delivery where delivery.notification = notification.id)
+    lastUsedSql: 'created_ms',
+    finishedCondition: `state <> 'open' and not exists (select 1 from delivery where delivery.notification = notification.id)
            and not ${hasFiringIncidentSql('notification_event', 'notification')}`,
     dependentTable: { table: 'notification_event', column: 'notification' },
   },
   {
     table: 'message',
     createdAtColumn: 'at_ms',
-    lastMs: 'at_ms',
-    over: `not exists (
+    lastUsedSql: 'at_ms',
+    finishedCondition: `not exists (
              select 1 from message_incident join incident on incident.id = message_incident.incident
              where message_incident.message = message.id and incident.status = 'firing'
            )`,
@@ -195,8 +195,8 @@ const PRUNED_TABLES: readonly PrunedTable[] = [
   {
     table: 'incident',
     createdAtColumn: 'made_ms',
-    lastMs: 'updated_ms',
-    over: `status <> 'firing' and not exists (select 1 from held where held.incident = incident.id)
+    lastUsedSql: 'updated_ms',
+    finishedCondition: `status <> 'firing' and not exists (select 1 from held where held.incident = incident.id)
            and not exists (
              select 1 from notification_event join notification on notification.id = notification_event.notification
              where notification_event.incident = incident.id and notification.state = 'open'

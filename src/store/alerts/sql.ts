@@ -28,7 +28,7 @@ export class AlertSql {
     return Number(this.#prepareWrite(sql).run(...values).lastInsertRowid)
   }
 
-  row(sql: string, ...values: SQLInputValue[]): Row | undefined {
+  queryRow(sql: string, ...values: SQLInputValue[]): Row | undefined {
     return this.#prepare(sql).get(...values)
   }
 
@@ -37,8 +37,8 @@ export class AlertSql {
   }
 
   /** Returns the single number that a query selects, or undefined if it is null or there is no row. */
-  number(sql: string, ...values: SQLInputValue[]): number | undefined {
-    const row = this.row(sql, ...values)
+  selectNumber(sql: string, ...values: SQLInputValue[]): number | undefined {
+    const row = this.queryRow(sql, ...values)
     const value = row === undefined ? undefined : Object.values(row)[0]
     return typeof value === 'number' ? value : undefined
   }

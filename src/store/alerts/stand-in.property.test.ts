@@ -87,7 +87,7 @@ const steps = fc.oneof(
   step(
     'hold',
     fc.tuple(events, fc.record({ receiver, group: fc.constantFrom('g', 'h', 'i'), severity, dueMs: time })),
-    (rows, [[one], more]) => rows.hold(heldEvent('', { ...one, ...more })),
+    (rows, [[one], more]) => rows.holdEvent(heldEvent('', { ...one, ...more })),
   ),
   step('removeHeld', few, (rows, ids) => rows.removeHeldEvents(ids)),
   step('insertNotification', fc.tuple(receiver, maybe(time), events), (rows, [name, nextStepMs, about]) =>
@@ -137,12 +137,12 @@ const steps = fc.oneof(
   step('putMessage', fc.tuple(channel, ref, few, time), (rows, message) => rows.putMessage(...message)),
   step('forgetMessage', fc.tuple(channel, ref), (rows, message) => rows.removeMessage(...message)),
   step('keep', fc.tuple(fc.constantFrom('a', 'b'), fc.jsonValue()), (rows, [key, value]) =>
-    rows.keep('drill', key, value),
+    rows.putRecord('drill', key, value),
   ),
-  step('forget', fc.constantFrom('a', 'b'), (rows, key) => rows.forget('drill', key)),
+  step('forget', fc.constantFrom('a', 'b'), (rows, key) => rows.deleteRecord('drill', key)),
   step('shiftTimes', fc.tuple(time, fc.integer({ min: -20, max: 20 })), (rows, jump) => rows.shiftTimes(...jump)),
   step('clampDue', time, (rows, nowMs) =>
-    rows.clampDueTimes(nowMs, { deliveryMs: 0, heldMs: 3, quietMs: 5, stepMs: 2, reminderMs: 4 }),
+    rows.clampDueTimes(nowMs, { deliveryMs: 0, groupingDelayMs: 3, quietHoursDelayMs: 5, stepMs: 2, reminderMs: 4 }),
   ),
 )
 
@@ -195,7 +195,7 @@ function everythingOf(rows: AlertRows): unknown {
       KEYS.map((key) => rows.getChannelDeliveryState(name, key)),
     ),
     nextMs: ['discord', 'ntfy'].map((name) => rows.nextDeliveryMs(name)),
-    kept: Object.fromEntries(rows.kept('drill')),
+    kept: Object.fromEntries(rows.listRecords('drill')),
   }
 }
 

@@ -43,7 +43,7 @@ function reopen(): JournalTails {
   return store.tails
 }
 function flushAll(tails: JournalTails): void {
-  for (let outcome = tails.flush(); outcome.ok && outcome.more === true; outcome = tails.flush());
+  for (let outcome = tails.flush(); outcome.ok && outcome.hasMore === true; outcome = tails.flush());
 }
 
 describe('journal tails', () => {
@@ -51,20 +51,20 @@ describe('journal tails', () => {
     const { tails } = store
     tails.add(PVE1, 'a', lines(0, 3))
     expect(tails.tail(PVE1, 'a')).toEqual(lines(0, 3))
-    expect(tails.flush()).toEqual({ ok: true, more: false })
+    expect(tails.flush()).toEqual({ ok: true, hasMore: false })
     tails.add(PVE1, 'a', lines(3, 5))
     tails.add(PVE2, 'a', ['another'])
     expect(tails.tail(PVE1, 'a')).toEqual(lines(0, 5))
-    tails.see(seen({ cursor: 's=1' }))
+    tails.recordObservation(seen({ cursor: 's=1' }))
     tails.addReboot(reboot(5, { bootId: 'b' }))
     tails.addKernelLine('pve1', { atMs: 7, text: 'last\nwords' })
     const again = reopen()
     expect(again.tail(PVE1, 'a')).toEqual(lines(0, 5))
     expect(again.tail(PVE2, 'a')).toEqual(['another'])
     expect(again.tail(PVE2, 'b')).toEqual([])
-    expect(again.seen(PVE1)).toEqual(seen({ cursor: 's=1' }))
-    expect(again.seen(PVE2)).toBeUndefined()
-    expect(again.judged(PVE1, 9)).toEqual([{ ...reboot(5, { bootId: 'b' }), id: 1 }])
+    expect(again.getObservation(PVE1)).toEqual(seen({ cursor: 's=1' }))
+    expect(again.getObservation(PVE2)).toBeUndefined()
+    expect(again.listReboots(PVE1, 9)).toEqual([{ ...reboot(5, { bootId: 'b' }), id: 1 }])
     expect(again.kernelLines('pve1', 0)).toEqual([{ atMs: 7, text: 'last words' }])
     expect(again.kernelLines('pve1', 8)).toEqual([])
     expect(again.kernelLines('pve2', 0)).toBeUndefined()
@@ -102,7 +102,7 @@ describe('journal tails', () => {
     flushAll(tails)
     tails.addReboot(reboot(70))
     flushAll(tails)
-    expect(tails.judged(PVE1, 99).map(({ atMs }) => atMs)).toEqual(Array.from({ length: 50 }, (_, i) => 70 - i))
+    expect(tails.listReboots(PVE1, 99).map(({ atMs }) => atMs)).toEqual(Array.from({ length: 50 }, (_, i) => 70 - i))
     store.close()
     const database = new DatabaseSync(store.file, { readOnly: true })
     const size = database.prepare('select sum(characters) as size from journal_piece').get()?.size as number
@@ -115,12 +115,12 @@ describe('journal tails', () => {
     for (let each = 0; each < 300; each += 1) {
       const node = { cluster: 'home', node: `n${each}` }
       tails.add(node, 'a', ['x'])
-      tails.see(seen({ ...node, seenMs: each }))
+      tails.recordObservation(seen({ ...node, seenMs: each }))
       tails.addKernelLine(`h${each}`, { atMs: 1, text: 'x' })
       flushAll(tails)
     }
-    expect(tails.seen({ cluster: 'home', node: 'n299' })).toBeDefined()
-    expect(tails.seen({ cluster: 'home', node: 'n0' })).toBeUndefined()
+    expect(tails.getObservation({ cluster: 'home', node: 'n299' })).toBeDefined()
+    expect(tails.getObservation({ cluster: 'home', node: 'n0' })).toBeUndefined()
     store.close()
     const database = new DatabaseSync(store.file, { readOnly: true })
     const count = (table: string) => database.prepare(`select count(*) as n from ${table}`).get()?.n
@@ -147,14 +147,14 @@ describe('journal tails', () => {
   test('journal tails are buffered in order while the disk is not writable', () => {
     const { tails } = store
     tails.add(PVE1, 'a', lines(0, 2))
-    tails.see(seen({ seenMs: 1 }))
+    tails.recordObservation(seen({ seenMs: 1 }))
     tails.addReboot(reboot(1))
     tails.addKernelLine('pve1', { atMs: 1, text: 'one' })
     const elsewhere = join(directory, 'elsewhere')
     renameSync(store.file, elsewhere)
     expect(tails.flush()).toMatchObject({ ok: false, code: 'io' })
     tails.add(PVE1, 'a', lines(2, 4))
-    tails.see(seen({ seenMs: 2 }))
+    tails.recordObservation(seen({ seenMs: 2 }))
     tails.addReboot(reboot(2))
     tails.addKernelLine('pve1', { atMs: 2, text: 'two' })
     expect(tails.flush()).toMatchObject({ ok: false, code: 'io' })
@@ -162,8 +162,8 @@ describe('journal tails', () => {
     expect(tails.flush()).toMatchObject({ ok: true })
     const again = reopen()
     expect(again.tail(PVE1, 'a')).toEqual(lines(0, 4))
-    expect(again.seen(PVE1)?.seenMs).toBe(2)
-    expect(again.judged(PVE1, 9).map(({ atMs }) => atMs)).toEqual([2, 1])
+    expect(again.getObservation(PVE1)?.seenMs).toBe(2)
+    expect(again.listReboots(PVE1, 9).map(({ atMs }) => atMs)).toEqual([2, 1])
     expect(again.kernelLines('pve1', 0)?.map(({ text }) => text)).toEqual(['one', 'two'])
   })
 
@@ -171,20 +171,20 @@ describe('journal tails', () => {
     const { tails } = store
     tails.addReboot(reboot(1))
     tails.addReboot(reboot(2))
-    tails.see(seen())
+    tails.recordObservation(seen())
     flushAll(tails)
     store.close()
     const database = new DatabaseSync(store.file)
     database.exec(`update judged_reboot set value = '{"atMs":1,"verdict":{"cause":"toString"}}' where id = 1`)
     database.exec(`update seen_node set value = 'x'`)
     database.close()
-    expect(tails.judged(PVE1, 9)).toEqual([])
-    expect(tails.flush()).toEqual({ ok: true, more: false })
-    tails.see(seen())
+    expect(tails.listReboots(PVE1, 9)).toEqual([])
+    expect(tails.flush()).toEqual({ ok: true, hasMore: false })
+    tails.recordObservation(seen())
     expect(tails.flush()).toMatchObject({ ok: false, code: 'closed' })
     store = openOrFail(directory)
-    expect(store.tails.judged(PVE1, 9).map(({ atMs }) => atMs)).toEqual([2])
-    expect(store.tails.seen(PVE1)).toBeUndefined()
+    expect(store.tails.listReboots(PVE1, 9).map(({ atMs }) => atMs)).toEqual([2])
+    expect(store.tails.getObservation(PVE1)).toBeUndefined()
   })
 
   test('journal tails are kept in memory if there is no store', () => {
@@ -193,8 +193,8 @@ describe('journal tails', () => {
     expect(tails.tail(PVE1, 'a')).toEqual(['x'])
     expect(tails.flush()).toMatchObject({ ok: false, code: 'full' })
     tails.addReboot(reboot(1))
-    expect(tails.judged(PVE1, 1)).toHaveLength(1)
-    expect(tails.judged(PVE1, 0)).toEqual([])
+    expect(tails.listReboots(PVE1, 1)).toHaveLength(1)
+    expect(tails.listReboots(PVE1, 0)).toEqual([])
   })
 })
 
@@ -217,7 +217,7 @@ test('the tails on disk and in memory agree regardless of when they are flushed'
           if (each.do === 'add') tails.add(each.node, each.boot, lines(0, each.n))
           else if (each.do === 'kernel') tails.addKernelLine(each.node.node, { atMs: each.n, text: `${each.n}` })
           else if (each.do === 'judge') tails.addReboot(reboot(each.n, each.node))
-          else if (each.do === 'see') tails.see(seen({ ...each.node, seenMs: each.n }))
+          else if (each.do === 'see') tails.recordObservation(seen({ ...each.node, seenMs: each.n }))
           else tails.flush()
         }
       }
@@ -225,8 +225,8 @@ test('the tails on disk and in memory agree regardless of when they are flushed'
         [PVE1, PVE2].map((one) => ({
           tails: ['a', 'b'].map((boot) => tails.tail(one, boot)),
           kernel: tails.kernelLines(one.node, 3),
-          judged: tails.judged(one, 5).map(({ atMs }) => atMs),
-          seen: tails.seen(one),
+          judged: tails.listReboots(one, 5).map(({ atMs }) => atMs),
+          seen: tails.getObservation(one),
         }))
       expect(shown(opened.tails)).toEqual(shown(memory))
       opened.close()

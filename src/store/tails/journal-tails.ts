@@ -39,40 +39,40 @@ export class SqliteJournalTails implements JournalTails {
     return [...written, ...(buffered ?? [])].slice(-TAIL_LIMITS.kernelLines)
   }
 
-  see(node: NodeObservation): void {
-    this.#writeBuffer.see(node)
+  recordObservation(node: NodeObservation): void {
+    this.#writeBuffer.recordObservation(node)
   }
 
-  seen(node: NodeKey): NodeObservation | undefined {
-    return this.#writeBuffer.seen(node) ?? this.#read(undefined, () => this.#rows.seen(node))
+  getObservation(node: NodeKey): NodeObservation | undefined {
+    return this.#writeBuffer.getObservation(node) ?? this.#read(undefined, () => this.#rows.getObservation(node))
   }
 
   addReboot(reboot: RebootRecord): void {
     this.#writeBuffer.addReboot(reboot)
   }
 
-  judged(node: NodeKey, limit: number): readonly RebootRecord[] {
-    const buffered = this.#writeBuffer.judged(node, limit)
-    const written = this.#read([], () => this.#rows.judged(node, limit))
+  listReboots(node: NodeKey, limit: number): readonly RebootRecord[] {
+    const buffered = this.#writeBuffer.listReboots(node, limit)
+    const written = this.#read([], () => this.#rows.listReboots(node, limit))
     return [...buffered, ...written].slice(0, Math.max(0, limit))
   }
 
-  flush(): CommitOutcome & { readonly more?: boolean } {
-    const batch = this.#writeBuffer.take(MAX_CHARACTERS_PER_FLUSH)
-    if (isEmpty(batch)) return { ok: true, more: false }
+  flush(): CommitOutcome & { readonly hasMore?: boolean } {
+    const batch = this.#writeBuffer.dequeueBatch(MAX_CHARACTERS_PER_FLUSH)
+    if (isEmpty(batch)) return { ok: true, hasMore: false }
     const written = this.#write(batch)
-    if (written.ok) return { ok: true, more: batch.more }
+    if (written.ok) return { ok: true, hasMore: batch.hasMore }
     this.#writeBuffer.restoreBatch(batch)
     return written
   }
 
-  #write({ journals, kernelLines, seen, judged }: TailBatch): CommitOutcome {
+  #write({ journals, kernelLines, observations, reboots }: TailBatch): CommitOutcome {
     try {
       return this.#writer.write(WRITE_FAILURE_MESSAGE, () => {
         for (const boot of journals) this.#rows.addLines(boot)
         for (const [host, lines] of Map.groupBy(kernelLines, ({ host }) => host)) this.#rows.addKernelLines(host, lines)
-        for (const node of seen) this.#rows.see(node)
-        for (const reboot of judged) this.#rows.addReboot(reboot)
+        for (const node of observations) this.#rows.recordObservation(node)
+        for (const reboot of reboots) this.#rows.addReboot(reboot)
       })
     } catch (error) {
       // SQLite rejected one of the values.
@@ -91,6 +91,6 @@ export class SqliteJournalTails implements JournalTails {
   }
 }
 
-function isEmpty({ journals, kernelLines, seen, judged }: TailBatch): boolean {
-  return journals.length + kernelLines.length + seen.length + judged.length === 0
+function isEmpty({ journals, kernelLines, observations, reboots }: TailBatch): boolean {
+  return journals.length + kernelLines.length + observations.length + reboots.length === 0
 }

@@ -56,13 +56,13 @@ export class MemoryJournalTails implements JournalTails {
       .filter(({ atMs }) => atMs >= sinceMs)
   }
 
-  see(node: NodeObservation): void {
+  recordObservation(node: NodeObservation): void {
     this.#observations.delete(toNodeMapKey(node))
     this.#observations.set(toNodeMapKey(node), node)
     for (const oldKey of [...this.#observations.keys()].slice(0, -TAIL_LIMITS.nodes)) this.#observations.delete(oldKey)
   }
 
-  seen(node: NodeKey): NodeObservation | undefined {
+  getObservation(node: NodeKey): NodeObservation | undefined {
     return this.#observations.get(toNodeMapKey(node))
   }
 
@@ -72,7 +72,7 @@ export class MemoryJournalTails implements JournalTails {
     if (reboots.length > TAIL_LIMITS.reboots) reboots.shift()
   }
 
-  judged(node: NodeKey, limit: number): readonly RebootRecord[] {
+  listReboots(node: NodeKey, limit: number): readonly RebootRecord[] {
     return (this.#reboots.get(toNodeMapKey(node)) ?? [])
       .slice(-Math.max(0, limit))
       .toReversed()
@@ -84,7 +84,7 @@ export class MemoryJournalTails implements JournalTails {
   }
 
   /** Removes and returns a batch to write, with about `characters` characters of journal lines. */
-  take(characters: number): TailBatch {
+  dequeueBatch(characters: number): TailBatch {
     const journals: BootLines[] = []
     let remainingCharacters = characters
     for (const boots of this.#tails.values()) {
@@ -99,17 +99,17 @@ export class MemoryJournalTails implements JournalTails {
     const batch = {
       journals,
       kernelLines,
-      seen: [...this.#observations.values()],
-      judged: [...this.#reboots.values()].flat(),
+      observations: [...this.#observations.values()],
+      reboots: [...this.#reboots.values()].flat(),
     }
     this.#kernelLines.clear()
     this.#observations.clear()
     this.#reboots.clear()
-    return { ...batch, more: [...this.#tails.values()].some((boots) => boots.size > 0) }
+    return { ...batch, hasMore: [...this.#tails.values()].some((boots) => boots.size > 0) }
   }
 
   /** Puts back a batch that could not be written, ahead of any data that has arrived since. */
-  restoreBatch({ journals, kernelLines, seen, judged }: TailBatch): void {
+  restoreBatch({ journals, kernelLines, observations, reboots }: TailBatch): void {
     for (const { boot, lines, ...node } of journals) {
       const newerLines = this.tail(node, boot)
       this.#tails.get(toNodeMapKey(node))?.delete(boot)
@@ -118,19 +118,19 @@ export class MemoryJournalTails implements JournalTails {
     const newerKernelLines = [...this.#kernelLines].flatMap(([host, lines]) => lines.map((line) => ({ host, ...line })))
     this.#kernelLines.clear()
     for (const { host, ...line } of [...kernelLines, ...newerKernelLines]) this.addKernelLine(host, line)
-    for (const node of seen) if (!this.#observations.has(toNodeMapKey(node))) this.see(node)
+    for (const node of observations) if (!this.#observations.has(toNodeMapKey(node))) this.recordObservation(node)
     const newerReboots = [...this.#reboots.values()].flat()
     this.#reboots.clear()
-    for (const reboot of [...judged, ...newerReboots]) this.addReboot(reboot)
+    for (const reboot of [...reboots, ...newerReboots]) this.addReboot(reboot)
   }
 }
 
 export type TailBatch = {
   readonly journals: readonly BootLines[]
   readonly kernelLines: readonly (KernelLine & { readonly host: string })[]
-  readonly seen: readonly NodeObservation[]
-  readonly judged: readonly RebootRecord[]
-  readonly more: boolean
+  readonly observations: readonly NodeObservation[]
+  readonly reboots: readonly RebootRecord[]
+  readonly hasMore: boolean
 }
 
 export function toNodeMapKey({ cluster, node }: NodeKey): string {

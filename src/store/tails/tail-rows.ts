@@ -58,7 +58,7 @@ export class TailRows {
       .filter(({ atMs }) => atMs >= sinceMs)
   }
 
-  see({ cluster, node, ...value }: NodeObservation): void {
+  recordObservation({ cluster, node, ...value }: NodeObservation): void {
     this.#prepare(
       'insert into seen_node (cluster, node, value) values (?, ?, ?) on conflict (cluster, node) do update set value = excluded.value',
     ).run(cluster, node, JSON.stringify(value))
@@ -68,7 +68,7 @@ export class TailRows {
     ).run(TAIL_LIMITS.nodes)
   }
 
-  seen({ cluster, node }: NodeKey): NodeObservation | undefined {
+  getObservation({ cluster, node }: NodeKey): NodeObservation | undefined {
     const row = this.#prepare('select value from seen_node where cluster = ? and node = ?').get(cluster, node)
     const value = parseJsonObject(String(row?.value))
     if (typeof value?.bootedMs !== 'number' || typeof value.seenMs !== 'number') return undefined
@@ -84,7 +84,7 @@ export class TailRows {
     ).run(cluster, node, cluster, node, TAIL_LIMITS.reboots)
   }
 
-  judged({ cluster, node }: NodeKey, limit: number): readonly RebootRecord[] {
+  listReboots({ cluster, node }: NodeKey, limit: number): readonly RebootRecord[] {
     const sql = 'select id, value from judged_reboot where cluster = ? and node = ? order by id desc limit ?'
     return this.#prepare(sql)
       .all(cluster, node, Math.max(0, Math.trunc(limit)))

@@ -20,15 +20,15 @@ export function showsActionButtons(): boolean {
 }
 
 /**
- * A button that opens the confirmation dialog. No action on the page runs on a single tap. If `quiet` is set, the
+ * A button that opens the confirmation dialog. No action on the page runs on a single tap. If `isLinkStyle` is set, the
  * button is styled as a link.
  */
-export function ActionButton({ action, quiet }: { action: Action; quiet?: boolean }) {
+export function ActionButton({ action, isLinkStyle }: { action: Action; isLinkStyle?: boolean }) {
   if (!showsActionButtons()) return null
   return (
     <button
       type="button"
-      class={quiet ? 'quiet' : isDangerous(action) ? 'danger' : undefined}
+      class={isLinkStyle ? 'quiet' : isDangerous(action) ? 'danger' : undefined}
       aria-haspopup="dialog"
       onClick={() => proposeAction(action)}
     >

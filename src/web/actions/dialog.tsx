@@ -18,12 +18,12 @@ const MAX_NOTE_LENGTH = 500
 const close = () => proposedAction.set(undefined)
 
 /** The dialog that every action goes through. The user logs in, reads the preview, confirms, and sees the result. */
-export function ActionDialog({ who }: { who: Session }) {
+export function ActionDialog({ session }: { session: Session }) {
   const action = useObservable(proposedAction)
-  return action === undefined ? null : <Dialog action={action} who={who} />
+  return action === undefined ? null : <Dialog action={action} session={session} />
 }
 
-function Dialog({ action, who }: { action: Action; who: Session }) {
+function Dialog({ action, session }: { action: Action; session: Session }) {
   const dialog = useRef<HTMLDialogElement>(null)
   const title = useRef<HTMLHeadingElement>(null)
   const [outcome, setOutcome] = useState<readonly StatusMessage[] | 'sent'>()
@@ -35,7 +35,7 @@ function Dialog({ action, who }: { action: Action; who: Session }) {
     return () => element?.close()
   }, [])
   // Focus the title instead of a field, because a phone's keyboard would cover the preview.
-  useLayoutEffect(() => title.current?.focus(), [who.mayAct, outcome === undefined])
+  useLayoutEffect(() => title.current?.focus(), [session.mayAct, outcome === undefined])
 
   const send = async ({ path, body }: Preview['call']) => {
     setOutcome('sent')
@@ -52,23 +52,23 @@ function Dialog({ action, who }: { action: Action; who: Session }) {
             {actionLabels(action)[1]}
           </h2>
           <div class="outcome" role="status">
-            {outcome === 'sent' ? 'Sent. Waiting for the response…' : outcome && <StatusList remarks={outcome} />}
+            {outcome === 'sent' ? 'Sent. Waiting for the response…' : outcome && <StatusList messages={outcome} />}
           </div>
         </div>
         {outcome !== undefined ? (
           <button type="button" onClick={close}>
             {outcome === 'sent' ? 'Stop waiting' : 'Close'}
           </button>
-        ) : who.mayAct ? (
+        ) : session.mayAct ? (
           <ConfirmationForm action={action} send={send} />
         ) : (
           <>
             <p>
-              {who.user === undefined
+              {session.user === undefined
                 ? 'Log in first. Nothing will happen until you confirm.'
-                : `${who.user.name} has read-only access. Log in as an operator to do this.`}
+                : `${session.user.name} has read-only access. Log in as an operator to do this.`}
             </p>
-            <LoginForm who={who} />
+            <LoginForm session={session} />
             <button type="button" onClick={close}>
               Cancel
             </button>
@@ -80,7 +80,7 @@ function Dialog({ action, who }: { action: Action; who: Session }) {
 }
 
 function ConfirmationForm({ action, send }: { action: Action; send: (call: Preview['call']) => void }) {
-  const [previewState, setPreviewState] = useState<{ of: Action; reply: Reply<Preview>; changed?: boolean }>()
+  const [previewState, setPreviewState] = useState<{ action: Action; reply: Reply<Preview>; changed?: boolean }>()
   const [note, setNote] = useState('')
   const [typedName, setTypedName] = useState('')
   const [checking, setChecking] = useState(false)
@@ -101,7 +101,7 @@ function ConfirmationForm({ action, send }: { action: Action; send: (call: Previ
   }
   const refreshPreview = async () => {
     const reply = await requestPreview(action)
-    if (reply) setPreviewState({ of: action, reply })
+    if (reply) setPreviewState({ action, reply })
   }
   useLayoutEffect(() => {
     void refreshPreview()
@@ -116,7 +116,7 @@ function ConfirmationForm({ action, send }: { action: Action; send: (call: Previ
   const name = preview?.typeToConfirm
   const noteField = NOTE_FIELD[action.order]
   const ready =
-    previewState?.of === action &&
+    previewState?.action === action &&
     !checking &&
     errorMessage === undefined &&
     (name === undefined || typedName.trim() === name)
@@ -132,12 +132,12 @@ function ConfirmationForm({ action, send }: { action: Action; send: (call: Previ
     if (reply.ok && reply.value.basis === preview?.basis && reply.value.refused === undefined)
       return send(reply.value.call)
     setTypedName('')
-    setPreviewState({ of: action, reply, changed: reply.ok })
+    setPreviewState({ action, reply, changed: reply.ok })
   }
 
   return (
     <form class="stack" onSubmit={confirm}>
-      <ActionOptions action={action} set={proposeAction} refusal={preview?.refused?.code} />
+      <ActionOptions action={action} onChange={proposeAction} refusalCode={preview?.refused?.code} />
       <div class="stack" aria-live="polite" aria-busy={checking}>
         {previewState === undefined && <p class="dim">Checking what would happen…</p>}
         {previewState?.changed && (
@@ -148,13 +148,13 @@ function ConfirmationForm({ action, send }: { action: Action; send: (call: Previ
         {preview && preview.will.length > 0 && (
           <div class="tight">
             <h3>What {errorMessage ? 'would' : 'will'} happen</h3>
-            <SentenceList of={preview.will} />
+            <SentenceList sentences={preview.will} />
           </div>
         )}
         {preview && preview.against.length > 0 && (
           <Note tone="warning">
             <h3>Warnings</h3>
-            <SentenceList of={preview.against} />
+            <SentenceList sentences={preview.against} />
           </Note>
         )}
         {errorMessage && (
@@ -169,7 +169,7 @@ function ConfirmationForm({ action, send }: { action: Action; send: (call: Previ
             <TextField
               label={noteField === 'reason' ? 'Reason (optional)' : 'Comment (optional)'}
               value={note}
-              set={setNote}
+              onChange={setNote}
               maxLength={MAX_NOTE_LENGTH}
             />
           )}
@@ -181,7 +181,7 @@ function ConfirmationForm({ action, send }: { action: Action; send: (call: Previ
                 </>
               }
               value={typedName}
-              set={setTypedName}
+              onChange={setTypedName}
             />
           )}
         </>

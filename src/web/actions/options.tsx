@@ -25,13 +25,13 @@ const POWER_OFF_DURATIONS: SelectOptions<number> = [
 ]
 
 /**
- * `refusal` is the code with which the action was refused. The option to override protection appears only after such a
+ * `refusalCode` is the code with which the action was refused. The option to override protection appears only after such a
  * refusal.
  */
-type Props = { action: Action; set: (action: Action) => void; refusal?: string }
+type Props = { action: Action; onChange: (action: Action) => void; refusalCode?: string }
 
 /** Renders the options of an action, which correspond to the flags of its command. */
-export function ActionOptions({ action, set, refusal }: Props) {
+export function ActionOptions({ action, onChange, refusalCode }: Props) {
   switch (action.order) {
     case 'switch':
       return (
@@ -41,14 +41,14 @@ export function ActionOptions({ action, set, refusal }: Props) {
               label="Operation"
               value={action.goal}
               options={(['cycle', 'off', 'on'] as const).map((goal) => [goal, POWER_ACTION_LABELS[goal]])}
-              set={(goal) => set(switchAction(action.target, goal))}
+              onChange={(goal) => onChange(switchAction(action.target, goal))}
             />
             {action.goal === 'off' && (
               <SelectField<number | 'release'>
                 label="Duration"
                 value={action.untilMs ?? 'release'}
                 options={[...DURATIONS, ['release', 'until turned on']]}
-                set={(untilMs) => set({ ...action, untilMs })}
+                onChange={(untilMs) => onChange({ ...action, untilMs })}
               />
             )}
             {action.goal === 'cycle' && (
@@ -56,20 +56,20 @@ export function ActionOptions({ action, set, refusal }: Props) {
                 label="Off for"
                 value={action.holdMs ?? 0}
                 options={POWER_OFF_DURATIONS}
-                set={(ms) => set({ ...action, holdMs: ms || undefined })}
+                onChange={(ms) => onChange({ ...action, holdMs: ms || undefined })}
               />
             )}
           </div>
-          {refusal === 'needs-cycle' && (
-            <button type="button" onClick={() => set(switchAction(action.target, 'cycle'))}>
+          {refusalCode === 'needs-cycle' && (
+            <button type="button" onClick={() => onChange(switchAction(action.target, 'cycle'))}>
               Power-cycle instead
             </button>
           )}
-          {(action.protected || refusal === 'protected-outlet') && (
+          {(action.protected || refusalCode === 'protected-outlet') && (
             <Checkbox
               label="Switch this outlet even though it is protected"
               value={action.protected === true}
-              set={(checked) => set({ ...action, protected: checked })}
+              onChange={(checked) => onChange({ ...action, protected: checked })}
             />
           )}
         </>
@@ -80,12 +80,17 @@ export function ActionOptions({ action, set, refusal }: Props) {
           label="Duration"
           value={action.forMs ?? 0}
           options={[...DURATIONS, [0, 'until resumed']]}
-          set={(ms) => set({ ...action, forMs: ms || undefined })}
+          onChange={(ms) => onChange({ ...action, forMs: ms || undefined })}
         />
       )
     case 'postpone':
       return (
-        <SelectField label="Delay" value={action.forMs} options={DELAYS} set={(forMs) => set({ ...action, forMs })} />
+        <SelectField
+          label="Delay"
+          value={action.forMs}
+          options={DELAYS}
+          onChange={(forMs) => onChange({ ...action, forMs })}
+        />
       )
     case 'maintenance':
     case 'silence':
@@ -94,7 +99,7 @@ export function ActionOptions({ action, set, refusal }: Props) {
           label="Duration"
           value={action.forMs}
           options={DURATIONS}
-          set={(forMs) => set({ ...action, forMs })}
+          onChange={(forMs) => onChange({ ...action, forMs })}
         />
       )
     case 'plan-update':
@@ -106,25 +111,25 @@ export function ActionOptions({ action, set, refusal }: Props) {
             label="Hosts"
             value={action.only?.[0] ?? ''}
             options={[['', 'all hosts'], ...hosts]}
-            set={(name) => set({ ...action, only: name ? [name] : undefined })}
+            onChange={(name) => onChange({ ...action, only: name ? [name] : undefined })}
           />
           <Checkbox
             label="Security updates only"
             value={action.securityOnly ?? liveOverview.value.overview?.updates?.securityOnly === true}
-            set={(checked) => set({ ...action, securityOnly: checked })}
+            onChange={(checked) => onChange({ ...action, securityOnly: checked })}
           />
-          <IgnoreWindowCheckbox value={action.now} set={(now) => set({ ...action, now })} />
+          <IgnoreWindowCheckbox value={action.now} onChange={(now) => onChange({ ...action, now })} />
         </>
       )
     }
     case 'resume-update':
-      return <IgnoreWindowCheckbox value={action.now} set={(now) => set({ ...action, now })} />
+      return <IgnoreWindowCheckbox value={action.now} onChange={(now) => onChange({ ...action, now })} />
     case 'abort-update':
       return (
         <Checkbox
           label="Abort immediately without cleaning up"
           value={action.force === true}
-          set={(force) => set({ ...action, force })}
+          onChange={(force) => onChange({ ...action, force })}
         />
       )
     case 'drill': {
@@ -134,7 +139,7 @@ export function ActionOptions({ action, set, refusal }: Props) {
           label="Channel"
           value={action.channel ?? ''}
           options={[['', 'all channels'], ...channels]}
-          set={(name) => set({ ...action, channel: name || undefined })}
+          onChange={(name) => onChange({ ...action, channel: name || undefined })}
         />
       )
     }
@@ -146,7 +151,7 @@ export function ActionOptions({ action, set, refusal }: Props) {
               label="Duration"
               value={action.forMs ?? 0}
               options={[...DURATIONS, [0, 'permanently']]}
-              set={(ms) => set({ ...action, forMs: ms || undefined })}
+              onChange={(ms) => onChange({ ...action, forMs: ms || undefined })}
             />
             {action.forMs !== undefined && (
               <SelectField<'freeze' | 'ignore'>
@@ -156,7 +161,7 @@ export function ActionOptions({ action, set, refusal }: Props) {
                   ['freeze', 'keep as they are'],
                   ['ignore', 'release from HA'],
                 ]}
-                set={(mode) => set({ ...action, mode })}
+                onChange={(mode) => onChange({ ...action, mode })}
               />
             )}
           </div>
@@ -164,7 +169,7 @@ export function ActionOptions({ action, set, refusal }: Props) {
             <Checkbox
               label="Accept that the cluster may lose quorum"
               value={action.acceptsQuorumLoss === true}
-              set={(checked) => set({ ...action, acceptsQuorumLoss: checked })}
+              onChange={(checked) => onChange({ ...action, acceptsQuorumLoss: checked })}
             />
           )}
         </>
@@ -174,7 +179,7 @@ export function ActionOptions({ action, set, refusal }: Props) {
   }
 }
 
-function IgnoreWindowCheckbox({ value = false, set }: { value?: boolean; set: (now: boolean) => void }) {
+function IgnoreWindowCheckbox({ value = false, onChange }: { value?: boolean; onChange: (now: boolean) => void }) {
   if (!value && liveOverview.value.overview?.updates?.windowClosed !== true) return null
-  return <Checkbox label="Do not wait for the update window" value={value} set={set} />
+  return <Checkbox label="Do not wait for the update window" value={value} onChange={onChange} />
 }

@@ -8,11 +8,11 @@ import { InlineText } from '../parts/text.tsx'
  * Warns that notifications are not being delivered. It is shown at the very top, because the user cannot rely on being
  * alerted.
  */
-export function UndeliveredBanner({ remarks }: { remarks: readonly StatusMessage[] }) {
-  if (remarks.length === 0) return null
+export function UndeliveredBanner({ messages }: { messages: readonly StatusMessage[] }) {
+  if (messages.length === 0) return null
   return (
     <section
-      class={`ribbon ${remarks.some(({ tone }) => tone === 'critical') ? 'critical' : 'warning'}`}
+      class={`ribbon ${messages.some(({ tone }) => tone === 'critical') ? 'critical' : 'warning'}`}
       aria-label="Notification trouble"
     >
       <Icon name="bell" />
@@ -21,7 +21,7 @@ export function UndeliveredBanner({ remarks }: { remarks: readonly StatusMessage
         <span class="unseen" role="alert">
           Notification trouble:{' '}
         </span>
-        <InlineText text={remarks.map(({ sentence }) => sentence).join(' ')} /> <a href="#/alerts">Channels</a>
+        <InlineText text={messages.map(({ sentence }) => sentence).join(' ')} /> <a href="#/alerts">Channels</a>
       </p>
     </section>
   )

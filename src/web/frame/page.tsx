@@ -62,7 +62,7 @@ export function Page() {
 
   return (
     <div class={stale || overview?.watchdog.stale ? 'stale' : undefined}>
-      <UndeliveredBanner remarks={overview?.undelivered ?? []} />
+      <UndeliveredBanner messages={overview?.undelivered ?? []} />
       <header class="top">
         <button type="button" class="skip" onClick={() => main.current?.focus()}>
           Skip to content
@@ -72,7 +72,7 @@ export function Page() {
       </header>
       <main ref={main} class="stack" tabIndex={-1}>
         {needsLogin ? (
-          <LoginScreen who={currentSession} />
+          <LoginScreen session={currentSession} />
         ) : overview === undefined || currentRoute.screen === 'login' ? (
           <p class="dim">Connecting…</p>
         ) : (
@@ -101,7 +101,7 @@ export function Page() {
           <HeadlineAnnouncer {...overview.headline} />
         </footer>
       )}
-      {currentSession?.mayRead && <ActionDialog who={currentSession} />}
+      {currentSession?.mayRead && <ActionDialog session={currentSession} />}
     </div>
   )
 }

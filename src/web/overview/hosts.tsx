@@ -30,12 +30,12 @@ export function HostsCard({ hosts }: { hosts: readonly HostRow[] }) {
       }
     >
       {!isKiosk && (hosts.length >= MIN_HOSTS_FOR_SEARCH_FIELD || search !== '') && (
-        <TextField label="Find a host" value={search} set={setSearch} />
+        <TextField label="Find a host" value={search} onChange={setSearch} />
       )}
       {matchingHosts.length === 0 ? (
         <p class="dim">{search === '' ? 'No hosts are configured.' : 'No matching hosts.'}</p>
       ) : (
-        <VirtualList items={matchingHosts} row={(host) => <HostLine key={host.id} host={host} />} />
+        <VirtualList items={matchingHosts} renderRow={(host) => <HostLine key={host.id} host={host} />} />
       )}
     </Card>
   )

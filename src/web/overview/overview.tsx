@@ -44,7 +44,7 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
         )
       }
     >
-      <StatusList remarks={pair.instances} />
+      <StatusList messages={pair.instances} />
     </Card>
   )
 

@@ -99,11 +99,11 @@ export function ProblemBody({ problem }: { problem: ProblemRow }) {
           <InlineText text={detail} />
         </p>
       )}
-      <Consequences of={consequences.slice(0, consequences.length - collapsed.length)} />
+      <Consequences consequences={consequences.slice(0, consequences.length - collapsed.length)} />
       {collapsed.length > 0 && (
         <details>
           <summary>{collapsed.length} more consequences</summary>
-          <Consequences of={collapsed} />
+          <Consequences consequences={collapsed} />
         </details>
       )}
       {!isKiosk && <ProblemActions {...problem} />}
@@ -111,11 +111,11 @@ export function ProblemBody({ problem }: { problem: ProblemRow }) {
   )
 }
 
-function Consequences({ of }: { of: ProblemRow['consequences'] }) {
-  if (of.length === 0) return null
+function Consequences({ consequences }: { consequences: ProblemRow['consequences'] }) {
+  if (consequences.length === 0) return null
   return (
     <ul class="consequences" aria-label="Consequences">
-      {of.map(({ sentence, tone, alert }) => (
+      {consequences.map(({ sentence, tone, alert }) => (
         <li key={sentence} class={tone}>
           {alert === undefined ? sentence : <a href={linkTo('alerts', alert)}>{sentence}</a>}
         </li>
@@ -135,9 +135,11 @@ function ProblemActions({ remedy, link, runbook, alert, planned, acknowledgedBy,
       {remedy && <ActionButton action={remedy} />}
       {link && <a href={linkTo(link.screen, link.id)}>{link.screen === 'ups' ? 'See the plan' : 'Details'}</a>}
       {runbook && !planned && <a href={toRelativeUrl(`/runbook#${runbook}`)}>Runbook</a>}
-      {isOpen && acknowledgedBy === undefined && <ActionButton quiet action={{ order: 'acknowledge', id: alert.id }} />}
+      {isOpen && acknowledgedBy === undefined && (
+        <ActionButton isLinkStyle action={{ order: 'acknowledge', id: alert.id }} />
+      )}
       {isOpen && (
-        <ActionButton quiet action={{ order: 'silence', matchers: alert.matchers, forMs: DEFAULT_DURATION_MS }} />
+        <ActionButton isLinkStyle action={{ order: 'silence', matchers: alert.matchers, forMs: DEFAULT_DURATION_MS }} />
       )}
     </div>
   )

@@ -47,7 +47,7 @@ export function RecoveryCard({ mode, requests, hosts }: Pick<Overview, 'mode' | 
       {requests.length > 0 && (
         <VirtualList
           items={requests}
-          row={({ id, sentence, end }) => (
+          renderRow={({ id, sentence, end }) => (
             <li key={id} class="item with-buttons sentences">
               <p>{sentence}</p>
               {end && !(end.order === 'resume' && end.target === '*') && <ActionButton action={end} />}

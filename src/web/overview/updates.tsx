@@ -29,13 +29,13 @@ export function UpdatesCard({ updates, pendingUpdates }: Pick<Overview, 'updates
             </span>
           </p>
           {isActive && <Meter tone={RUN_STATE_TONES[run.state]} ratio={run.doneRatio} />}
-          <SentenceList of={run.sentences} />
+          <SentenceList sentences={run.sentences} />
         </div>
       )}
       {run && isActive ? (
         <VirtualList
           items={run.hosts}
-          row={({ name, text, tone, since, details }) => (
+          renderRow={({ name, text, tone, since, details }) => (
             <li key={name} class="item">
               <p class="row">
                 <b>{name}</b> <Badge tone={tone}>{text}</Badge>{' '}
@@ -86,7 +86,7 @@ export function PatchingCard({ state, started, sentences }: NonNullable<Overview
         <Badge tone={state === 'failed' ? 'critical' : 'ok'}>{state}</Badge>{' '}
         <span class="dim">started {formatServerAge(started)} ago</span>
       </p>
-      <SentenceList of={sentences} />
+      <SentenceList sentences={sentences} />
     </Card>
   )
 }

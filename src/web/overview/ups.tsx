@@ -19,7 +19,7 @@ export function UpsCard({
         <UpsUnitStatus key={unit.name} unit={unit} />
       ))}
       <div class="dim">
-        <SentenceList of={plan} />
+        <SentenceList sentences={plan} />
       </div>
       {children}
     </Card>

@@ -14,7 +14,7 @@ const MAX_NOTES = 5
 /** This check is shown first among those with the same tone, because users usually look for the free space first. */
 const FIRST_LISTED_CHECK = 'storage-full'
 
-export const useChecks = () => useFetch<{ checks: CheckResult[] }>('/api/v1/checks', { everyMs: 10_000 })
+export const useChecks = () => useFetch<{ checks: CheckResult[] }>('/api/v1/checks', { refreshIntervalMs: 10_000 })
 
 /** Shows a card for each check that has something to report, and a single line for each of the other checks. */
 export function CheckCards({ checks }: { checks: readonly CheckResult[] }) {
@@ -85,7 +85,7 @@ function CheckCard({ check }: { check: CheckResult }) {
       {rows.length > 0 && (
         <VirtualList
           items={rows.toSorted((a, b) => compareTones(getRowTone(a), getRowTone(b)))}
-          row={(row) => <CheckLine key={row.subject} row={row} labels={labels} />}
+          renderRow={(row) => <CheckLine key={row.subject} row={row} labels={labels} />}
         />
       )}
     </Card>

@@ -10,32 +10,35 @@ const RETRY_MS = 5_000
 
 export type FetchState<Value> = {
   readonly value?: Value
-  readonly at?: ServerTimeMs
+  readonly fetchedAt?: ServerTimeMs
   readonly problem?: string
   readonly needsLogin?: boolean
-  readonly busy?: boolean
+  readonly isLoading?: boolean
   readonly rerun: () => void
 }
 
 type Options = {
   /** The refresh interval. Without it, the data is fetched once. */
-  readonly everyMs?: number
+  readonly refreshIntervalMs?: number
   /** The data is also fetched again whenever this value changes. */
-  readonly on?: unknown
+  readonly refetchKey?: unknown
   /** Selects the long timeout, for routes in which the watchdog queries other systems. */
-  readonly slow?: boolean
+  readonly useLongTimeout?: boolean
   /** Returns a suffix to append to the path, such as a start time. It is called again for each request. */
   readonly query?: () => string
 }
 
 /** Fetches details that are not in the overview. It sends one request at a time, and none while the tab is hidden. */
-export function useFetch<Value>(path: string, { everyMs, on, slow, query }: Options = {}): FetchState<Value> {
+export function useFetch<Value>(
+  path: string,
+  { refreshIntervalMs, refetchKey, useLongTimeout, query }: Options = {},
+): FetchState<Value> {
   const [state, setState] = useState<Omit<FetchState<Value>, 'rerun'> & { path: string }>({ path })
   const refetch = useRef(() => {})
   const suffix = useRef(query)
   suffix.current = query
   const visible = !document.hidden
-  useEffect(() => refetch.current(), [on, session.value?.user?.name])
+  useEffect(() => refetch.current(), [refetchKey, session.value?.user?.name])
   useEffect(() => {
     if (!visible) return
     const controller = new AbortController()
@@ -47,18 +50,21 @@ export function useFetch<Value>(path: string, { everyMs, on, slow, query }: Opti
       requestCount += 1
       if (requestCount > 1 || controller.signal.aborted) return
       clearTimeout(timer)
-      merge({ busy: true })
+      merge({ isLoading: true })
       const reply = await callApi<Value>(path + (suffix.current?.() ?? ''), {
         signal: controller.signal,
-        timeoutMs: slow ? SLOW_TIMEOUT_MS : undefined,
+        timeoutMs: useLongTimeout ? SLOW_TIMEOUT_MS : undefined,
       })
       if (controller.signal.aborted) return
       merge({
-        busy: false,
+        isLoading: false,
         needsLogin: !reply.ok && reply.code === 'unauthorized',
-        ...(reply.ok ? { value: reply.value, at: serverNow(), problem: undefined } : { problem: reply.sentence }),
+        ...(reply.ok
+          ? { value: reply.value, fetchedAt: serverNow(), problem: undefined }
+          : { problem: reply.sentence }),
       })
-      const intervalMs = !reply.ok && reply.code === 'no-reply' ? Math.min(RETRY_MS, everyMs ?? RETRY_MS) : everyMs
+      const intervalMs =
+        !reply.ok && reply.code === 'no-reply' ? Math.min(RETRY_MS, refreshIntervalMs ?? RETRY_MS) : refreshIntervalMs
       const waitMs = requestCount > 1 ? 0 : intervalMs
       requestCount = 0
       if (waitMs !== undefined) timer = setTimeout(load, waitMs)
@@ -69,7 +75,7 @@ export function useFetch<Value>(path: string, { everyMs, on, slow, query }: Opti
       controller.abort()
       clearTimeout(timer)
     }
-  }, [path, everyMs, slow, visible])
+  }, [path, refreshIntervalMs, useLongTimeout, visible])
   return { ...(state.path === path ? state : {}), rerun: () => refetch.current() }
 }
 
@@ -78,12 +84,12 @@ export function useFetch<Value>(path: string, { everyMs, on, slow, query }: Opti
  * its age.
  */
 export function FetchedContent<Value>({
-  from: { value, at, problem, needsLogin },
-  waiting = 'Loading…',
+  state: { value, fetchedAt, problem, needsLogin },
+  loadingText = 'Loading…',
   children,
 }: {
-  from: FetchState<Value>
-  waiting?: string
+  state: FetchState<Value>
+  loadingText?: string
   children: (value: Value) => ComponentChildren
 }) {
   if (needsLogin)
@@ -96,10 +102,10 @@ export function FetchedContent<Value>({
     <>
       {problem && (
         <Note tone="unknown">
-          {problem} {at !== undefined && `The data below is ${formatServerAge(at)} old.`}
+          {problem} {fetchedAt !== undefined && `The data below is ${formatServerAge(fetchedAt)} old.`}
         </Note>
       )}
-      {value === undefined ? !problem && <p class="dim">{waiting}</p> : children(value)}
+      {value === undefined ? !problem && <p class="dim">{loadingText}</p> : children(value)}
     </>
   )
 }

@@ -1,18 +1,18 @@
 import type { ComponentChildren, InputHTMLAttributes } from 'preact'
 import { useId } from 'preact/hooks'
 
-type FieldProps<Value> = { label: ComponentChildren; value: Value; set: (value: Value) => void }
+type FieldProps<Value> = { label: ComponentChildren; value: Value; onChange: (value: Value) => void }
 type InputAttributes = Pick<InputHTMLAttributes, 'name' | 'autocomplete' | 'required' | 'maxLength' | 'placeholder'>
 
 /** A text input. It turns off spell checking and capitalization, because users mostly type names into it. */
 export function TextField({
   label,
   value,
-  set,
-  secret,
+  onChange,
+  isSecret,
   ...extras
-}: FieldProps<string> & InputAttributes & { secret?: boolean }) {
-  const kind = secret ? ({ type: 'password' } as const) : ({ type: 'text' } as const)
+}: FieldProps<string> & InputAttributes & { isSecret?: boolean }) {
+  const kind = isSecret ? ({ type: 'password' } as const) : ({ type: 'text' } as const)
   return (
     <label>
       <span>{label}</span>
@@ -23,7 +23,7 @@ export function TextField({
         {...kind}
         {...extras}
         value={value}
-        onInput={(event) => set(event.currentTarget.value)}
+        onInput={(event) => onChange(event.currentTarget.value)}
       />
     </label>
   )
@@ -34,7 +34,7 @@ export type SelectOptions<Value> = readonly (readonly [value: Value, label: stri
 export function SelectField<Value extends string | number>({
   label,
   value,
-  set,
+  onChange,
   options,
 }: FieldProps<Value> & { options: SelectOptions<Value> }) {
   const id = useId()
@@ -44,7 +44,7 @@ export function SelectField<Value extends string | number>({
       <select
         id={id}
         value={String(value)}
-        onChange={(event) => set(options[event.currentTarget.selectedIndex]?.[0] ?? value)}
+        onChange={(event) => onChange(options[event.currentTarget.selectedIndex]?.[0] ?? value)}
       >
         {options.map(([optionValue, optionLabel]) => (
           <option key={optionValue} value={String(optionValue)}>
@@ -56,10 +56,10 @@ export function SelectField<Value extends string | number>({
   )
 }
 
-export function Checkbox({ label, value, set }: FieldProps<boolean>) {
+export function Checkbox({ label, value, onChange }: FieldProps<boolean>) {
   return (
     <label class="check">
-      <input type="checkbox" checked={value} onChange={(event) => set(event.currentTarget.checked)} />
+      <input type="checkbox" checked={value} onChange={(event) => onChange(event.currentTarget.checked)} />
       {label}
     </label>
   )

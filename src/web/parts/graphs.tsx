@@ -15,7 +15,7 @@ type ProxmoxGraphTarget = { readonly cluster: string; readonly target: string }
 export function Graphs({ host, subject }: { host?: string; subject?: ProxmoxGraphTarget }) {
   const [range, setRange] = useState<GraphRange>('hour')
   return (
-    <Card title="Graphs" aside={<RangeSelector range={range} set={setRange} />}>
+    <Card title="Graphs" aside={<RangeSelector range={range} onChange={setRange} />}>
       <div class="graphs">
         {subject && (
           <>
@@ -29,13 +29,13 @@ export function Graphs({ host, subject }: { host?: string; subject?: ProxmoxGrap
   )
 }
 
-function RangeSelector({ range, set }: { range: GraphRange; set: (range: GraphRange) => void }) {
+function RangeSelector({ range, onChange }: { range: GraphRange; onChange: (range: GraphRange) => void }) {
   const name = useId()
   return (
     <div class="segments" role="radiogroup" aria-label="Time range">
       {(Object.keys(GRAPH_RANGES) as GraphRange[]).map((option) => (
         <label key={option}>
-          <input type="radio" name={name} checked={option === range} onChange={() => set(option)} />
+          <input type="radio" name={name} checked={option === range} onChange={() => onChange(option)} />
           {option}
         </label>
       ))}
@@ -45,9 +45,9 @@ function RangeSelector({ range, set }: { range: GraphRange; set: (range: GraphRa
 
 function HostGraphs({ host, range }: { host: string; range: GraphRange }) {
   const path = `${PAGE_PATHS.history.replace(':host', encodeURIComponent(host))}?range=${range}`
-  const history = useFetch<HostHistory>(path, { everyMs: range === 'hour' ? 5_000 : 60_000 })
+  const history = useFetch<HostHistory>(path, { refreshIntervalMs: range === 'hour' ? 5_000 : 60_000 })
   return (
-    <FetchedContent from={history}>
+    <FetchedContent state={history}>
       {({ timesS, answerMs, watts }) => (
         <>
           <Graph title="Response time" unit="ms" range={range} timesS={timesS} values={answerMs} />
@@ -69,8 +69,8 @@ function ProxmoxGraph({
 }: ProxmoxGraphTarget & { title: string; metric: History['metric']; range: GraphRange }) {
   const path = encodedPath`/api/v1/history?cluster=${cluster}&target=${target}&metric=${metric}`
   const { value, problem } = useFetch<History>(path, {
-    everyMs: 60_000,
-    on: range,
+    refreshIntervalMs: 60_000,
+    refetchKey: range,
     query: () => `&from=${new Date(serverNow() - GRAPH_RANGES[range]).toISOString()}`,
   })
   const series = useMemo(() => {

@@ -6,10 +6,10 @@ export function InlineText({ text }: { text: string }) {
   return <>{text.split(/`([^`]+)`/).map((part, index) => (index % 2 === 0 ? part : <code key={index}>{part}</code>))}</>
 }
 
-export function StatusList({ remarks }: { remarks: readonly StatusMessage[] }) {
+export function StatusList({ messages }: { messages: readonly StatusMessage[] }) {
   return (
     <ul class="tight sentences">
-      {remarks.map(({ tone, sentence }, index) => (
+      {messages.map(({ tone, sentence }, index) => (
         <li key={index}>
           <WithStatusIcon tone={tone}>
             <InlineText text={sentence} />
@@ -20,10 +20,10 @@ export function StatusList({ remarks }: { remarks: readonly StatusMessage[] }) {
   )
 }
 
-export function SentenceList({ of }: { of: readonly string[] }) {
+export function SentenceList({ sentences }: { sentences: readonly string[] }) {
   return (
     <ul class="tight sentences">
-      {of.map((text, index) => (
+      {sentences.map((text, index) => (
         <li key={index}>
           <InlineText text={text} />
         </li>

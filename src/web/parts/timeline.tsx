@@ -4,12 +4,12 @@ import type { Tone } from './tone.tsx'
 
 type Entry = { readonly tone: Tone; readonly text: ComponentChildren }
 
-export function Timeline({ entries }: { entries: readonly (Entry & { readonly when: string })[] }) {
+export function Timeline({ entries }: { entries: readonly (Entry & { readonly timeLabel: string })[] }) {
   return (
     <ol class="timeline">
-      {entries.map(({ when, tone, text }, index) => (
+      {entries.map(({ timeLabel, tone, text }, index) => (
         <li key={index} class={`moment ${tone}`}>
-          <span class="dim">{when}</span>
+          <span class="dim">{timeLabel}</span>
           <div>{text}</div>
         </li>
       ))}
@@ -27,7 +27,7 @@ export function DatedTimeline({ entries }: { entries: readonly (Entry & { readon
           <p class="dim">
             <b>{day}</b>
           </p>
-          <Timeline entries={dayEntries.map((entry) => ({ ...entry, when: formatClockTime(entry.at) }))} />
+          <Timeline entries={dayEntries.map((entry) => ({ ...entry, timeLabel: formatClockTime(entry.at) }))} />
         </div>
       ))}
     </>

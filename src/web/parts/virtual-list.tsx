@@ -6,35 +6,37 @@ const ROWS_IN_BLOCK = 4
 const ALWAYS_RENDERED_ROWS = 40
 const ESTIMATED_ROW_PX = 64
 
-type Props<Item> = { items: readonly Item[]; row: (item: Item) => ComponentChildren }
+type Props<Item> = { items: readonly Item[]; renderRow: (item: Item) => ComponentChildren }
 
 /**
- * A list that renders only the rows near the viewport, so that a thousand rows cost no more than a hundred. `row` must
+ * A list that renders only the rows near the viewport, so that a thousand rows cost no more than a hundred. `renderRow` must
  * return an `li`.
  */
-export function VirtualList<Item>({ items, row }: Props<Item>) {
+export function VirtualList<Item>({ items, renderRow }: Props<Item>) {
   return (
     <div>
-      <ul>{items.slice(0, ALWAYS_RENDERED_ROWS).map(row)}</ul>
-      {renderLazyBlocks({ items, row }, 'ul')}
+      <ul>{items.slice(0, ALWAYS_RENDERED_ROWS).map(renderRow)}</ul>
+      {renderLazyBlocks({ items, renderRow }, 'ul')}
     </div>
   )
 }
 
-/** The body of a table, which is rendered like a `VirtualList`. `row` must return a `tr`. */
-export function VirtualTableBody<Item>({ items, row }: Props<Item>) {
+/** The body of a table, which is rendered like a `VirtualList`. `renderRow` must return a `tr`. */
+export function VirtualTableBody<Item>({ items, renderRow }: Props<Item>) {
   return (
     <>
-      <tbody>{items.slice(0, ALWAYS_RENDERED_ROWS).map(row)}</tbody>
-      {renderLazyBlocks({ items, row }, 'tbody')}
+      <tbody>{items.slice(0, ALWAYS_RENDERED_ROWS).map(renderRow)}</tbody>
+      {renderLazyBlocks({ items, renderRow }, 'tbody')}
     </>
   )
 }
 
-function renderLazyBlocks<Item>({ items, row }: Props<Item>, tag: 'ul' | 'tbody') {
+function renderLazyBlocks<Item>({ items, renderRow }: Props<Item>, tag: 'ul' | 'tbody') {
   const blocks = []
   for (let start = ALWAYS_RENDERED_ROWS; start < items.length; start += ROWS_IN_BLOCK) {
-    blocks.push(<RowBlock key={start} items={items.slice(start, start + ROWS_IN_BLOCK)} row={row} tag={tag} />)
+    blocks.push(
+      <RowBlock key={start} items={items.slice(start, start + ROWS_IN_BLOCK)} renderRow={renderRow} tag={tag} />,
+    )
   }
   return blocks
 }
@@ -51,7 +53,7 @@ const observer = new IntersectionObserver(
   { rootMargin: '100% 0px' },
 )
 
-function RowBlock<Item>({ items, row, tag }: Props<Item> & { tag: 'ul' | 'tbody' }) {
+function RowBlock<Item>({ items, renderRow, tag }: Props<Item> & { tag: 'ul' | 'tbody' }) {
   const list = useRef<HTMLUListElement & HTMLTableSectionElement>(null)
   /** The height that the block reserves while its rows are not rendered. */
   const [placeholderPx, setPlaceholderPx] = useState<number | undefined>(items.length * ESTIMATED_ROW_PX)
@@ -66,10 +68,10 @@ function RowBlock<Item>({ items, row, tag }: Props<Item> & { tag: 'ul' | 'tbody'
     if (list.current) list.current.style.height = placeholderPx === undefined ? '' : `${placeholderPx}px`
   }, [placeholderPx])
   // A table body without a row has no height.
-  if (tag === 'tbody') return <tbody ref={list}>{placeholderPx === undefined ? items.map(row) : <tr />}</tbody>
+  if (tag === 'tbody') return <tbody ref={list}>{placeholderPx === undefined ? items.map(renderRow) : <tr />}</tbody>
   return (
     <ul ref={list} class="block">
-      {placeholderPx === undefined && items.map(row)}
+      {placeholderPx === undefined && items.map(renderRow)}
     </ul>
   )
 }

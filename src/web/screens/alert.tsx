@@ -36,13 +36,13 @@ const DELIVERY_TONE = {
 /** The detail screen of an alert, which notifications link to. */
 export function AlertScreen({ id, overview }: { id: string; overview: Overview }) {
   const report = useFetch<AlertReport>(encodedPath`/api/v1/alerts/${id}`, {
-    everyMs: 2_000,
-    on: overview.alerts.find((row) => String(row.id) === id),
+    refreshIntervalMs: 2_000,
+    refetchKey: overview.alerts.find((row) => String(row.id) === id),
   })
   return (
     <>
       <h1>{report.value?.alert.summary || `Alert ${id}`}</h1>
-      <FetchedContent from={report}>
+      <FetchedContent state={report}>
         {(value) => (
           <div class="columns">
             <div class="stack">

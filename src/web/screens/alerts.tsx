@@ -52,10 +52,10 @@ function SilencesCard({ silences }: Pick<Overview, 'silences'>) {
 }
 
 function ChannelsCard() {
-  const report = useFetch<AlertingReport>('/api/v1/alerting', { everyMs: 3_000 })
+  const report = useFetch<AlertingReport>('/api/v1/alerting', { refreshIntervalMs: 3_000 })
   return (
     <Card title="Channels" aside={<ActionButton action={{ order: 'drill' }} />}>
-      <FetchedContent from={report}>
+      <FetchedContent state={report}>
         {({ channels, drill }) => (
           <>
             {channels.length === 0 ? (
@@ -72,7 +72,7 @@ function ChannelsCard() {
             {drill && (
               <>
                 <h3>Last drill, {formatDurationText(drill.started.agoMs)} ago</h3>
-                <StatusList remarks={describeDrillResults(drill.legs)} />
+                <StatusList messages={describeDrillResults(drill.legs)} />
               </>
             )}
           </>
@@ -102,7 +102,10 @@ function ChannelItem({ name, type, failing, queued, dead, lastDelivered }: Notif
 }
 
 function PastAlerts({ firing }: Pick<Overview, 'firing'>) {
-  const recent = useFetch<{ alerts: Alert[] }>('/api/v1/alerts?limit=50', { everyMs: 15_000, on: firing })
+  const recent = useFetch<{ alerts: Alert[] }>('/api/v1/alerts?limit=50', {
+    refreshIntervalMs: 15_000,
+    refetchKey: firing,
+  })
   const entries = (recent.value?.alerts ?? [])
     .filter(({ status }) => status !== 'firing')
     .map((alert) => ({
@@ -119,7 +122,7 @@ function PastAlerts({ firing }: Pick<Overview, 'firing'>) {
     }))
   return (
     <Card title="Past alerts">
-      <FetchedContent from={recent}>
+      <FetchedContent state={recent}>
         {() => (entries.length === 0 ? <p class="dim">No recent alerts.</p> : <DatedTimeline entries={entries} />)}
       </FetchedContent>
     </Card>

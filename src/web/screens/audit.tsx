@@ -9,20 +9,20 @@ import { Badge } from '../parts/tone.tsx'
 
 /** The audit screen. An audit inspects every node, so it runs on request and not on a timer. */
 export function AuditScreen() {
-  const audit = useFetch<{ findings: AuditFinding[] }>('/api/v1/audit', { slow: true })
+  const audit = useFetch<{ findings: AuditFinding[] }>('/api/v1/audit', { useLongTimeout: true })
   return (
     <>
       <div class="row spread">
         <h1>Audit</h1>
-        <button type="button" disabled={audit.busy} onClick={audit.rerun}>
+        <button type="button" disabled={audit.isLoading} onClick={audit.rerun}>
           Run again
         </button>
       </div>
-      <FetchedContent from={audit} waiting="Checking every node. This can take a minute…">
+      <FetchedContent state={audit} loadingText="Checking every node. This can take a minute…">
         {({ findings }) => (
           <>
             <p class="dim">
-              Checked {formatServerAge(audit.at ?? 0)} ago: {formatFindingCounts(findings)}.
+              Checked {formatServerAge(audit.fetchedAt ?? 0)} ago: {formatFindingCounts(findings)}.
             </p>
             {groupFindings(findings).map((group, index) => (
               <FindingGroupCard key={index} group={group} />

@@ -27,12 +27,12 @@ const STATE_BADGES: Readonly<Record<BackupState, readonly [Tone, string]>> = {
 }
 
 export function BackupsScreen() {
-  const backups = useFetch<Backups>('/api/v1/backups', { everyMs: 10_000 })
+  const backups = useFetch<Backups>('/api/v1/backups', { refreshIntervalMs: 10_000 })
   const serverChecks = useChecks().value?.checks.filter(({ sourceKind }) => sourceKind === 'backup-server') ?? []
   return (
     <>
       <h1>Backups</h1>
-      <FetchedContent from={backups}>
+      <FetchedContent state={backups}>
         {({ guests, jobs }) => (
           <div class="columns">
             <div class="stack">
@@ -44,7 +44,7 @@ export function BackupsScreen() {
                       getSortRank(a) - getSortRank(b) ||
                       compareTones(STATE_BADGES[a.state][0], STATE_BADGES[b.state][0]),
                   )}
-                  row={(guest) => <GuestLine key={`${guest.cluster}/${guest.id}`} guest={guest} />}
+                  renderRow={(guest) => <GuestLine key={`${guest.cluster}/${guest.id}`} guest={guest} />}
                 />
               </Card>
             </div>

@@ -28,7 +28,7 @@ export function EventsScreen({ host: initialHost, overview }: { host: string; ov
   const [search, setSearch] = useState('')
   const [showOlder, setShowOlder] = useState(false)
   const query = new URLSearchParams({ limit: String(MAX_EVENTS), ...(host && { host }), ...(code && { code }) })
-  const log = useFetch<EventsResponse>(`/api/v1/events?${query}`, { on: overview.events })
+  const log = useFetch<EventsResponse>(`/api/v1/events?${query}`, { refetchKey: overview.events })
   const events = log.value?.events
   const matchingEvents = useMemo(
     () =>
@@ -38,7 +38,7 @@ export function EventsScreen({ host: initialHost, overview }: { host: string; ov
     [events, rank, search],
   )
   const list = useMemo(
-    () => <EventList events={showOlder ? matchingEvents : matchingEvents.slice(0, INITIAL_EVENT_COUNT)} codes />,
+    () => <EventList events={showOlder ? matchingEvents : matchingEvents.slice(0, INITIAL_EVENT_COUNT)} showCodes />,
     [matchingEvents, showOlder],
   )
   return (
@@ -49,19 +49,19 @@ export function EventsScreen({ host: initialHost, overview }: { host: string; ov
           <SelectField
             label="Host"
             value={host}
-            set={setHost}
+            onChange={setHost}
             options={optionsWithAll([host, ...overview.hosts.map(({ id }) => id)])}
           />
-          <SelectField label="Severity" value={rank} set={setRank} options={SEVERITY_OPTIONS} />
+          <SelectField label="Severity" value={rank} onChange={setRank} options={SEVERITY_OPTIONS} />
           <SelectField
             label="Code"
             value={code}
-            set={setCode}
+            onChange={setCode}
             options={optionsWithAll([code, ...(events ?? []).map((event) => event.code)])}
           />
-          <TextField label="Search" value={search} set={setSearch} />
+          <TextField label="Search" value={search} onChange={setSearch} />
         </div>
-        <FetchedContent from={log}>{() => list}</FetchedContent>
+        <FetchedContent state={log}>{() => list}</FetchedContent>
         {!showOlder && matchingEvents.length > INITIAL_EVENT_COUNT ? (
           <button type="button" onClick={() => setShowOlder(true)}>
             Show {formatCount(matchingEvents.length - INITIAL_EVENT_COUNT, 'older event')}
@@ -82,7 +82,7 @@ function optionsWithAll(names: readonly string[]): SelectOptions<string> {
   return [...new Set(['', ...names])].sort().map((name) => [name, name || 'all'])
 }
 
-export function EventList({ events, codes }: { events: readonly Event[]; codes?: boolean }) {
+export function EventList({ events, showCodes }: { events: readonly Event[]; showCodes?: boolean }) {
   if (events.length === 0) return <p class="dim">No events.</p>
   return (
     <DatedTimeline
@@ -93,7 +93,8 @@ export function EventList({ events, codes }: { events: readonly Event[]; codes?:
           tone: isSevere ? severity : 'unknown',
           text: (
             <>
-              <InlineText text={sentence} /> {codes && <p class="dim">{joinWithDots(isSevere && severity, code)}</p>}
+              <InlineText text={sentence} />{' '}
+              {showCodes && <p class="dim">{joinWithDots(isSevere && severity, code)}</p>}
             </>
           ),
         }

@@ -16,7 +16,7 @@ export function FiringAlerts({ alerts, total }: { alerts: readonly AlertRow[]; t
       {alerts.length === 0 ? (
         <p class="dim">No alerts are firing.</p>
       ) : (
-        <VirtualList items={alerts} row={(alert) => <AlertLine key={alert.id} alert={alert} />} />
+        <VirtualList items={alerts} renderRow={(alert) => <AlertLine key={alert.id} alert={alert} />} />
       )}
       {total > alerts.length && <p class="dim">and {total - alerts.length} more</p>}
     </Card>

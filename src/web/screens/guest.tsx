@@ -13,13 +13,13 @@ import { Badge } from '../parts/tone.tsx'
 /** The screen of one guest. `id` has the form `CLUSTER/qemu/100`. */
 export function GuestScreen({ id, overview }: { id: string; overview: Overview }) {
   const details = useFetch<GuestDetails>(PAGE_PATHS.guest + encodedPath`?id=${id}`, {
-    everyMs: 5_000,
-    on: overview.events,
+    refreshIntervalMs: 5_000,
+    refetchKey: overview.events,
   })
   return (
     <>
       {details.value === undefined && <h1>Guest</h1>}
-      <FetchedContent from={details}>
+      <FetchedContent state={details}>
         {(guest) => <GuestDetailsView guest={guest} overview={overview} />}
       </FetchedContent>
     </>

@@ -38,7 +38,7 @@ const COLUMNS: readonly Column[] = [
 /** Lists the guests of one cluster, or of all clusters. */
 export function GuestsScreen({ cluster, overview }: { cluster: string; overview: Overview }) {
   const [search, setSearch] = useState('')
-  const guestList = useFetch<GuestList>(PAGE_PATHS.guests, { everyMs: 5_000, on: overview.events })
+  const guestList = useFetch<GuestList>(PAGE_PATHS.guests, { refreshIntervalMs: 5_000, refetchKey: overview.events })
   const clusters = overview.clusters.filter(({ id }) => cluster === '' || id === cluster)
   const isShown = (guest: GuestRow) =>
     (cluster === '' || guest.cluster === cluster) &&
@@ -53,8 +53,13 @@ export function GuestsScreen({ cluster, overview }: { cluster: string; overview:
         <p>No such Proxmox cluster is configured.</p>
       ) : (
         <section class="card" aria-label="Guests">
-          <TextField label="Find a guest" placeholder="name, VMID, node, state or tag" value={search} set={setSearch} />
-          <FetchedContent from={guestList}>
+          <TextField
+            label="Find a guest"
+            placeholder="name, VMID, node, state or tag"
+            value={search}
+            onChange={setSearch}
+          />
+          <FetchedContent state={guestList}>
             {({ guests, outdated }) => (
               <>
                 {outdated.length > 0 && (
@@ -99,7 +104,7 @@ function GuestTable({ guests, showCluster }: { guests: readonly GuestRow[]; show
       </thead>
       <VirtualTableBody
         items={sorted}
-        row={(guest) => <GuestLine key={guest.id} guest={guest} showCluster={showCluster} />}
+        renderRow={(guest) => <GuestLine key={guest.id} guest={guest} showCluster={showCluster} />}
       />
     </table>
   )
@@ -125,7 +130,7 @@ function GuestLine({ guest, showCluster }: { guest: GuestRow; showCluster: boole
       </td>
       <td>
         <div class="row">
-          <Badge tone={guest.tone}>{guest.state}</Badge> {action && <ActionButton action={action} quiet />}
+          <Badge tone={guest.tone}>{guest.state}</Badge> {action && <ActionButton action={action} isLinkStyle />}
         </div>
       </td>
       <td class="wide">{node}</td>

@@ -15,15 +15,15 @@ function rememberDestination() {
 rememberDestination()
 route.subscribe(rememberDestination)
 
-export function LoginScreen({ who }: { who: Session }) {
-  const isLoggedIn = who.user !== undefined && who.mayRead
+export function LoginScreen({ session }: { session: Session }) {
+  const isLoggedIn = session.user !== undefined && session.mayRead
   useEffect(() => {
     if (isLoggedIn) location.replace(destination)
   }, [isLoggedIn])
   return (
     <div class="card login">
       <h1>Log in</h1>
-      <LoginForm who={who} />
+      <LoginForm session={session} />
     </div>
   )
 }
@@ -31,12 +31,12 @@ export function LoginScreen({ who }: { who: Session }) {
 /**
  * The login form. It always offers a password login, because the identity provider may run on the cluster that is down.
  */
-export function LoginForm({ who }: { who: Session }) {
+export function LoginForm({ session }: { session: Session }) {
   const [name, setName] = useState('')
   const [password, setPassword] = useState('')
   const [busy, setBusy] = useState(false)
   const [loginError, setLoginError] = useState<string>()
-  const problem = loginError ?? who.problem
+  const problem = loginError ?? session.problem
   const submit = async (event: Event) => {
     event.preventDefault()
     setBusy(true)
@@ -54,27 +54,27 @@ export function LoginForm({ who }: { who: Session }) {
           </Note>
         </div>
       )}
-      {!who.logins.password && (
+      {!session.logins.password && (
         <Note tone="info">
           There is no local account yet. Add one on the watchdog’s machine: <code>proxmox-watchdog users add NAME</code>
         </Note>
       )}
-      <TextField label="Name" name="username" autocomplete="username" required value={name} set={setName} />
+      <TextField label="Name" name="username" autocomplete="username" required value={name} onChange={setName} />
       <TextField
         label="Password"
         name="password"
         autocomplete="current-password"
-        secret
+        isSecret
         required
         value={password}
-        set={setPassword}
+        onChange={setPassword}
       />
       <button type="submit" class="primary" disabled={busy}>
         Log in
       </button>
-      {who.logins.openId && (
+      {session.logins.openId && (
         <a class="button" href={toRelativeUrl(`${SESSION_PATH}/openid?to=${encodeURIComponent(destination)}`)}>
-          Log in with {who.logins.openId.label}
+          Log in with {session.logins.openId.label}
         </a>
       )}
     </form>

@@ -24,22 +24,22 @@ export function PowerPlanScreen({ overview }: { overview: Overview }) {
 
 function PowerPlanView({ ups, powerFailure, events }: Overview & { ups: object }) {
   const plan = useFetch<PowerPlan>(PAGE_PATHS.plan, {
-    everyMs: powerFailure ? 10_000 : 60_000,
-    on: powerFailure?.next?.sentence,
-    slow: true,
+    refreshIntervalMs: powerFailure ? 10_000 : 60_000,
+    refetchKey: powerFailure?.next?.sentence,
+    useLongTimeout: true,
   })
-  const upsStatus = useFetch<UpsStatusResponse>('/api/v1/ups', { everyMs: 5_000, on: events })
+  const upsStatus = useFetch<UpsStatusResponse>('/api/v1/ups', { refreshIntervalMs: 5_000, refetchKey: events })
   return (
     <div class="columns">
       <div class="stack">
-        <FetchedContent from={upsStatus}>
+        <FetchedContent state={upsStatus}>
           {({ outage }) => outage && <CurrentOutageCard outage={outage} />}
         </FetchedContent>
         <Card
           title={plan.value?.title ?? 'Forecast'}
-          aside={plan.at !== undefined && <span class="dim">as of {formatServerAge(plan.at)} ago</span>}
+          aside={plan.fetchedAt !== undefined && <span class="dim">as of {formatServerAge(plan.fetchedAt)} ago</span>}
         >
-          <FetchedContent from={plan}>{(value) => <Forecast {...value} />}</FetchedContent>
+          <FetchedContent state={plan}>{(value) => <Forecast {...value} />}</FetchedContent>
         </Card>
       </div>
       <div class="stack">
@@ -71,18 +71,18 @@ function PowerPlanView({ ups, powerFailure, events }: Overview & { ups: object }
 function Forecast({ risks, clusters, timeline, assumptions }: PowerPlan) {
   return (
     <>
-      <StatusList remarks={risks} />
-      <SentenceList of={clusters} />
+      <StatusList messages={risks} />
+      <SentenceList sentences={clusters} />
       <Timeline
         entries={timeline.map(({ afterMs, sentence, supposed }) => ({
-          when: `+${formatElapsed(afterMs)}`,
+          timeLabel: `+${formatElapsed(afterMs)}`,
           tone: supposed ? 'unknown' : 'info',
           text: supposed ? <i>{sentence}</i> : sentence,
         }))}
       />
       <details>
         <summary>Assumptions</summary>
-        <SentenceList of={assumptions} />
+        <SentenceList sentences={assumptions} />
       </details>
     </>
   )
@@ -94,7 +94,7 @@ function HostRuntimesCard({ hosts }: Pick<PowerPlan, 'hosts'>) {
     <Card title="How long each host stays up">
       <VirtualList
         items={hosts}
-        row={({ host, stage, offAfterMs, lostPowerAfterMs }) => {
+        renderRow={({ host, stage, offAfterMs, lostPowerAfterMs }) => {
           const endMs = lostPowerAfterMs ?? offAfterMs
           const losesPower = lostPowerAfterMs !== undefined
           return (
@@ -124,7 +124,7 @@ function CurrentOutageCard({ outage }: { outage: UpsOutage }) {
   return (
     <Card title="What has happened so far">
       <SentenceList
-        of={[
+        sentences={[
           describePowerOutage(outage),
           ...outage.stages.map((stage) => `Stage ${describeStageProgress({ ...stage, postponedTo: undefined })}`),
         ]}

@@ -5,7 +5,7 @@ export function StorageScreen() {
   return (
     <>
       <h1>Storage and disks</h1>
-      <FetchedContent from={useChecks()}>
+      <FetchedContent state={useChecks()}>
         {({ checks }) =>
           checks.length === 0 ? (
             <p>No Proxmox cluster is configured.</p>

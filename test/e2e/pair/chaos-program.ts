@@ -24,7 +24,7 @@ const network = new Network()
 const site = await LabSite.open()
 const { lab } = site
 // Without timers, an outlet can only come back on because a watchdog turned it on.
-await lab.act({ kind: 'set-timers', strip: 'strip', supported: false })
+await lab.applyAction({ kind: 'set-timers', strip: 'strip', supported: false })
 site.configure((all) => ({
   ...all,
   rounds: { interval: `${site.here(700)}ms`, failureThreshold: 2 },
@@ -41,7 +41,7 @@ site.configure((all) => ({
 
 const etcdPlaces = [await network.add(), await network.add(), await network.add()]
 const members = etcdPlaces.map(({ address }) => address)
-const etcds = etcdPlaces.map(({ address, enter }) => new Etcd(address, { members, wrapper: enter }))
+const etcds = etcdPlaces.map(({ address, tryLock: enter }) => new Etcd(address, { members, wrapper: enter }))
 const pair = new PairSite(
   site,
   etcds.map(({ url }) => url),
@@ -60,7 +60,7 @@ class Watchdog {
   readonly #enter: readonly string[]
   readonly #clockFile: string
 
-  constructor(number: number, { address, enter }: Place) {
+  constructor(number: number, { address, tryLock: enter }: Place) {
     this.number = number
     this.address = address
     this.#enter = enter
@@ -179,7 +179,7 @@ async function hangNext(): Promise<void> {
   const host = `pve${(outages.length % 3) + 1}`
   outages.push(host)
   say(`${host} hangs`)
-  await lab.act({ kind: 'hang', host })
+  await lab.applyAction({ kind: 'hang', host })
 }
 
 /**
@@ -214,7 +214,9 @@ try {
     await strike()
     await lookAfter()
   }
-  await until(() => lookAfter().then(() => lab.until(({ hosts }) => hosts.every(({ state }) => state === 'up'), 2_000)))
+  await until(() =>
+    lookAfter().then(() => lab.waitUntil(({ hosts }) => hosts.every(({ state }) => state === 'up'), 2_000)),
+  )
   await until(() => watchdogs.every(({ hasOutletsLeftOff }) => !hasOutletsLeftOff))
   countOffs()
   const { hosts, cuts } = lab.world

@@ -128,7 +128,7 @@ describe.skipIf(reason).concurrent('several real watchdogs on a real etcd', () =
     const silence = { by: 'anna', matchers: ['host=pve3'], forMs: 3_600_000 }
     expect(await ask(two, 'silences', silence)).toMatchObject({ code: 'not-leader' })
     await one.order(PAUSE)
-    await site.lab.act({ kind: 'hang', host: 'pve1' })
+    await site.lab.applyAction({ kind: 'hang', host: 'pve1' })
     await two.logs('host-down')
     await expect.poll(() => about('HostDown')).toEqual(['wd1 firing ProxmoxHostDown'])
     const metric = async (name: string, host: string) =>
@@ -181,17 +181,17 @@ describe.skipIf(reason).concurrent('several real watchdogs on a real etcd', () =
     const powered = parse(readFileSync(site.configurationFile, 'utf8'))
     site.configure(() => ({ ...calm(powered), deviceCheck: '3s', ups: { ...powered.ups, poll: '1s' } }))
     const [one, two] = [await pair.join(1), await pair.join(2)]
-    await site.lab.act({ kind: 'mains-off' })
+    await site.lab.applyAction({ kind: 'mains-off' })
     await one.logs('power-guest-stopped')
-    expect((await two.codes()).filter((code) => /^power-(?!device)/.test(code))).toEqual([])
+    expect((await two.showCodes()).filter((code) => /^power-(?!device)/.test(code))).toEqual([])
     await one.kill()
     await two.logs('pair-failover')
     await expect
       .poll(() => site.lab.state().hosts.filter(({ state }) => state === 'standby'), { interval: 500 })
       .toHaveLength(2)
-    await site.lab.act({ kind: 'mains-on' })
+    await site.lab.applyAction({ kind: 'mains-on' })
     await two.logs('power-outage-over')
-    expect(await two.codes()).not.toContain('power-outage-begun')
+    expect(await two.showCodes()).not.toContain('power-outage-begun')
     expect(
       site.lab
         .state()

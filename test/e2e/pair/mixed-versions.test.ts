@@ -96,7 +96,7 @@ test.skipIf(reason)(
       expect(at.monoMs - beganMs).toBeGreaterThanOrEqual(DISARM_MS)
     }
 
-    const hangVm = () => lab.act({ kind: 'guest-hang', guest: 'qemu/102' })
+    const hangVm = () => lab.applyAction({ kind: 'guest-hang', guest: 'qemu/102' })
     const pings = () =>
       lab
         .proxmox()
@@ -108,7 +108,7 @@ test.skipIf(reason)(
     await old.seesAllUp()
     await expect.poll(pings).not.toEqual([])
     await expect.poll(() => current.daemon.state().guestRecords['main/qemu/102']?.run.answeredAt).toBeDefined()
-    await Promise.all([hangVm(), lab.act({ kind: 'hang', host: 'nas' })])
+    await Promise.all([hangVm(), lab.applyAction({ kind: 'hang', host: 'nas' })])
     expect((await old.reports('guest-recovering')).sentence).toContain('That makes 1 reset in 24 hours.')
     await handOver(old, current)
 

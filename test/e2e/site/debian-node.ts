@@ -17,8 +17,8 @@ export async function bootInsideNode(
   const { name } = options
   let was: HostState = 'off'
   const onChange = (state: HostState) => {
-    if (state === 'booting' && was === 'up') void lab.act({ kind: 'reboot', host: name })
-    if (state === 'hung') void lab.act({ kind: 'hang', host: name })
+    if (state === 'booting' && was === 'up') void lab.applyAction({ kind: 'reboot', host: name })
+    if (state === 'hung') void lab.applyAction({ kind: 'hang', host: name })
     was = state
   }
   const address = lab.state().hosts.find((each) => each.name === name)?.address
@@ -37,7 +37,7 @@ export async function bootInsideNode(
     const queue = await readFile(host.debian.path('/etc/pve/ha/crm_commands'), 'utf8').catch(() => '')
     for (const [, verb, target = ''] of [...queue.matchAll(/^(\w+)-node-maintenance (\S+)\n/gm)].slice(commands)) {
       commands += 1
-      await lab.act({ kind: verb === 'enable' ? 'node-maintenance' : 'node-maintenance-end', host: target })
+      await lab.applyAction({ kind: verb === 'enable' ? 'node-maintenance' : 'node-maintenance-end', host: target })
     }
   }
 

@@ -48,8 +48,8 @@ function refusedByUs(text: string): string | undefined {
   const read = parseAlertmanagerYaml(text, 'alertmanager.yml')
   if (!read.ok) return read.sentence
   const { findings, model } = checkAlertmanager(read.source, OPTIONS)
-  const refused = findings.find(({ why }) => why === 'Alertmanager rejects the whole file.')
-  const need = model.needs.find(({ rejectedByOlderVersions }) => rejectedByOlderVersions)
+  const refused = findings.find(({ impact }) => impact === 'Alertmanager rejects the whole file.')
+  const need = model.versionRequirements.find(({ rejectedByOlderVersions }) => rejectedByOlderVersions)
   return refused?.sentence ?? (need === undefined ? undefined : `${need.entry.path.join('.')} needs ${need.version}`)
 }
 

@@ -36,7 +36,7 @@ function answer(text: string): string {
     ({ code, sentence, remedy }) => `risk ${code}: ${sentence}\n  ${remedy}\n`,
   )
   // The state directory is absolute, so a relative one would put the path of the checkout into the output.
-  const shown = showConfiguration(loaded.configuration, loaded.written, REGISTRIES)
+  const shown = showConfiguration(loaded.configuration, loaded.rawConfiguration, REGISTRIES)
   return `accepted\n${warned.join('')}${risky.join('')}${shown}`
 }
 

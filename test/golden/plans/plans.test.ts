@@ -32,7 +32,7 @@ describe('plans', () => {
       const filled = { ...stored, state: { ...toStoredState(EMPTY_SNAPSHOT), ...stored.state } }
       expect({ ...built, state: { ...built.state, policy: stored.state.policy } }).toEqual(filled)
       const parsed = parseStateSnapshot(JSON.parse(readFileSync(file, 'utf8')))
-      if (!parsed.ok) throw new TypeError(parsed.sentences.join('; '))
+      if (!parsed.ok) throw new TypeError(parsed.messages.join('; '))
       const text = `${renderPlan(previewNextDecision(parsed.snapshot), { paint: createPainter(false), columns: 110 })}\n`
       if (update) writeFileSync(expected, text)
       expect(text).toBe(readFileSync(expected, 'utf8'))
@@ -50,7 +50,7 @@ describe('plans', () => {
     expect(parseStateSnapshot({ format: 'something else' })).toMatchObject({ ok: false })
     const damaged = { ...createStateSnapshot(SITUATIONS['dead-host'] as never, NOON), state: { policy: {} } }
     const parsed = parseStateSnapshot(JSON.parse(JSON.stringify(damaged)))
-    expect(parsed.ok ? [] : parsed.sentences.join('\n')).toContain('state.policy.mode')
+    expect(parsed.ok ? [] : parsed.messages.join('\n')).toContain('state.policy.mode')
   })
 
   it('planning does not modify the situation, so it gives the same plan twice', () => {

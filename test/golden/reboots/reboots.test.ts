@@ -37,17 +37,17 @@ function verdictOf(name: string): RebootVerdict {
   const {
     endMissing = false,
     copyEndMissing = false,
-    ...also
+    ...external
   } = (existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : {}) as Also
   const previous = record(name, 'prev.txt', endMissing)
-  const current = record(name, 'cur.txt', false)
+  const currentBoot = record(name, 'cur.txt', false)
   const copy = record(name, 'copy.txt', copyEndMissing)
   return classifyReboot({
     node: 'pve1',
     previous,
-    current,
+    currentBoot,
     copy,
-    also,
+    external,
   })
 }
 

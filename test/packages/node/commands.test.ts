@@ -49,7 +49,7 @@ describe.skipIf(noHost)('`nodes` over real SSH', () => {
       terminal,
       env,
       globals: () => ({ config }),
-      end: (exit) => Object.assign(ended, { exit }),
+      setExitStatus: (exit) => Object.assign(ended, { exit }),
     })
     await command.parseAsync(line.split(' '), { from: 'user' })
     return ended

@@ -124,7 +124,10 @@ describe.skipIf(noHost)('the package, installed by hand', () => {
     await node.host.powerOff()
     await node.host.powerOn()
     expect(await node.gauges()).toMatch(/unclean_boots_total 1\n[\s\S]*boot_unclean 1\n/)
-    const current = { lines: (await node.journal()).split('\n'), endMissing: false }
-    expect(classifyReboot({ node: 'pve1', current, also: {} })).toMatchObject({ cause: 'panic', confidence: 'certain' })
+    const currentBoot = { lines: (await node.journal()).split('\n'), endMissing: false }
+    expect(classifyReboot({ node: 'pve1', currentBoot, external: {} })).toMatchObject({
+      cause: 'panic',
+      confidence: 'certain',
+    })
   })
 })

@@ -79,7 +79,7 @@ test('the panic of a real kernel arrives by netconsole over a bridge, and pstore
   )
   expect(machine.output()).toContain('pstore: Kernel panic - not syncing: sysrq triggered crash')
   expect(netconsole.filter((line) => line.includes('netconsole is set up'))).toHaveLength(2)
-  expect(classifyReboot({ node: 'pve1', also: { netconsole } })).toMatchObject({
+  expect(classifyReboot({ node: 'pve1', external: { netconsole } })).toMatchObject({
     cause: 'panic',
     confidence: 'certain',
   })

@@ -36,13 +36,14 @@ describe.skipIf(reason)('boot loaders in QEMU', { timeout: 3_600_000 }, () => {
     const { machine, updater, boot } = await install(layout)
     // It is recognized by what it leaves in the EFI variables.
     if (loader === 'systemd-boot') expect(await machine.cycle()).toBe(NEW)
-    expect(await updater.act('pve1', TRY)).toEqual({ ok: true })
+    expect(await updater.runAction('pve1', TRY)).toEqual({ ok: true })
     expect(await machine.cycle('hangs')).toBe(NEW)
     expect(await machine.cycle()).toBe(OLD)
     expect(await boot()).toEqual({ loader, runningKernel: OLD, nextKernel: NEW, pinned: false, fallbackKernel: OLD })
     // A one-shot entry for the old kernel, so that the next boot shows whether it was cleared.
-    if (loader === 'systemd-boot') expect(await updater.act('pve1', { ...TRY, kernel: OLD })).toEqual({ ok: true })
-    expect(await updater.act('pve1', { do: 'end-trial' })).toEqual({ ok: true })
+    if (loader === 'systemd-boot')
+      expect(await updater.runAction('pve1', { ...TRY, kernel: OLD })).toEqual({ ok: true })
+    expect(await updater.runAction('pve1', { do: 'end-trial' })).toEqual({ ok: true })
     expect(await machine.cycle('hangs')).toBe(NEW)
   })
 

@@ -58,7 +58,7 @@ export class UpdatedHost {
 
   /** Performs the action, and returns `done` or the error message. */
   async act(action: HostAction): Promise<string> {
-    const answer = await this.updater().act('pve1', action)
+    const answer = await this.updater().runAction('pve1', action)
     return answer.ok ? 'done' : answer.sentence
   }
 

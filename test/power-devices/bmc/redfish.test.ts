@@ -102,19 +102,19 @@ test.for([undefined, { fingerprint: 'AB'.repeat(32) }])(
   async (tls) => {
     const { server, device } = await open({}, { tls })
     expect(await device.identify(never)).toMatchObject(failure('unreachable', 'tls.fingerprint'))
-    expect(server.logins).toBe(0)
+    expect(server.loginCount).toBe(0)
   },
 )
 
 test('a refused password is not sent again at every check', async () => {
   const { server, device } = await open({ login: { ...LOGIN, password: 'another' } })
   for (let check = 0; check < 4; check += 1) await device.identify(never)
-  expect(server.logins).toBe(3)
+  expect(server.loginCount).toBe(3)
 })
 
 test('a BMC that hangs up on a command can be read afterwards', async () => {
   const { server, device, turnOff } = await open()
-  server.plan({ kind: 'lose-answer', count: 1 })
+  server.scheduleFault({ kind: 'lose-answer', count: 1 })
   expect(await turnOff()).toMatchObject({ error: { mayHaveTakenEffect: true } })
   expect(await device.read('', never)).toMatchObject({ value: { state: 'off' } })
 })

@@ -48,10 +48,10 @@ describe.each(TRANSPORTS)('SMART over %s', (transport) => {
   test('the driver survives garbled responses, a busy device and lost sessions', async () => {
     const { device, strip, turnOff } = await kasaBench({ transport })
     for (const garbage of MALFORMED_RESPONSE_KINDS.filter((kind) => kind !== 'endless')) {
-      strip.plan({ kind: 'garbage-answer', count: 1, garbage })
+      strip.scheduleFault({ kind: 'garbage-answer', count: 1, garbage })
       expect(await turnOff('2'), garbage).toMatchObject(OFF)
     }
-    strip.plan({ kind: 'error-answer', count: 1, errCode: -1301, errMsg: '' })
+    strip.scheduleFault({ kind: 'error-answer', count: 1, errCode: -1301, errMsg: '' })
     strip.set({ dropsSessionAfterRequest: true })
     expect(await device.turnOn('2', never)).toMatchObject(ON)
   })
@@ -80,7 +80,7 @@ describe.each(TRANSPORTS)('SMART over %s', (transport) => {
 
 test('the error of an outlet is not hidden by the success of its strip', async () => {
   const { strip, turnOff } = await kasaBench()
-  strip.plan({ kind: 'error-answer', count: 1, errCode: -1008, errMsg: '' })
+  strip.scheduleFault({ kind: 'error-answer', count: 1, errCode: -1008, errMsg: '' })
   expect(await turnOff('0')).toMatchObject(failure('refused', '-1008'))
 })
 
@@ -96,7 +96,7 @@ test.for(['P110', 'P316M', 'HS300'] as const)(
   async (kasaModel) => {
     const { lab, device, turnOff, outletsOff } = await kasaBench({ kasaModel })
     await device.identify(never)
-    await lab.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'F'.repeat(40) })
+    await lab.applyAction({ kind: 'swap-identity', strip: 'strip', deviceId: 'F'.repeat(40) })
     expect(await turnOff('0')).toMatchObject({ ok: false })
     expect(await turnOff('0')).toMatchObject({ ok: false })
     expect(outletsOff()).toEqual([])

@@ -36,7 +36,7 @@ describe.skipIf(!hasExcerpts)('recorded responses', () => {
         recorded[name]
       const protocol = announced.result.mgt_encrypt_schm.encrypt_type
       expect(listed(announced)).toMatchObject({ model: name.split('_')[0], protocol, unusable: undefined })
-      scripted.device.answer = ({ method }) =>
+      scripted.device.respond = ({ method }) =>
         method === 'get_device_info' ? { error_code: 0, result: { device_id: 'A1', device_on: true } } : refusal
       expect(await connect(scripted).identify(never)).toMatchObject({ value: { deviceId: 'A1' } })
     },
@@ -87,7 +87,7 @@ describe.skipIf(!hasFixtures)('every recording in KASA_FIXTURES', () => {
 
   function load(file: string) {
     const recording = read(KASA_FIXTURES, file)
-    scripted.device.answer = (message) => (file.startsWith('iot') ? recording : replay(recording, message))
+    scripted.device.respond = (message) => (file.startsWith('iot') ? recording : replay(recording, message))
     return { recording, device: connect(scripted) }
   }
 

@@ -14,7 +14,7 @@ const AWAY: HttpFailure = { ok: false, code: 'unreachable', sentence: 'the conne
 class Server {
   readonly manners: AlertmanagerEmulator
   isAway = false
-  hangs = false
+  hangCounts = false
   clockErrorMs = 0
   calls = 0
   readonly #clock: SkewableClock
@@ -33,7 +33,7 @@ class Server {
   }: HttpCall): Promise<HttpResponse | HttpFailure> {
     this.calls += 1
     if (this.isAway) return AWAY
-    if (this.hangs) {
+    if (this.hangCounts) {
       await this.#clock.sleep(10_000, signal)
       return { ...AWAY, code: 'timeout' }
     }
@@ -47,7 +47,7 @@ class Server {
   get received(): readonly string[] {
     const names = (alerts: readonly { labels: Readonly<Record<string, string>> }[]) =>
       alerts.map(({ labels }) => labels.alertname).join(' ')
-    return this.manners.notified.flatMap(({ firing, resolved }) => [
+    return this.manners.sentNotifications.flatMap(({ firing, resolved }) => [
       ...(firing.length > 0 ? [`firing: ${names(firing)}`] : []),
       ...(resolved.length > 0 ? [`resolved: ${names(resolved)}`] : []),
     ])
@@ -87,11 +87,11 @@ class Site {
   }
 
   async take(...incoming: InboxItem[]): Promise<void> {
-    await this.bench?.take(...incoming)
+    await this.bench?.submitAlerts(...incoming)
   }
 
   pass(ms: number): Promise<void> {
-    return this.clock.pass(ms)
+    return this.clock.advance(ms)
   }
 
   async stop(): Promise<void> {
@@ -126,7 +126,7 @@ describe('the receivers of an Alertmanager', () => {
     await site.pass(6 * HOUR)
     const id = site.bench?.incident('HostDown').id ?? 0
     site.bench?.path.acknowledge(id, 'anna', '')
-    site.bench?.path.silence({ matchers: ['alertname=HostDown'], forMs: 12 * HOUR, by: 'anna', comment: '' })
+    site.bench?.path.createSilence({ matchers: ['alertname=HostDown'], forMs: 12 * HOUR, by: 'anna', comment: '' })
     await site.pass(15 * HOUR)
     for (const received of site.received) expect(new Set(received)).toEqual(new Set([FIRED]))
     await site.take(site.ends('HostDown', { severity }))
@@ -193,17 +193,17 @@ describe('the receivers of an Alertmanager', () => {
 
   test('one Alertmanager notifies immediately however slow the other is, and the other notifies soon after it is back', async () => {
     const site = await new Site().start()
-    site.servers[1].hangs = true
+    site.servers[1].hangCounts = true
     const begunMs = site.clock.now().wallMs
     for (let index = 0; index < 20; index += 1) await site.take(site.fires(`Alert${index}`))
     await site.pass(2_000)
     expect(site.servers[0].manners.alerts.size).toBe(20)
     await site.pass(MINUTE)
     expect(site.bench?.path.status().channels).toMatchObject([
-      { queued: 0, servers: [{ name: 'a:9093' }, { name: 'b:9093', trouble: { code: 'timeout' } }] },
+      { queued: 0, servers: [{ name: 'a:9093' }, { name: 'b:9093', error: { code: 'timeout' } }] },
     ])
     expect(site.bench?.path.status().channels[0]).toHaveProperty('failingSinceMs', undefined)
-    site.servers[1].hangs = false
+    site.servers[1].hangCounts = false
     await site.pass(90_000)
     expect(site.servers[1].manners.alerts.size).toBe(20)
     expect(site.bench?.path.status().channels[0]?.servers?.[1]).toEqual({ name: 'b:9093' })
@@ -255,7 +255,7 @@ describe('the receivers of an Alertmanager', () => {
     for (const received of site.received)
       expect(received).toEqual(['firing: BackupFailed', 'firing: BackupFailed BackupFailed'])
     await site.pass(HOUR)
-    for (const { manners } of site.servers) expect(manners.notified.at(-1)?.firing).toEqual([])
+    for (const { manners } of site.servers) expect(manners.sentNotifications.at(-1)?.firing).toEqual([])
     await site.stop()
   })
 
@@ -365,10 +365,10 @@ describe('the receivers of an Alertmanager', () => {
     const site = await new Site().start()
     await site.take(site.fires())
     await site.pass(MINUTE)
-    site.store.full = true
+    site.store.isFull = true
     await site.pass(30 * MINUTE)
     expect(site.received).toEqual([[FIRED], [FIRED]])
-    site.store.full = false
+    site.store.isFull = false
     await site.stop()
   })
 })
@@ -378,7 +378,7 @@ test('an alert from a script keeps its severity in Alertmanager, and is not dupl
   const script = { source: 'generic', severity: 'critical' } as const
   await site.take(site.fires('DiskFull', script))
   await site.pass(3 * MINUTE)
-  const [there] = site.servers[0].manners.notified.flatMap(({ firing }) => firing)
+  const [there] = site.servers[0].manners.sentNotifications.flatMap(({ firing }) => firing)
   expect(there?.labels).toEqual({ alertname: 'DiskFull', severity: 'critical' })
   await site.take(site.fires('DiskFull', { source: 'alertmanager', severity: 'critical', labels: there?.labels ?? {} }))
   expect(site.bench?.path.list({ limit: 9 })).toHaveLength(1)
@@ -392,7 +392,7 @@ test('an alert that came from an Alertmanager without a severity is sent back un
   const site = await new Site().start()
   await site.take(site.fires('Odd', { source: 'alertmanager' }))
   await site.pass(3 * MINUTE)
-  const [there] = site.servers[0].manners.notified.flatMap(({ firing }) => firing)
+  const [there] = site.servers[0].manners.sentNotifications.flatMap(({ firing }) => firing)
   expect(there?.labels).toEqual({ alertname: 'Odd' })
   await site.stop()
 })

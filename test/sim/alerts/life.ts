@@ -14,7 +14,7 @@ export class Life {
     this.#plan = { point, after }
   }
 
-  spare(): void {
+  dropPriority(): void {
     this.#plan = undefined
   }
 

@@ -91,7 +91,7 @@ export class MoodyChannel implements Notifier {
         this.#report(request, request.message.alerts)
         return { ...REFUSED, code: 'unreachable', sentence: 'the answer was lost', mayHaveArrived: true }
       case 'plain-only':
-        return request.plain
+        return request.isPlainText
           ? this.#take(request)
           : { ...REFUSED, code: 'rejected', retryAdvice: 'plain', sentence: 'it answered 400' }
       case 'part':

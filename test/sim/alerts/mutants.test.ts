@@ -49,8 +49,8 @@ const MUTANTS: Record<string, Flaw> = {
   })),
   'nothing is merged': rowsThat(() => ({ queuedDeliveriesForIncidents: () => [] })),
   'held events are dropped': rowsThat((rows) => ({
-    hold: (event) => {
-      if (event.why !== 'quiet-hours') rows.hold(event)
+    holdEvent: (event) => {
+      if (event.why !== 'quiet-hours') rows.holdEvent(event)
     },
   })),
 }
@@ -59,7 +59,7 @@ test.each(Object.entries(MUTANTS))('the simulation detects the mutant: %s', { ti
   let noticed = 0
   for (const month of fc.sample(arbitraryMonth, { numRuns: MAX_MONTHS, seed: SEED })) {
     const store = flaw(new MemoryAlertStore())
-    const { wrong } = await liveMonth(month, () => store)
+    const { validationError: wrong } = await liveMonth(month, () => store)
     noticed += wrong.length
     if (noticed > 0) break
   }

@@ -40,7 +40,7 @@ class RelaySite {
     })
     this.life = life
     const peer: RelayPeer = {
-      ask: async (keys) => {
+      queryDelivered: async (keys) => {
         const { path, life: alive } = this.#other()
         if (path === undefined || alive?.alive !== true)
           return { ok: false, code: 'unreachable', sentence: 'it is down' }

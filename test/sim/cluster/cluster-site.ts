@@ -18,7 +18,7 @@ function clusterOf(setup: Setup): ClusterSpec {
       { vmid: 103, name: 'pinned', node: third, ha: 'started' },
     ],
     // This simulation does not read journals.
-    journals: false,
+    hasJournals: false,
   }
 }
 

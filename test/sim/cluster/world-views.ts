@@ -24,7 +24,7 @@ export function readNode(world: World, cluster: Cluster, node: ClusterNode, at: 
     node: node.name,
     endpoint: node.name,
     status: read({
-      ...(cluster.standalone ? {} : { name: cluster.ownName }),
+      ...(cluster.standalone ? {} : { name: cluster.corosyncName }),
       quorate,
       members: cluster.nodes.map(({ name, id, address }) => {
         return { name, nodeId: id, ip: address, online: members.includes(name), local: name === node.name }
@@ -85,8 +85,8 @@ function haOf(world: World, cluster: Cluster, node: ClusterNode): HaStatus {
       const watchdog = state === 'wait_for_agent_lock' ? 'standby' : dead ? 'unknown' : 'active'
       return { node: name, timestampS: seconds(timestampMs), state, dead, watchdog, words, mode }
     }),
-    services: seen.services.map(({ sid, node: at, state, requested }) => {
-      return { sid, node: at, state, requestState: requested }
+    services: seen.services.map(({ sid, node: at, state, requestedState }) => {
+      return { sid, node: at, state, requestState: requestedState }
     }),
     nodeStates: seen.nodeStates,
     maintenanceWanted: cluster.nodes.filter(({ maintenance }) => maintenance).map(({ name }) => name),

@@ -68,7 +68,7 @@ export class Instance {
     this.isRunning = true
     const { program, policy } = this.#site
     const clock = this.machine.process()
-    const probing = this.#probing(clock)
+    const prober = this.#probing(clock)
     const shared = {
       clock,
       breadcrumbs: this.breadcrumbs,
@@ -80,16 +80,16 @@ export class Instance {
       store: this.#etcd(clock),
       state: () => engine.state,
       dispatch: (input) => engine.dispatch(input),
-      troubleWith: rowValidationError,
+      validateRow: rowValidationError,
       extraRows: { ownsPath: () => false, read: () => undefined, replace: () => {} },
       position: { load: () => this.position, save: (position) => (this.position = position) },
-      about: () => this.about,
+      describeInstance: () => this.about,
       measureReachability: () => ({ loss: 0 }),
       onChange: () => {},
     })
     const engine: Engine = new program.Engine({
       ...shared,
-      probing,
+      prober,
       leadership: this.pair,
       journal: this.#journal(),
       actions: {
@@ -108,7 +108,7 @@ export class Instance {
     this.engine = engine
     engine.start([])
     this.pair.start(undefined)
-    void new program.RoundScheduler(engine, clock, probing, () => {}).run()
+    void new program.RoundScheduler(engine, clock, prober, () => {}).run()
     void new program.DeviceChecks(engine, clock, shared.queues).run()
   }
 
@@ -182,7 +182,7 @@ export class Instance {
       !this.cutFrom.has(name) &&
       (name.includes(':') || simulateProbe(world, findHost(world, name) as Host, 'icmp').says === 'life')
     return {
-      ask: (round, _deadlineMs, _signal, hosts = all) => {
+      runRound: (round, _deadlineMs, _signal, hosts = all) => {
         const at = clock.now()
         const evidence = hosts.map((host) => {
           const says = answers(host) ? 'life' : 'silence'

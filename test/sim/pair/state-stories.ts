@@ -171,7 +171,7 @@ export const STATE_STORIES = {
     ] as const) {
       site.etcd.write({ expect: {}, put: [[HEAD_KEY, text]] })
       await site.pass(3_000)
-      assert.match(site.a.pair.status().trouble ?? '', said)
+      assert.match(site.a.pair.status().etcdError ?? '', said)
       assert.deepEqual([...site.etcd.read(['']).entries], [[HEAD_KEY, text]])
     }
   },

@@ -60,7 +60,7 @@ export class Audience {
 
   #take(
     channel: ChannelName,
-    { message, edit, update }: SendRequest,
+    { message, edit, isSilentEdit }: SendRequest,
     atMs: number,
   ): Awaited<ReturnType<Notifier['send']>> {
     const inUtc = { ...message, timeZone: undefined }
@@ -68,7 +68,7 @@ export class Audience {
     const edits = EDITS[channel]
     if (edit !== undefined)
       this.arrivals.push({ ...common, how: edits === true ? 'edit' : 'withdrawal', post: Number(edit) })
-    if (edit !== undefined && (edits === true || update === true)) return { ok: true, ref: edit }
+    if (edit !== undefined && (edits === true || isSilentEdit === true)) return { ok: true, ref: edit }
     const post = this.on(channel, 'post').length + 1
     this.arrivals.push({ ...common, how: 'post', post })
     return { ok: true, ref: edits === false ? undefined : String(post) }

@@ -62,7 +62,7 @@ test('a hang that recovers is one message, or a start and an end', async () => {
 
 test('a hang that does not recover notifies again when the last cycle has failed', async () => {
   const { discord, slack } = await record('hang-for-good', async ({ site, posts }) => {
-    site.act({ kind: 'break-boot', host: 'pve3', boots: 99 })
+    site.act({ kind: 'break-boot', host: 'pve3', bootCount: 99 })
     hang(site, 'pve3')
     await posts(2)
     expect(listed(site)).toMatchObject([{ title: 'pve3 is down', needsPerson: true }])

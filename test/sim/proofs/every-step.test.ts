@@ -78,12 +78,12 @@ test(
     atEveryStep({ batteryWattHours: 500 }, (night) => {
       const { sim } = night
       const cuts = night.cuts.length
-      sim.act({ kind: 'ups-mains-off', ups: 'rack' })
+      sim.applyAction({ kind: 'ups-mains-off', ups: 'rack' })
       night.readUps()
       sim.runFor(20 * SECOND)
       expect([sim.isOn('strip', 0), night.cuts.length]).toEqual([true, cuts])
       night.until('the shutdown', () => sim.world.hosts.filter(({ state }) => state === 'standby').length === 3)
-      sim.act({ kind: 'ups-mains-on', ups: 'rack' })
+      sim.applyAction({ kind: 'ups-mains-on', ups: 'rack' })
       night.until('the return', () => sim.has('power-outage-over'))
       // The power failure plan starts the hosts with their outlets, which is not the test's doing.
       sim.world.cuts.length = 0
@@ -116,7 +116,7 @@ async function importRelease() {
       input.kind === 'update-observation' ? { ...input, kind: 'update-sight', sight: input.observation } : input
     return core.decide(state, former, now, updates.stepUpdates)
   }
-  return { decide, troubleWith: rows.troubleWith as (collection: string, row: unknown) => string | undefined }
+  return { decide, validateRow: rows.validateRow as (collection: string, row: unknown) => string | undefined }
 }
 
 test.skipIf(!hasRelease)(
@@ -126,7 +126,7 @@ test.skipIf(!hasRelease)(
     atEveryStep({}, (night) => {
       const { sim } = night
       for (const name of ['hosts', 'requests', 'operations', 'commands', 'updateRuns'] as const)
-        for (const row of Object.values(sim.durable[name])) expect(release.troubleWith(name, row)).toBeUndefined()
+        for (const row of Object.values(sim.durable[name])) expect(release.validateRow(name, row)).toBeUndefined()
       const cuts = night.cuts.length
       sim.crash({ downMs: 5 * SECOND })
       sim.reload({ ...sim.policy, startupGraceMs: 0 })

@@ -63,8 +63,8 @@ export class ProofNight extends UpdateNight {
   /** Swaps the power cables of two hosts. */
   swapPlugs(one: string, other: string): this {
     const to = (host: string) => [{ strip: 'strip', outlet: Number(host.at(-1)) - 1 }]
-    this.sim.act({ kind: 'replug', host: one, supplies: to(other) })
-    this.sim.act({ kind: 'replug', host: other, supplies: to(one) })
+    this.sim.applyAction({ kind: 'replug', host: one, supplies: to(other) })
+    this.sim.applyAction({ kind: 'replug', host: other, supplies: to(one) })
     return this
   }
 

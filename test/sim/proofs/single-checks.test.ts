@@ -11,7 +11,7 @@ const proofOf = (sim: Simulation) => findLatestProof(sim.state, sim.policy.hosts
 
 function recovered(meanwhile = (_sim: Simulation) => {}): Simulation {
   const sim = site({ core: realCore })
-  sim.act({ kind: 'set-boot-time', host: 'pve1', bootMs: 3 * MINUTE })
+  sim.applyAction({ kind: 'set-boot-time', host: 'pve1', bootMs: 3 * MINUTE })
   untilCut(sim)
   expect(proofOf(sim)).toBeUndefined()
   wait(sim, HOUR, 'the cycle ends', () => sim.has('cycle-done'))
@@ -38,9 +38,9 @@ test('a recovery whose end the watchdog may have missed is a proof without a boo
 test('a host that comes back without a power cycle proves nothing', () => {
   const sim = site({ core: realCore })
   operator(sim, { order: 'pause', target: '*', reason: 'x' })
-  sim.act({ kind: 'cut-net', host: 'pve1' })
+  sim.applyAction({ kind: 'cut-net', host: 'pve1' })
   sim.runFor(5 * MINUTE)
-  sim.act({ kind: 'heal', host: 'pve1' })
+  sim.applyAction({ kind: 'heal', host: 'pve1' })
   wait(sim, HOUR, 'pve1 is back', () => sim.has('host-recovered'))
   expect(proofOf(sim)).toBeUndefined()
 })
@@ -81,8 +81,8 @@ test('a survivor of two nodes that fences itself right after the cut is not take
 
 test('a survivor of two nodes that is really on the outlet gets its power back at once, and is not cut again', () => {
   const sim = twoNodesWithHa()
-  sim.act({ kind: 'replug', host: 'pve1', supplies: [{ strip: 'strip', outlet: 1 }] })
-  sim.act({ kind: 'replug', host: 'pve2', supplies: [{ strip: 'strip', outlet: 0 }] })
+  sim.applyAction({ kind: 'replug', host: 'pve1', supplies: [{ strip: 'strip', outlet: 1 }] })
+  sim.applyAction({ kind: 'replug', host: 'pve2', supplies: [{ strip: 'strip', outlet: 0 }] })
   untilCut(sim)
   wait(sim, 20 * SECOND, 'the outlet is on again', () => sim.isOn('strip', 0))
   sim.crash({ downMs: MINUTE })

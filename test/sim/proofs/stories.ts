@@ -25,7 +25,7 @@ const passingStories: ProofStories = {
       ...['put pve1', 'migrate qemu/101', 'keep the', 'keep the', 'keep the', "set Ceph's", 'sync the'],
       ...['take pve1', 'migrate qemu/101', "clear Ceph's"],
     ])
-    expect([steps.length, cutHosts(night), night.inside('pve1').boots]).toEqual([7, ['pve1'], 1])
+    expect([steps.length, cutHosts(night), night.inside('pve1').bootCount]).toEqual([7, ['pve1'], 1])
     expect(night.sim.nowMs - startMs).toBeLessThan(1.5 * takesMs)
     const { by, bootMs = 0, readyMs = 0, downMs = 0, drainMs = 0, returnMs = 0 } = night.lastProof() ?? {}
     expect(by).toBe('test')
@@ -90,7 +90,7 @@ const refusalStories: ProofStories = {
     night.refuses('paused').sim.order({ order: 'resume', target: '*', by: 'anna' })
     sim.order({ order: 'maintenance', host: 'pve1', forMs: MINUTE, by: 'anna', reason: 'work' })
     night.refuses('paused').sim.runFor(2 * MINUTE)
-    sim.act({ kind: 'ups-mains-off', ups: 'rack' })
+    sim.applyAction({ kind: 'ups-mains-off', ups: 'rack' })
     sim.runFor(20 * SECOND)
     night.refuses('power-failure')
   },
@@ -136,7 +136,7 @@ const refusalStories: ProofStories = {
 
   'nothing is cut if a storage goes away with the guests'(open) {
     const night = open().prove().reaches('pve1', 'rebooting')
-    night.sim.act({ kind: 'cut-net', host: 'nas' })
+    night.sim.applyAction({ kind: 'cut-net', host: 'nas' })
     night.until('a result', () => night.proof?.outcome !== undefined)
     expect([night.proof?.outcome?.code, night.cuts]).toEqual(['storage', []])
   },
@@ -168,8 +168,8 @@ const mappingStories: ProofStories = {
 
   'an unclear load test cuts nothing, unless the risk was accepted'(open) {
     const night = open()
-    night.sim.act({ kind: 'replug', host: 'pve1', supplies: [] })
-    night.sim.act({ kind: 'replug', host: 'nas', supplies: [{ strip: 'strip', outlet: 0 }] })
+    night.sim.applyAction({ kind: 'replug', host: 'pve1', supplies: [] })
+    night.sim.applyAction({ kind: 'replug', host: 'nas', supplies: [{ strip: 'strip', outlet: 0 }] })
     expect(night.prove().ends('load-unclear').cuts).toEqual([])
     night.prove({ acceptRisk: true }).until('the cut', () => night.cuts.length > 0)
     night.until('a result', () => night.proof?.outcome !== undefined)
@@ -188,7 +188,7 @@ const mappingStories: ProofStories = {
 
   'a host that was not seen to go down, and has not booted, is not proved'(open) {
     const night = open({ meters: false }).prove({ acceptRisk: true }).requestsCut()
-    night.sim.act({ kind: 'replug', host: 'pve1', supplies: [] })
+    night.sim.applyAction({ kind: 'replug', host: 'pve1', supplies: [] })
     for (const channel of ['icmp', 'https:8006']) night.sim.lies.push({ host: 'pve1', channel, says: 'silence' })
     night.until('the end of the cycle', () => night.sim.has('cycle-done')).sim.lies.length = 0
     expect(night.ends('mapping-suspect').lastProof()).toBeUndefined()
@@ -199,7 +199,7 @@ const mappingStories: ProofStories = {
     const moved = open().proved(1, 'pve1').prove().configure('pve1', { levels, mappingHash })
     expect(moved.ends('mapping-changed').cuts).toEqual([])
     const renamed = open().proved(1, 'pve1').prove()
-    renamed.sim.act({ kind: 'rename-outlet', strip: 'strip', outlet: 0, alias: 'Lamp' })
+    renamed.sim.applyAction({ kind: 'rename-outlet', strip: 'strip', outlet: 0, alias: 'Lamp' })
     expect(renamed.ends('order-stale').cuts).toEqual([])
   },
 
@@ -233,7 +233,7 @@ const mappingStories: ProofStories = {
   'a test never falls back to another power device'(open) {
     const { levels, mappingHash } = host('pve1', [[ref('strip', 0)], [ref('bmc', '')]])
     const night = open({ bmcOf: 'pve1' }).configure('pve1', { levels, mappingHash }).proved(1, 'pve1').prove()
-    night.reaches('pve1', 'rebooting').sim.act({ kind: 'strip-offline', strip: 'strip' })
+    night.reaches('pve1', 'rebooting').sim.applyAction({ kind: 'strip-offline', strip: 'strip' })
     night.until('a result', () => night.proof?.outcome !== undefined)
     expect([night.cuts, night.sim.has('cycle-fallback')]).toEqual([[], false])
   },
@@ -278,7 +278,7 @@ const firmwareStories: ProofStories = {
     night.stops('no-boot', /Wake-on-LAN failed.*Restore on AC Power Loss/).sim.runFor(20 * MINUTE)
     expect(Object.keys(night.runningGuests())).toEqual(Object.keys(night.ranOn))
     expect(night.sim.world.relayChanges).toHaveLength(2)
-    night.sim.act({ kind: 'press-power-button', host: 'pve1' })
+    night.sim.applyAction({ kind: 'press-power-button', host: 'pve1' })
     expect(night.order('resume').ends('no-boot').lastProof()).toEqual(before)
   },
 
@@ -287,7 +287,7 @@ const firmwareStories: ProofStories = {
     const { sim } = night.until('the end of the cycle', () => night.sim.has('cycle-done'))
     sim.crash({ downMs: 10 * MINUTE })
     sim.runFor(7 * MINUTE)
-    sim.act({ kind: 'press-power-button', host: 'pve1' })
+    sim.applyAction({ kind: 'press-power-button', host: 'pve1' })
     sim.runFor(3 * MINUTE)
     expect(night.ends('interrupted').lastProof()).toBeUndefined()
   },
@@ -303,20 +303,20 @@ const firmwareStories: ProofStories = {
     const wakeOnLan = { mac: '02:00:00:00:00:01', broadcast: '127.0.0.1', port: 9 }
     const night = open().configure('pve1', { wakeOnLan }).proved(1, 'pve1').keepsOffAfterPowerLoss('pve1').prove()
     night.until('a packet', () => night.effects.some(({ kind }) => kind === 'wake-on-lan'))
-    night.sim.act({ kind: 'press-power-button', host: 'pve1' })
+    night.sim.applyAction({ kind: 'press-power-button', host: 'pve1' })
     night.ends('proved')
   },
 
   'a boot that hangs is not blamed on the firmware'(open) {
     const night = open().proved(1, 'pve1').prove()
-    night.sim.act({ kind: 'break-boot', host: 'pve1', boots: 1 })
+    night.sim.applyAction({ kind: 'break-boot', host: 'pve1', bootCount: 1 })
     expect(night.stops('no-boot', /Check its console/).run.paused?.sentence).not.toMatch(/firmware/)
   },
 
   'a host whose storage does not come back is not proved, even after a person has repaired it'(open) {
     const night = open({ meters: false }).prove({ acceptRisk: true })
-    night.until('the ON', () => night.sim.has('cycle-done')).sim.act({ kind: 'cut-net', host: 'nas' })
-    night.stops('storage').sim.act({ kind: 'heal', host: 'nas' })
+    night.until('the ON', () => night.sim.has('cycle-done')).sim.applyAction({ kind: 'cut-net', host: 'nas' })
+    night.stops('storage').sim.applyAction({ kind: 'heal', host: 'nas' })
     expect(night.order('resume').ends('storage').lastProof()).toBeUndefined()
   },
 }
@@ -390,10 +390,10 @@ const interruptionStories: ProofStories = {
   'a power failure turns the outlet on at once, and ends the test'(open) {
     const night = open({ batteryWattHours: 500 }).proved(1, 'pve1').prove()
     const { sim } = night.until('the OFF', () => !night.sim.isOn('strip', 0))
-    sim.act({ kind: 'ups-mains-off', ups: 'rack' })
+    sim.applyAction({ kind: 'ups-mains-off', ups: 'rack' })
     sim.runFor(15 * SECOND)
     expect(sim.isOn('strip', 0)).toBe(true)
-    sim.act({ kind: 'ups-mains-on', ups: 'rack' })
+    sim.applyAction({ kind: 'ups-mains-on', ups: 'rack' })
     expect(night.ends('ups-on-battery').cuts).toHaveLength(1)
   },
 }

@@ -9,7 +9,7 @@ export const alertScenarios: readonly Scenario[] = [
     name: 'alerts: an outage is reported from start to end, with the actions taken',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'hang', host: 'pve2' })
+      sim.applyAction({ kind: 'hang', host: 'pve2' })
       wait(sim, 2 * MINUTE, 'it is reported to be down', () => sim.inbox.fires('ProxmoxHostDown', 'pve2'))
       wait(sim, MINUTE, 'the cut is reported', () => sim.inbox.fires('ProxmoxPowerCycle', 'pve2'))
       demand(sim, words(sim, 'ProxmoxPowerCycle', 'pve2').includes('after 3 failed checks'), 'with its reason')
@@ -42,7 +42,7 @@ export const alertScenarios: readonly Scenario[] = [
       for (let nth = 0; nth < 5; nth += 1) {
         const sim = site(under)
         sim.crashes.plan({ point: 'after-commit', nth, fate: { downMs: SECOND } })
-        sim.act({ kind: 'hang', host: 'pve1' })
+        sim.applyAction({ kind: 'hang', host: 'pve1' })
         wait(sim, HOUR, 'it is back', () => sim.has('host-recovered', 'pve1'))
         sim.runFor(2 * MINUTE)
         const story = sim.inbox.story('ProxmoxPowerCycle', 'pve1')
@@ -68,7 +68,7 @@ export const alertScenarios: readonly Scenario[] = [
     name: 'alerts: a restart neither repeats nor resolves a firing alert',
     run: (under) => {
       const sim = site(under, withPolicy({}, { levels: [] }))
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       sim.runFor(5 * MINUTE)
       for (const reboots of [false, true, true]) {
         sim.crash({ downMs: MINUTE, reboots })
@@ -76,7 +76,7 @@ export const alertScenarios: readonly Scenario[] = [
         demand(sim, sim.inbox.story('ProxmoxHostDown', 'pve1') === 'firing', 'it was reported once, and still fires')
       }
       sim.crash({ downMs: 20 * MINUTE })
-      sim.act({ kind: 'heal', host: 'pve1' })
+      sim.applyAction({ kind: 'heal', host: 'pve1' })
       wait(sim, 24 * MINUTE, 'what came back meanwhile is reported', () => !sim.inbox.fires('ProxmoxHostDown', 'pve1'))
     },
   },
@@ -85,7 +85,7 @@ export const alertScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       sim.order({ by: 'op', order: 'pause', target: 'pve1', reason: 'x' })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 20 * MINUTE, 'the hold is reported', () => sim.inbox.fires('ProxmoxRecoveryHeld', 'pve1'))
       sim.crash({ downMs: SECOND })
       sim.runFor(20 * MINUTE)
@@ -100,11 +100,11 @@ export const alertScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under, withPolicy({}, { levels: [] }))
       const away = () => {
-        sim.act({ kind: 'cut-net', host: 'pve1' })
+        sim.applyAction({ kind: 'cut-net', host: 'pve1' })
         wait(sim, 3 * MINUTE, 'it is down', () => sim.inbox.fires('ProxmoxHostDown', 'pve1'))
       }
       const back = () => {
-        sim.act({ kind: 'heal', host: 'pve1' })
+        sim.applyAction({ kind: 'heal', host: 'pve1' })
         sim.runFor(3 * MINUTE)
       }
       for (let time = 0; time < 3; time += 1) {
@@ -117,7 +117,7 @@ export const alertScenarios: readonly Scenario[] = [
       sim.crash({ downMs: SECOND })
       for (let time = 0; time < 4; time += 1) {
         back()
-        sim.act({ kind: 'cut-net', host: 'pve1' })
+        sim.applyAction({ kind: 'cut-net', host: 'pve1' })
         sim.runFor(3 * MINUTE)
       }
       demand(sim, sim.inbox.of('ProxmoxHostDown', 'pve1').length === 7, 'and is not reported again and again')
@@ -141,8 +141,8 @@ export const alertScenarios: readonly Scenario[] = [
     name: 'alerts: every cycle is reported, however many there are',
     run: (under) => {
       const sim = site(under, withPolicy({}, { offHoldMs: 30 * SECOND, bootGraceMs: 3 * MINUTE }))
-      sim.act({ kind: 'break-boot', host: 'pve1', boots: 7 })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'break-boot', host: 'pve1', bootCount: 7 })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, HOUR, 'the limit is reported', () => sim.inbox.fires('ProxmoxMaxPowerCycles', 'pve1'))
       const each = Array.from({ length: 5 }, () => 'firing resolved').join(' ')
       demand(sim, sim.inbox.story('ProxmoxPowerCycle', 'pve1') === each, 'five cycles are reported')
@@ -161,7 +161,7 @@ export const alertScenarios: readonly Scenario[] = [
       demand(sim, words(sim, 'ProxmoxSwitchedOff', 'pve1').includes('new disks'), 'with its reason')
       sim.runFor(HOUR)
       demand(sim, sim.inbox.of('ProxmoxHostDown').length === 0, 'nobody is alarmed')
-      sim.act({ kind: 'break-boot', host: 'pve1', boots: 1 })
+      sim.applyAction({ kind: 'break-boot', host: 'pve1', bootCount: 1 })
       wait(sim, 2 * HOUR, 'it is on again', () => sim.inbox.story('ProxmoxSwitchedOn', 'pve1') === 'notice')
       sim.runFor(9 * MINUTE)
       demand(sim, sim.inbox.of('ProxmoxHostDown').length === 0, 'it may boot')
@@ -172,7 +172,7 @@ export const alertScenarios: readonly Scenario[] = [
     name: 'alerts: maintenance resolves firing alerts, and they fire again if the host is still dead afterwards',
     run: (under) => {
       const sim = site(under, withPolicy({}, { levels: [] }))
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'it is down', () => sim.inbox.fires('ProxmoxHostDown', 'pve1'))
       sim.order({ by: 'op', order: 'maintenance', host: 'pve1', forMs: HOUR, reason: 'I am on it' })
       demand(sim, words(sim, 'ProxmoxHostDown', 'pve1').includes('in maintenance'), 'it says why it ended')
@@ -186,7 +186,7 @@ export const alertScenarios: readonly Scenario[] = [
     name: 'alerts: the alerts of a host stop firing when a reload removes the host',
     run: (under) => {
       const sim = site(under, withPolicy({}, { levels: [] }))
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'it is down', () => sim.inbox.fires('ProxmoxHostDown', 'pve1'))
       sim.reload(reloaded(sim.policy, 'drop-host'))
       demand(sim, words(sim, 'ProxmoxHostDown', 'pve1').includes('no longer configured'), 'it says so')
@@ -198,7 +198,7 @@ export const alertScenarios: readonly Scenario[] = [
     run: (under) => {
       const setup = threeHosts({ disabledAlerts: ['ProxmoxHostDown', 'OutletSwitchedByPerson'] })
       const sim = site(under, setup)
-      sim.act({ kind: 'person-switches', strip: 'strip', outlet: 2, on: false })
+      sim.applyAction({ kind: 'person-switches', strip: 'strip', outlet: 2, on: false })
       untilCut(sim)
       wait(sim, 20 * MINUTE, 'it is back', () => sim.has('host-recovered', 'pve1'))
       demand(
@@ -218,7 +218,7 @@ export const alertScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
-      sim.act({ kind: 'strip-offline', strip: 'strip' })
+      sim.applyAction({ kind: 'strip-offline', strip: 'strip' })
       const since = wait(sim, 20 * MINUTE, 'everybody is called', () => sim.inbox.fires('ProxmoxOutletNotOn', 'pve1'))
       demand(sim, since < 14 * MINUTE, 'in time')
       const [alert] = sim.inbox.of('ProxmoxOutletNotOn', 'pve1')
@@ -226,7 +226,7 @@ export const alertScenarios: readonly Scenario[] = [
       wait(sim, 5 * MINUTE, 'the strip has its own alert', () => sim.inbox.fires('PowerDeviceUnreachable', 'strip'))
       sim.crash({ downMs: SECOND })
       sim.runFor(5 * MINUTE)
-      sim.act({ kind: 'strip-online', strip: 'strip' })
+      sim.applyAction({ kind: 'strip-online', strip: 'strip' })
       wait(sim, 5 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
       wait(sim, 5 * MINUTE, 'and reported', () => !sim.inbox.fires('ProxmoxOutletNotOn', 'pve1'))
       demand(sim, sim.inbox.story('ProxmoxOutletNotOn', 'pve1') === 'firing resolved', 'each once')
@@ -240,13 +240,13 @@ export const alertScenarios: readonly Scenario[] = [
       // Every response reads off, so no attempt fails for long enough to be counted.
       sim.fault({ kind: 'misread', op: 'on', times: 1_000 })
       sim.fault({ kind: 'late', op: 'on', ms: 14_000, times: 1_000 })
-      sim.act({ kind: 'strip-offline', strip: 'strip' })
+      sim.applyAction({ kind: 'strip-offline', strip: 'strip' })
       sim.pause(20 * MINUTE, true)
       sim.runFor(20 * MINUTE + SECOND)
       demand(sim, !sim.inbox.fires('ProxmoxOutletNotOn', 'pve1'), 'the ON is given a moment')
       wait(sim, 70 * SECOND, 'but no more', () => sim.inbox.fires('ProxmoxOutletNotOn', 'pve1'))
       sim.mishaps.clear()
-      sim.act({ kind: 'strip-online', strip: 'strip' })
+      sim.applyAction({ kind: 'strip-online', strip: 'strip' })
       wait(sim, 5 * MINUTE, 'on again', () => !sim.inbox.fires('ProxmoxOutletNotOn', 'pve1'))
     },
   },
@@ -269,7 +269,7 @@ export const alertScenarios: readonly Scenario[] = [
     run: (under) => {
       const setup = fullSite()
       const sim = site(under, setup)
-      sim.act({ kind: 'hang', host: 'fall' })
+      sim.applyAction({ kind: 'hang', host: 'fall' })
       wait(sim, 5 * MINUTE, 'it is cut', () => !sim.isOn('rack', 1))
       sim.crash()
       sim.policy = without(setup, 'rack').policy
@@ -304,7 +304,7 @@ export const alertScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       sim.diskFull = true
-      sim.act({ kind: 'person-switches', strip: 'strip', outlet: 2, on: false })
+      sim.applyAction({ kind: 'person-switches', strip: 'strip', outlet: 2, on: false })
       sim.runFor(10 * MINUTE)
       demand(sim, sim.inbox.rows.length === 0, 'nothing is on the disk')
       sim.diskFull = false
@@ -322,7 +322,7 @@ export const alertScenarios: readonly Scenario[] = [
       sim.deliver({ kind: 'device-failed', device: 'strip', code: 'credentials-refused', sentence })
       demand(sim, sim.inbox.fires('PowerDeviceCredentialsRefused', 'strip'), 'at once')
       wait(sim, 2 * MINUTE, 'until it takes us', () => !sim.inbox.fires('PowerDeviceCredentialsRefused', 'strip'))
-      sim.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-NEW' })
+      sim.applyAction({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-NEW' })
       wait(sim, 2 * MINUTE, 'another strip', () => sim.inbox.fires('PowerDeviceIdentityMismatch', 'strip'))
       sim.crash({ downMs: SECOND })
       sim.runFor(MINUTE)
@@ -336,20 +336,20 @@ export const alertScenarios: readonly Scenario[] = [
     name: 'alerts: the watchdog reports that it is isolated if no reference responds, and reports a storm as a storm',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'gateway-down' })
+      sim.applyAction({ kind: 'gateway-down' })
       sim.runFor(MINUTE)
       demand(sim, !sim.inbox.fires('WatchdogSelfIsolated'), 'a lost packet is none')
       wait(sim, 2 * MINUTE, 'it cannot see', () => sim.inbox.fires('WatchdogSelfIsolated'))
-      sim.act({ kind: 'gateway-up' })
+      sim.applyAction({ kind: 'gateway-up' })
       wait(sim, 3 * MINUTE, 'it sees', () => !sim.inbox.fires('WatchdogSelfIsolated'))
-      sim.act({ kind: 'hang', host: 'pve1' })
-      sim.act({ kind: 'hang', host: 'pve2' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve2' })
       wait(sim, 3 * MINUTE, 'a storm', () => sim.inbox.fires('ProxmoxStorm', 'main'))
       sim.crash({ downMs: SECOND })
       sim.runFor(5 * MINUTE)
       demand(sim, sim.inbox.story('ProxmoxStorm') === 'firing', 'a restart does not calm it')
-      sim.act({ kind: 'heal', host: 'pve1' })
-      sim.act({ kind: 'heal', host: 'pve2' })
+      sim.applyAction({ kind: 'heal', host: 'pve1' })
+      sim.applyAction({ kind: 'heal', host: 'pve2' })
       wait(sim, 4 * MINUTE, 'it is over', () => !sim.inbox.fires('ProxmoxStorm'))
     },
   },
@@ -357,7 +357,7 @@ export const alertScenarios: readonly Scenario[] = [
     name: 'alerts: dry-run reports what would be done',
     run: (under) => {
       const sim = site(under, withPolicy({ mode: 'dry-run' }))
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       sim.runFor(4 * HOUR)
       demand(sim, sim.inbox.story('ProxmoxWouldPowerCycle', 'pve1') === 'firing', 'once')
       demand(
@@ -365,7 +365,7 @@ export const alertScenarios: readonly Scenario[] = [
         sim.inbox.notes('pve1').filter((code) => code === 'cycle-would-begin').length === 5,
         'and noted each time',
       )
-      sim.act({ kind: 'heal', host: 'pve1' })
+      sim.applyAction({ kind: 'heal', host: 'pve1' })
       wait(sim, 2 * MINUTE, 'until it answers', () => !sim.inbox.fires('ProxmoxWouldPowerCycle', 'pve1'))
     },
   },

@@ -20,12 +20,12 @@ function hide(sim: Simulation, host: string): void {
 
 function cutOffAndHung(under: Under): void {
   const sim = three(under, { qdevice: undefined as never })
-  sim.act({ kind: 'break-boot', host: 'pve1', boots: 1 })
-  sim.act({ kind: 'partition', host: 'pve1' })
+  sim.applyAction({ kind: 'break-boot', host: 'pve1', bootCount: 1 })
+  sim.applyAction({ kind: 'partition', host: 'pve1' })
   wait(sim, 2 * MINUTE, 'pve1 fences itself', () => sim.hostState('pve1') === 'booting')
   demand(sim, sim.isOn('strip', 0), 'it was its own watchdog that reset it')
   wait(sim, 3 * MINUTE, 'its boot hangs', () => sim.hostState('pve1') === 'hung')
-  sim.act({ kind: 'rejoin', host: 'pve1' })
+  sim.applyAction({ kind: 'rejoin', host: 'pve1' })
   demandCut(sim, 0, 'what fenced itself and hangs is cycled', 10 * MINUTE)
   wait(sim, 20 * MINUTE, 'it is up again', () => nodeOf(sim, 'pve1')?.quorate === true)
   const service = sim.world.clusters[0]?.ha.services.find(({ sid }) => sid === 'vm:100')
@@ -34,7 +34,7 @@ function cutOffAndHung(under: Under): void {
 
 function hungAndFenced(under: Under): void {
   const sim = three(under)
-  sim.act({ kind: 'hang', host: 'pve1' })
+  sim.applyAction({ kind: 'hang', host: 'pve1' })
   const ms = wait(sim, 4 * MINUTE, 'its own fence does not hold it', () => !sim.isOn('strip', 0))
   demand(sim, ms < 3 * MINUTE, 'nothing waited for HA to end')
 }
@@ -49,7 +49,7 @@ function seenByPeers(under: Under): void {
 /** pve1 is isolated and reports that pve3 is gone, but the other two nodes have quorum. */
 function noQuorumNoWord(under: Under): void {
   const sim = three(under, QUIET)
-  sim.act({ kind: 'partition', host: 'pve1' })
+  sim.applyAction({ kind: 'partition', host: 'pve1' })
   sim.runFor(20 * SECOND)
   hide(sim, 'pve3')
   demandHeld(sim, 'pve3', 2, 'peers-see-it')
@@ -61,11 +61,11 @@ function nobodyHasQuorum(under: Under): void {
     ['pve2', 'pve3'],
     ['pve3', 'pve2'],
   ] as const) {
-    sim.act({ kind: 'partition-from', host, from })
+    sim.applyAction({ kind: 'partition-from', host, from })
   }
-  sim.act({ kind: 'hang', host: 'pve1' })
+  sim.applyAction({ kind: 'hang', host: 'pve1' })
   demandHeld(sim, 'pve1', 0, 'peers-unknown')
-  for (const host of ['pve2', 'pve3']) sim.act({ kind: 'rejoin', host })
+  for (const host of ['pve2', 'pve3']) sim.applyAction({ kind: 'rejoin', host })
   demandCut(sim, 0, 'with quorum again it is cycled')
 }
 
@@ -74,7 +74,7 @@ function staleWords(under: Under): void {
   // The stale node is not the one whose view is trusted.
   sim.peerLies.push({ node: 'pve3', says: 'stale' })
   sim.runFor(20 * SECOND)
-  sim.act({ kind: 'hang', host: 'pve1' })
+  sim.applyAction({ kind: 'hang', host: 'pve1' })
   let doubted = false
   for (let round = 0; round < 36; round += 1) {
     sim.runFor(10 * SECOND)
@@ -89,7 +89,7 @@ function staleWords(under: Under): void {
 /** A link is cut in one direction, so pve2 no longer sees pve1 but pve3 still does. */
 function oneWay(under: Under): void {
   const sim = three(under, { guests: [] })
-  sim.act({ kind: 'partition-from', host: 'pve2', from: 'pve1' })
+  sim.applyAction({ kind: 'partition-from', host: 'pve2', from: 'pve1' })
   sim.runFor(20 * SECOND)
   hide(sim, 'pve1')
   let held = false
@@ -104,9 +104,9 @@ function oneWay(under: Under): void {
 function unresponsiveEndpoints(under: Under): void {
   const sim = three(under, QUIET)
   // Every API stops responding at once, so a minute later the last view is stale.
-  sim.act({ kind: 'wedge', host: 'pve2' })
-  sim.act({ kind: 'wedge', host: 'pve3' })
-  sim.act({ kind: 'hang', host: 'pve1' })
+  sim.applyAction({ kind: 'wedge', host: 'pve2' })
+  sim.applyAction({ kind: 'wedge', host: 'pve3' })
+  sim.applyAction({ kind: 'hang', host: 'pve1' })
   for (let round = 0; round < 36; round += 1) {
     sim.runFor(10 * SECOND)
     demand(sim, sim.isOn('strip', 0), 'without a fresh view nothing is cut')
@@ -116,30 +116,30 @@ function unresponsiveEndpoints(under: Under): void {
 
 function stoppedOnPurpose(under: Under): void {
   const sim = site(under, withCluster(fullSite()))
-  sim.act({ kind: 'shutdown', host: 'pve2' })
+  sim.applyAction({ kind: 'shutdown', host: 'pve2' })
   sim.runFor(15 * MINUTE)
   demand(sim, sim.isOn('strip', 1), 'what was shut down cleanly is left alone')
   demand(sim, guardsOf(sim, 'pve2').includes('shut-down'), 'it is reported why')
-  sim.act({ kind: 'press-power-button', host: 'pve2' })
+  sim.applyAction({ kind: 'press-power-button', host: 'pve2' })
   sim.runFor(5 * MINUTE)
-  sim.act({ kind: 'hang', host: 'pve2' })
+  sim.applyAction({ kind: 'hang', host: 'pve2' })
   demandCut(sim, 1, 'when it is back and hangs it is cycled')
 }
 
 function storageGone(under: Under): void {
   const sim = site(under, withCluster(fullSite()))
-  sim.act({ kind: 'hang', host: 'nas' })
+  sim.applyAction({ kind: 'hang', host: 'nas' })
   sim.runFor(MINUTE)
-  sim.act({ kind: 'hang', host: 'pve1' })
+  sim.applyAction({ kind: 'hang', host: 'pve1' })
   demandHeld(sim, 'pve1', 0, 'storage-hold')
-  sim.act({ kind: 'heal', host: 'nas' })
+  sim.applyAction({ kind: 'heal', host: 'nas' })
   demandCut(sim, 0, 'with its storage back it is cycled')
 }
 
 /** A shared storage that a node serves itself fails with that node, and comes back with it. */
 function serverOfStorageHangs(under: Under): void {
   const sim = three(under, { storages: [{ name: 'local' }, { name: 'shared', shared: true, servedBy: 'pve3' }] })
-  sim.act({ kind: 'hang', host: 'pve3' })
+  sim.applyAction({ kind: 'hang', host: 'pve3' })
   demandCut(sim, 2, 'what waits for its own return is not waited for')
 }
 
@@ -148,7 +148,7 @@ const of = (...hosts: string[]) => ({ nodes: hosts.map((host) => ({ host })) })
 /** No other node can report on the host, either before or after a restart of the watchdog. */
 function aloneAndHung(under: Under): void {
   const sim = three(under, { ...QUIET, ...of('pve1'), standalone: true })
-  sim.act({ kind: 'hang', host: 'pve1' })
+  sim.applyAction({ kind: 'hang', host: 'pve1' })
   sim.crash()
   sim.runFor(MINUTE)
   sim.start()
@@ -158,10 +158,10 @@ function aloneAndHung(under: Under): void {
 /** Only the return of the hung node restores quorum. */
 function oneOfTwo(under: Under): void {
   const sim = three(under, { ...QUIET, ...of('pve1', 'pve2') })
-  sim.act({ kind: 'hang', host: 'pve1' })
+  sim.applyAction({ kind: 'hang', host: 'pve1' })
   demandCut(sim, 0, 'the word of the survivor is enough')
   wait(sim, 20 * MINUTE, 'there is quorum again', () => nodeOf(sim, 'pve2')?.quorate === true)
-  sim.act({ kind: 'shutdown', host: 'pve1' })
+  sim.applyAction({ kind: 'shutdown', host: 'pve1' })
   demandHeld(sim, 'pve1', 0, 'shut-down', 20 * MINUTE)
 }
 
@@ -170,50 +170,50 @@ function oneOfTwo(under: Under): void {
  */
 function oneOfTwoWithQuorum(under: Under): void {
   const sim = three(under, { guests: [], ...of('pve1', 'pve2') })
-  sim.act({ kind: 'partition', host: 'pve2' })
+  sim.applyAction({ kind: 'partition', host: 'pve2' })
   hide(sim, 'pve1')
   demandHeld(sim, 'pve1', 0, 'peers-unknown', 20 * MINUTE)
 }
 
 function withoutItsQdevice(under: Under): void {
   const sim = three(under, { guests: [], ...of('pve1', 'pve2') })
-  sim.act({ kind: 'qdevice-down' })
+  sim.applyAction({ kind: 'qdevice-down' })
   sim.runFor(5 * MINUTE)
-  sim.act({ kind: 'hang', host: 'pve1' })
+  sim.applyAction({ kind: 'hang', host: 'pve1' })
   demandCut(sim, 0, 'a QDevice that both had lost votes for nobody')
 }
 
 /** The third node has long been off, so it cannot be part of a quorum. */
 function thirdIsOff(under: Under): void {
   const sim = three(under, QUIET)
-  sim.act({ kind: 'shutdown', host: 'pve3' })
+  sim.applyAction({ kind: 'shutdown', host: 'pve3' })
   sim.runFor(20 * MINUTE)
-  sim.act({ kind: 'hang', host: 'pve1' })
+  sim.applyAction({ kind: 'hang', host: 'pve1' })
   demandCut(sim, 0, 'of the two that are left the survivor’s word is enough')
 }
 
 /** Two of three nodes may have quorum even though neither the watchdog nor the third node can see them. */
 function twoOfThree(under: Under): void {
   const sim = three(under, QUIET)
-  sim.act({ kind: 'hang', host: 'pve1' })
-  sim.act({ kind: 'hang', host: 'pve2' })
+  sim.applyAction({ kind: 'hang', host: 'pve1' })
+  sim.applyAction({ kind: 'hang', host: 'pve2' })
   demandHeld(sim, 'pve1', 0, 'peers-unknown', 50 * MINUTE)
 }
 
 /** With this policy the LRM enters maintenance by itself, and the manager reports that until the node is back. */
 function rebootHangs(under: Under): void {
   const sim = three(under, { shutdownPolicy: 'migrate' })
-  sim.act({ kind: 'break-boot', host: 'pve2', boots: 1 })
-  sim.act({ kind: 'reboot', host: 'pve2' })
+  sim.applyAction({ kind: 'break-boot', host: 'pve2', bootCount: 1 })
+  sim.applyAction({ kind: 'reboot', host: 'pve2' })
   demandHeld(sim, 'pve2', 1, 'rebooting', 8 * MINUTE)
   demandCut(sim, 1, 'a reboot that hangs is cycled after its boot grace', 8 * MINUTE)
 }
 
 function inMaintenance(under: Under): void {
   const sim = three(under)
-  sim.act({ kind: 'node-maintenance', host: 'pve2' })
+  sim.applyAction({ kind: 'node-maintenance', host: 'pve2' })
   sim.runFor(MINUTE)
-  sim.act({ kind: 'hang', host: 'pve2' })
+  sim.applyAction({ kind: 'hang', host: 'pve2' })
   demandHeld(sim, 'pve2', 1, 'maintenance', 40 * MINUTE)
 }
 

@@ -48,7 +48,7 @@ function byView(name: string, guard: string, view: (sim: Simulation) => Partial<
       const sim = site(under)
       let clean = false
       feeding(sim, () => (clean ? {} : view(sim)))
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       demandHeld(sim, 'pve1', 0, guard)
       clean = true
       demandCut(sim, 0, `without ${guard} it is cycled`)
@@ -88,7 +88,7 @@ const viewScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       feeding(sim, () => undefined)
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       demandHeld(sim, 'pve1', 0, 'peers-unknown', 20 * MINUTE)
       demand(sim, sim.has('recovery-held', 'pve1'), 'the hold is reported')
     },
@@ -98,7 +98,7 @@ const viewScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       feeding(sim, () => ({ haBusy: 'vm:100 is in fence.', fencedNodes: ['pve1'] }))
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       demandCut(sim, 0, 'its fencing is the expected answer')
     },
   },
@@ -109,7 +109,7 @@ const viewScenarios: readonly Scenario[] = [
       let members: string[] = []
       feeding(sim, () => ({ members }))
       sim.fault({ kind: 'lost', op: 'identify', times: 2 })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'a cycle is planned', () => sim.has('cycle-planned', 'pve1'))
       members = ['pve1']
       sim.runFor(10 * MINUTE)
@@ -140,7 +140,7 @@ const upsScenarios: readonly Scenario[] = (['battery', 'waiting', 'battery, then
         sim.at(sim.nowMs + 5 * SECOND, read)
       }
       read()
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       demandHeld(sim, 'pve1', 0, state.startsWith('battery') ? 'ups-on-battery' : 'ups-unknown')
       good = true
       demandCut(sim, 0, 'on mains it is cycled')
@@ -165,7 +165,7 @@ const deafScenarios: readonly Scenario[] = [true, false].map((wasHeard) => ({
       sim.at(sim.nowMs + MINUTE, listen)
     }
     sim.at(sim.nowMs + MINUTE, listen)
-    sim.act({ kind: 'hang', host: 'pve1' })
+    sim.applyAction({ kind: 'hang', host: 'pve1' })
     demandHeld(sim, 'pve1', 0, 'ups-unknown', 145 * MINUTE)
     demandCut(sim, 0, 'no battery lasts for ever', 15 * MINUTE)
     demand(sim, sim.has('ups-not-awaited'), 'it is reported')
@@ -177,11 +177,11 @@ const seenScenarios: readonly Scenario[] = [
     name: 'self-isolated: no host is cut while no reference responds',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'gateway-down' })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'gateway-down' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       demandHeld(sim, 'pve1', 0, 'self-isolated')
       demand(sim, sim.has('self-isolated'), 'it is reported')
-      sim.act({ kind: 'gateway-up' })
+      sim.applyAction({ kind: 'gateway-up' })
       demandCut(sim, 0, 'with the gateway back it is cycled')
     },
   },
@@ -194,8 +194,8 @@ const seenScenarios: readonly Scenario[] = [
       sim.order({ ...off, target: 'pve3', untilMs: 'release' })
       wait(sim, 5 * MINUTE, 'pve3 is off', () => !sim.isOn('strip', 2))
       sim.runFor(5 * MINUTE)
-      sim.act({ kind: 'hang', host: 'pve1' })
-      sim.act({ kind: 'hang', host: 'pve2' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve2' })
       demandHeld(sim, 'pve1', 0, 'self-isolated', HOUR)
       sim.order({ ...off, target: 'pve2', untilMs: 'release' })
       demandCut(sim, 0, 'with pve2 off on request, too, the gateway shows that only pve1 is dead', 15 * MINUTE)
@@ -206,7 +206,7 @@ const seenScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       sim.lies.push({ host: 'pve1', channel: 'https:8006', says: 'probe-broken' })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       sim.runFor(10 * MINUTE)
       demand(sim, sim.isOn('strip', 0), 'it is not cycled')
       demand(sim, sim.has('probe-broken') && sim.has('host-unknown', 'pve1'), 'and that is reported')
@@ -219,7 +219,7 @@ const seenScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       sim.order({ by: 'op', order: 'pause', target: '*', reason: 'x' })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'it is down', () => sim.has('host-down', 'pve1'))
       sim.roundDelayMs = 10 * MINUTE
       sim.runFor(3 * MINUTE)
@@ -242,7 +242,7 @@ const seenScenarios: readonly Scenario[] = [
       const until = { renewedAt: sim.now(), ttlMs: 15 * MINUTE }
       const value: PowerRequest = { ...request, goal: 'hands-off', blocks: ['recovery'], until, madeAt: sim.now() }
       sim.rewrite({ collection: 'requests', key: value.id, value })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       demandHeld(sim, 'pve1', 0, 'updating', 14 * MINUTE)
       demandCut(sim, 0, 'a dead update cannot mute recovery for ever')
     },
@@ -251,7 +251,7 @@ const seenScenarios: readonly Scenario[] = [
     name: 'a probe that breaks during the final check stops the operation',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'it is nearly down', () => sim.state.hostsNow.pve1?.failures === 2)
       // The probe breaks after the third round has started and before its result arrives.
       sim.runFor(29.8 * SECOND)
@@ -289,7 +289,7 @@ const seenScenarios: readonly Scenario[] = [
     name: 'network-rescue: a node is given a fixed time to restore its address, then cycled',
     run: (under) => {
       const sim = site(under, withPolicy({}, { rescueWaitMs: 5 * MINUTE }))
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'it is down', () => sim.has('host-down', 'pve1'))
       demandHeld(sim, 'pve1', 0, 'network-rescue', 4.8 * MINUTE)
       demandCut(sim, 0, 'then it is cycled', MINUTE)
@@ -299,9 +299,9 @@ const seenScenarios: readonly Scenario[] = [
     name: 'a node whose network comes back during the wait for its rescue is not cycled',
     run: (under) => {
       const sim = site(under, withPolicy({}, { rescueWaitMs: 3 * MINUTE }))
-      sim.act({ kind: 'cut-net', host: 'pve1' })
+      sim.applyAction({ kind: 'cut-net', host: 'pve1' })
       demandHeld(sim, 'pve1', 0, 'network-rescue', 3 * MINUTE)
-      sim.act({ kind: 'heal', host: 'pve1' })
+      sim.applyAction({ kind: 'heal', host: 'pve1' })
       sim.runFor(10 * MINUTE)
       demand(sim, sim.count('cycle-begun') === 0, 'its power stays on')
     },
@@ -310,7 +310,7 @@ const seenScenarios: readonly Scenario[] = [
     name: 'boot-grace: a slow boot is not cycled again',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'set-boot-time', host: 'pve1', bootMs: 9 * MINUTE })
+      sim.applyAction({ kind: 'set-boot-time', host: 'pve1', bootMs: 9 * MINUTE })
       untilCut(sim)
       wait(sim, 22 * MINUTE, 'it is back', () => sim.has('host-recovered', 'pve1'))
       demand(sim, sim.count('cycle-begun') === 1, 'after one cycle')
@@ -324,7 +324,7 @@ const seenScenarios: readonly Scenario[] = [
       wait(sim, 12 * MINUTE, 'the first is done', () => sim.has('cycle-done', 'pve1'))
       const doneMs = sim.nowMs
       wait(sim, 5 * MINUTE, 'its host is back', () => sim.hostState('pve1') === 'up')
-      sim.act({ kind: 'hang', host: 'pve2' })
+      sim.applyAction({ kind: 'hang', host: 'pve2' })
       wait(sim, 15 * MINUTE, 'the second is cut', () => !sim.isOn('strip', 1))
       demand(sim, sim.nowMs - doneMs >= 5 * MINUTE, 'after the pause')
     },
@@ -333,12 +333,12 @@ const seenScenarios: readonly Scenario[] = [
     name: 'power-device-unreachable: a strip that does not respond is not used',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'strip-offline', strip: 'strip' })
+      sim.applyAction({ kind: 'strip-offline', strip: 'strip' })
       sim.runFor(3 * MINUTE)
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       demandHeld(sim, 'pve1', 0, 'power-device-unreachable', 20 * MINUTE)
       demand(sim, sim.has('power-device-unreachable') && sim.has('recovery-held', 'pve1'), 'it is reported')
-      sim.act({ kind: 'strip-online', strip: 'strip' })
+      sim.applyAction({ kind: 'strip-online', strip: 'strip' })
       demandCut(sim, 0, 'back again it is cycled')
     },
   },
@@ -346,10 +346,10 @@ const seenScenarios: readonly Scenario[] = [
     name: 'shut-down: a host that draws only standby power counts as shut down',
     run: (under) => {
       const sim = site(under, withPolicy({ standbyWatts: 8 }))
-      sim.act({ kind: 'shutdown', host: 'pve1' })
+      sim.applyAction({ kind: 'shutdown', host: 'pve1' })
       demandHeld(sim, 'pve1', 0, 'shut-down', 20 * MINUTE)
       demand(sim, sim.has('recovery-held', 'pve1'), 'it is reported')
-      sim.act({ kind: 'press-power-button', host: 'pve1' })
+      sim.applyAction({ kind: 'press-power-button', host: 'pve1' })
       sim.runFor(5 * MINUTE)
       untilCut(sim, 'pve2', 1)
     },
@@ -358,7 +358,7 @@ const seenScenarios: readonly Scenario[] = [
     name: 'runs-here: the watchdog’s own host is never cut, not even on request',
     run: (under) => {
       const sim = site(under, changed({ runsHere: true }))
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       demandHeld(sim, 'pve1', 0, 'runs-here')
       const order = { by: 'op', order: 'switch', target: 'pve1', goal: 'cycle', reason: 'x', protected: false } as const
       demand(sim, sim.order(order)?.code === 'runs-here', 'nor by hand')
@@ -368,8 +368,8 @@ const seenScenarios: readonly Scenario[] = [
     name: 'unmapped and protected hosts are only watched',
     run: (under) => {
       const sim = site(under, fullSite())
-      sim.act({ kind: 'hang', host: 'watched' })
-      sim.act({ kind: 'hang', host: 'nas' })
+      sim.applyAction({ kind: 'hang', host: 'watched' })
+      sim.applyAction({ kind: 'hang', host: 'nas' })
       sim.runFor(HOUR)
       demand(
         sim,
@@ -389,7 +389,7 @@ const seenScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       sim.order({ by: 'op', order: 'maintenance', host: 'pve1', forMs: 20 * MINUTE, reason: 'x' })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       demandHeld(sim, 'pve1', 0, 'maintenance')
       sim.order({ by: 'op', order: 'pause', target: 'pve1', forMs: 20 * MINUTE, reason: 'x' })
       demandHeld(sim, 'pve1', 0, 'paused', 19 * MINUTE)

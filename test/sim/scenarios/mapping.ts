@@ -41,7 +41,7 @@ const namingScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under, named([...NAMES, 'lamp'], 1))
       demand(sim, sim.inbox.fires('OutletNameMismatch', 'pve1'), 'an alert says so before anything is down')
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       demandHeld(sim, 'pve1', 1, 'outlet-name-mismatch', 20 * MINUTE)
       demand(sim, sim.world.relayChanges.length === 0, 'nothing is switched')
       const { hosts } = named(NAMES).policy
@@ -59,7 +59,7 @@ const namingScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under, named(NAMES, 1))
       demand(sim, sim.inbox.fires('OutletMissing', 'pve3') && sim.has('outlet-missing', 'pve3'), 'it is reported')
-      sim.act({ kind: 'hang', host: 'pve3' })
+      sim.applyAction({ kind: 'hang', host: 'pve3' })
       demandHeld(sim, 'pve3', 2, 'outlet-missing')
       demand(sim, !sim.has('power-device-unreachable'), 'the strip serves the others')
       demand(sim, sim.order({ ...verify, target: 'pve3' })?.code === 'outlet-missing', 'nor can a person switch it')
@@ -71,14 +71,14 @@ const namingScenarios: readonly Scenario[] = [
     name: 'the outlet names of a strip that was offline at the start are checked once it responds',
     run: (under) => {
       const sim = new Simulation({ setup: named([...NAMES, 'lamp'], 1), ...under, watch: (each) => new Safety(each) })
-      sim.act({ kind: 'strip-offline', strip: 'strip' })
+      sim.applyAction({ kind: 'strip-offline', strip: 'strip' })
       sim.start()
       sim.runFor(5 * MINUTE)
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       sim.runFor(5 * MINUTE)
-      sim.act({ kind: 'strip-online', strip: 'strip' })
+      sim.applyAction({ kind: 'strip-online', strip: 'strip' })
       demandHeld(sim, 'pve1', 1, 'outlet-name-mismatch')
-      sim.act({ kind: 'strip-offline', strip: 'strip' })
+      sim.applyAction({ kind: 'strip-offline', strip: 'strip' })
       sim.crash({ downMs: SECOND })
       demand(sim, sim.inbox.story('OutletNameMismatch', 'pve1') === 'firing', 'a restart without it forgets nothing')
     },
@@ -94,7 +94,7 @@ const namingScenarios: readonly Scenario[] = [
       sim.runFor(15 * MINUTE)
       untilCut(sim)
       sim.runFor(20 * MINUTE)
-      sim.act({ kind: 'hang', host: 'pve2' })
+      sim.applyAction({ kind: 'hang', host: 'pve2' })
       demandHeld(sim, 'pve2', 1, 'outlet-name-mismatch')
     },
   },
@@ -110,7 +110,7 @@ const namingScenarios: readonly Scenario[] = [
       sim.reload({ ...sim.policy, hosts: [...sim.policy.hosts, ...added] })
       untilCut(sim)
       sim.runFor(25 * MINUTE)
-      sim.act({ kind: 'hang', host: 'pve2' })
+      sim.applyAction({ kind: 'hang', host: 'pve2' })
       demandHeld(sim, 'pve2', 1, 'outlet-name-mismatch')
     },
   },
@@ -118,7 +118,7 @@ const namingScenarios: readonly Scenario[] = [
     name: 'an outlet that is renamed after its host is not suspected of a wrong mapping',
     run: (under) => {
       const sim = site(under, named(['pve2', 'Plug 2', 'pve3']))
-      sim.act({ kind: 'rename-outlet', strip: 'strip', outlet: 0, alias: 'PVE1 server' })
+      sim.applyAction({ kind: 'rename-outlet', strip: 'strip', outlet: 0, alias: 'PVE1 server' })
       wait(sim, 2 * MINUTE, 'it ends', () => sim.inbox.story('OutletNameMismatch', 'pve1') === 'firing resolved')
       demand(sim, !sim.has('mapping-suspect'), 'and nothing else begins')
       untilCut(sim)
@@ -131,7 +131,7 @@ const namingScenarios: readonly Scenario[] = [
       const aliases = ['duo', 'nas', 'free']
       const strips = world.strips.map((strip) => (strip.name === 'rack' ? { ...strip, aliases } : strip))
       const sim = site(under, { ...rest, world: { ...world, strips } })
-      sim.act({ kind: 'hang', host: 'fall' })
+      sim.applyAction({ kind: 'hang', host: 'fall' })
       wait(sim, 5 * MINUTE, 'it is cut', () => operationOf(sim, 'fall')?.phase === 'holding')
       demand(sim, operationOf(sim, 'fall')?.level === 1 && sim.isOn('rack', 1), 'by its BMC')
     },
@@ -145,8 +145,8 @@ export const mappingScenarios: readonly Scenario[] = [
     name: 'if a host responds while its outlet is off, the mapping is locked and the outlet is turned on immediately',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'break-boot', host: 'pve1', boots: 5 })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'break-boot', host: 'pve1', bootCount: 5 })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'it is cut', () => operationOf(sim, 'pve1')?.phase === 'holding')
       sim.lies.push({ host: 'pve1', says: 'life' })
       wait(sim, 40 * SECOND, 'it is on', () => sim.isOn('strip', 0))
@@ -161,10 +161,10 @@ export const mappingScenarios: readonly Scenario[] = [
     name: 'if another host stops responding at the OFF, the mapping is locked and the outlet is turned on immediately',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'replug', host: 'pve1', supplies: [{ strip: 'strip', outlet: 1 }] })
-      sim.act({ kind: 'replug', host: 'pve2', supplies: [{ strip: 'strip', outlet: 0 }] })
+      sim.applyAction({ kind: 'replug', host: 'pve1', supplies: [{ strip: 'strip', outlet: 1 }] })
+      sim.applyAction({ kind: 'replug', host: 'pve2', supplies: [{ strip: 'strip', outlet: 0 }] })
       sim.runFor(10 * MINUTE)
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       demandCut(sim, 0, 'the configured outlet is cut')
       wait(sim, 40 * SECOND, 'it is on', () => sim.isOn('strip', 0))
       demand(sim, sim.has('mapping-suspect', 'pve1'), 'it is reported')
@@ -207,7 +207,7 @@ export const mappingScenarios: readonly Scenario[] = [
     name: 'a host that is back between two rounds proves the mapping by its uptime',
     run: (under) => {
       const sim = site(under, withCluster(withPolicy({ intervalMs: MINUTE, startupGraceMs: MINUTE })))
-      sim.act({ kind: 'set-boot-time', host: 'pve1', bootMs: 5 * SECOND })
+      sim.applyAction({ kind: 'set-boot-time', host: 'pve1', bootMs: 5 * SECOND })
       sim.runFor(5 * SECOND)
       sim.order(verify)
       wait(sim, 20 * SECOND, 'it is cut', () => !sim.isOn('strip', 0))
@@ -220,7 +220,7 @@ export const mappingScenarios: readonly Scenario[] = [
     name: 'a supervised cycle of a wrong mapping reports that it verified nothing',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'replug', host: 'pve1', supplies: [{ strip: 'strip', outlet: 3 }] })
+      sim.applyAction({ kind: 'replug', host: 'pve1', supplies: [{ strip: 'strip', outlet: 3 }] })
       sim.runFor(5 * MINUTE)
       sim.order(verify)
       wait(sim, 3 * MINUTE, 'it is on again', () => sim.has('mapping-suspect', 'pve1') && sim.isOn('strip', 0))
@@ -232,12 +232,12 @@ export const mappingScenarios: readonly Scenario[] = [
     name: 'a verified cycle clears the doubt about a mapping',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'rename-outlet', strip: 'strip', outlet: 0, alias: 'something else' })
+      sim.applyAction({ kind: 'rename-outlet', strip: 'strip', outlet: 0, alias: 'something else' })
       wait(sim, 2 * MINUTE, 'a renamed outlet is doubted', () => sim.has('mapping-suspect', 'pve1'))
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       sim.runFor(10 * MINUTE)
       demand(sim, sim.isOn('strip', 0), 'it is not cycled')
-      sim.act({ kind: 'heal', host: 'pve1' })
+      sim.applyAction({ kind: 'heal', host: 'pve1' })
       sim.runFor(2 * MINUTE)
       sim.order(verify)
       wait(sim, 5 * MINUTE, 'it is proven', () => sim.has('mapping-verified', 'pve1'))
@@ -249,7 +249,7 @@ export const mappingScenarios: readonly Scenario[] = [
     name: 'the mapping is in doubt if a host responds between two readings that show no power',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'replug', host: 'pve1', supplies: [{ strip: 'strip', outlet: 3 }] })
+      sim.applyAction({ kind: 'replug', host: 'pve1', supplies: [{ strip: 'strip', outlet: 3 }] })
       wait(sim, 10 * MINUTE, 'it is doubted', () => sim.has('mapping-suspect', 'pve1'))
     },
   },
@@ -257,12 +257,12 @@ export const mappingScenarios: readonly Scenario[] = [
     name: 'a replaced device is accepted by hand, and its hosts are verified again',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-NEW' })
+      sim.applyAction({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-NEW' })
       wait(sim, 2 * MINUTE, 'it is reported', () => sim.has('identity-mismatch'))
       sim.order({ by: 'op', order: 'accept-device', device: 'strip' })
       sim.runFor(2 * MINUTE)
       demand(sim, sim.state.pins.strip?.deviceId === 'ID-NEW', 'the new one is pinned')
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       sim.runFor(20 * MINUTE)
       demand(sim, sim.isOn('strip', 0), 'but not used before it is verified')
     },
@@ -289,12 +289,12 @@ export const mappingScenarios: readonly Scenario[] = [
         outlets: device.outlets.map((outlet) => ({ ...outlet, maxWatts: 150 })),
       }))
       const sim = site(under, { ...setup, policy: { ...setup.policy, devices } })
-      sim.act({ kind: 'set-load', host: 'pve1', watts: 200 })
+      sim.applyAction({ kind: 'set-load', host: 'pve1', watts: 200 })
       sim.runFor(4 * MINUTE)
       demand(sim, !sim.has('high-power'), 'not at once')
       sim.runFor(20 * MINUTE)
       demand(sim, sim.count('high-power') === 1, 'once')
-      sim.act({ kind: 'set-load', host: 'pve1', watts: 0 })
+      sim.applyAction({ kind: 'set-load', host: 'pve1', watts: 0 })
       sim.runFor(2 * MINUTE)
       demand(sim, sim.count('high-power-over') === 1, 'and its end')
     },
@@ -312,7 +312,7 @@ export const mappingScenarios: readonly Scenario[] = [
     name: 'a verification reports that its host never came back',
     run: (under) => {
       const sim = site(under, withPolicy({}, { bootGraceMs: 5 * MINUTE }))
-      sim.act({ kind: 'break-boot', host: 'pve1', boots: 1 })
+      sim.applyAction({ kind: 'break-boot', host: 'pve1', bootCount: 1 })
       sim.order(verify)
       wait(sim, 12 * MINUTE, 'it is reported', () => sim.has('mapping-unproven', 'pve1'))
     },

@@ -18,12 +18,12 @@ export const peopleScenarios: readonly Scenario[] = [
     name: 'the watchdog never turns on an outlet that a person turned off',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: false })
+      sim.applyAction({ kind: 'person-switches', strip: 'strip', outlet: 0, on: false })
       sim.runFor(2 * HOUR)
       demand(sim, !sim.isOn('strip', 0) && sim.has('person-switched-off'), 'it is left alone, and reported')
       demand(sim, sim.world.relayChanges.length === 1, 'nothing else was switched')
       demand(sim, sim.has('recovery-held', 'pve1'), 'the hold is reported')
-      sim.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: true })
+      sim.applyAction({ kind: 'person-switches', strip: 'strip', outlet: 0, on: true })
       wait(sim, 5 * MINUTE, 'it is seen on again', () => sim.has('person-switched-on'))
     },
   },
@@ -31,10 +31,10 @@ export const peopleScenarios: readonly Scenario[] = [
     name: 'boot-grace: a host that a person switched on is left to boot',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'set-boot-time', host: 'pve1', bootMs: 8 * MINUTE })
-      sim.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: false })
+      sim.applyAction({ kind: 'set-boot-time', host: 'pve1', bootMs: 8 * MINUTE })
+      sim.applyAction({ kind: 'person-switches', strip: 'strip', outlet: 0, on: false })
       sim.runFor(30 * MINUTE)
-      sim.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: true })
+      sim.applyAction({ kind: 'person-switches', strip: 'strip', outlet: 0, on: true })
       sim.runFor(HOUR)
       demand(sim, sim.world.relayChanges.length === 2, 'nothing was cut')
     },
@@ -43,10 +43,10 @@ export const peopleScenarios: readonly Scenario[] = [
     name: 'switched-off-by-operator: a manual OFF between two polls is noticed before the cycle begins',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'it is nearly down', () => sim.state.hostsNow.pve1?.failures === 2)
       sim.runFor(25 * SECOND)
-      sim.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: false })
+      sim.applyAction({ kind: 'person-switches', strip: 'strip', outlet: 0, on: false })
       sim.runFor(30 * MINUTE)
       demand(sim, !sim.isOn('strip', 0), 'it stays as the person left it')
       demand(sim, sim.world.relayChanges.length === 1, 'nothing was sent')
@@ -58,7 +58,7 @@ export const peopleScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
-      sim.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: true })
+      sim.applyAction({ kind: 'person-switches', strip: 'strip', outlet: 0, on: true })
       wait(sim, 3 * MINUTE, 'the operation is done', () => operationOf(sim, 'pve1') === undefined)
       demand(sim, sim.state.hosts.pve1?.mappingSuspect === undefined, 'the mapping is not doubted for it')
       sim.runFor(5 * MINUTE)
@@ -105,7 +105,7 @@ export const peopleScenarios: readonly Scenario[] = [
       const sim = site(under)
       sim.order(switchOrder('pve1', 'off', { untilMs: 'release' }))
       wait(sim, MINUTE, 'it is off', () => sim.state.outlets['strip/0']?.offOnPurpose !== undefined)
-      sim.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: true })
+      sim.applyAction({ kind: 'person-switches', strip: 'strip', outlet: 0, on: true })
       sim.runFor(10 * MINUTE)
       demand(sim, sim.isOn('strip', 0), 'we do not fight with the person')
       demand(sim, Object.keys(sim.state.requests).length === 0, 'the order is over')
@@ -149,9 +149,9 @@ export const peopleScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       sim.fault({ kind: 'lost', op: 'identify' })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'a cycle is planned', () => sim.has('cycle-planned', 'pve1'))
-      sim.act({ kind: 'heal', host: 'pve1' })
+      sim.applyAction({ kind: 'heal', host: 'pve1' })
       sim.order(switchOrder('pve1', 'off', { untilMs: HOUR }))
       wait(sim, MINUTE, 'it is off', () => sim.state.outlets['strip/0']?.offOnPurpose !== undefined)
     },
@@ -174,7 +174,7 @@ export const peopleScenarios: readonly Scenario[] = [
       sim.order({ by, order: 'pause', target: '*', reason: 'x' })
       wait(sim, 11 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
       sim.runFor(10 * MINUTE)
-      sim.act({ kind: 'hang', host: 'pve2' })
+      sim.applyAction({ kind: 'hang', host: 'pve2' })
       sim.runFor(HOUR)
       demand(
         sim,
@@ -190,7 +190,7 @@ export const peopleScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       sim.fault({ kind: 'lost', op: 'identify' })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'a cycle is planned', () => sim.has('cycle-planned', 'pve1'))
       sim.order({ by, order: 'pause', target: 'pve1', forMs: HOUR, reason: 'x' })
       sim.runFor(30 * MINUTE)
@@ -223,7 +223,7 @@ export const peopleScenarios: readonly Scenario[] = [
       const sim = site(under)
       sim.order(switchOrder('pve1', 'cycle', { holdMs: 3 * SECOND }))
       wait(sim, MINUTE, 'it is done', () => sim.has('cycle-done', 'pve1'))
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       sim.runFor(9 * MINUTE)
       demand(sim, sim.isOn('strip', 0) && sim.count('cycle-begun') === 1, 'no recovery of a host that boots')
     },
@@ -233,9 +233,9 @@ export const peopleScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under, fullSite())
       sim.fault({ kind: 'lost', op: 'arm', device: 'rack' })
-      sim.act({ kind: 'hang', host: 'duo' })
+      sim.applyAction({ kind: 'hang', host: 'duo' })
       wait(sim, 4 * MINUTE, 'the cycle begins', () => sim.has('cycle-begun', 'duo'))
-      sim.act({ kind: 'person-switches', strip: 'rack', outlet: 0, on: false })
+      sim.applyAction({ kind: 'person-switches', strip: 'rack', outlet: 0, on: false })
       sim.order({ by, order: 'maintenance', host: 'duo', forMs: HOUR, reason: 'I am here' })
       sim.runFor(7 * MINUTE)
       demand(sim, sim.isOn('strip', 2), 'ours was never cut')
@@ -249,7 +249,7 @@ export const peopleScenarios: readonly Scenario[] = [
       // The process crashes before the first OFF, and then both devices report a different identity.
       sim.crashes.plan({ point: 'before-commit', nth: 1, fate: { downMs: 500 } })
       sim.fault({ kind: 'other-identity', op: 'identify', skip: 2, times: 2 })
-      sim.act({ kind: 'hang', host: 'duo' })
+      sim.applyAction({ kind: 'hang', host: 'duo' })
       wait(sim, 5 * MINUTE, 'it turns back', () => sim.has('cycle-cut-short', 'duo'))
       sim.runFor(MINUTE)
       demand(sim, sim.world.relayChanges.length === 0, 'nothing was off, and nothing is turned on')
@@ -272,12 +272,12 @@ export const peopleScenarios: readonly Scenario[] = [
     name: 'a dead host keeps its power if it comes back before the requested cycle cuts it',
     run: (under) => {
       const sim = site(under, withPolicy({ mode: 'dry-run' }))
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'it is down', () => sim.state.hostsNow.pve1?.verdict === 'down')
       sim.fault({ kind: 'slow', op: 'arm', ms: 10 * SECOND })
       sim.order(switchOrder('pve1', 'cycle'))
       wait(sim, MINUTE, 'the cycle begins', () => sim.has('cycle-begun', 'pve1'))
-      sim.act({ kind: 'heal', host: 'pve1' })
+      sim.applyAction({ kind: 'heal', host: 'pve1' })
       wait(sim, MINUTE, 'it is given up', () => sim.has('cycle-abandoned', 'pve1'))
       demand(sim, sim.world.relayChanges.length === 0, 'nothing is switched')
       sim.order(switchOrder('pve1', 'cycle'))

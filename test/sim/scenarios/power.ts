@@ -20,10 +20,10 @@ export const powerScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       sim.fault({ kind: 'late', op: 'off', ms: 14_900 })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'the OFF is out', () => operationOf(sim, 'pve1')?.outlets[0]?.offCommittedAt !== undefined)
       sim.runFor(SECOND)
-      sim.act({ kind: 'heal', host: 'pve1' })
+      sim.applyAction({ kind: 'heal', host: 'pve1' })
       sim.order({ by: 'op', order: 'maintenance', host: 'pve1', forMs: HOUR, reason: 'hands off' })
       sim.order({ by: 'op', order: 'switch', target: 'pve1', goal: 'on', reason: 'stop it', protected: false })
       sim.runFor(3 * MINUTE)
@@ -44,10 +44,10 @@ export const powerScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       sim.fault({ kind: 'slow', op: 'off', ms: 14 * SECOND })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'the OFF is out', () => operationOf(sim, 'pve1')?.outlets[0]?.offCommittedAt !== undefined)
       sim.runFor(3 * SECOND)
-      sim.act({ kind: 'heal', host: 'pve1' })
+      sim.applyAction({ kind: 'heal', host: 'pve1' })
       wait(sim, 5 * MINUTE, 'the operation is over', () => operationOf(sim, 'pve1') === undefined)
       demand(sim, sim.world.relayChanges.length === 0, 'its outlet was on all the time')
       demand(sim, sim.has('cycle-cut-short', 'pve1'), 'and that is reported')
@@ -58,9 +58,9 @@ export const powerScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       sim.fault({ kind: 'refused', op: 'off' })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'nothing landed, and that is reported', () => sim.has('off-not-landed', 'pve1'))
-      sim.act({ kind: 'heal', host: 'pve1' })
+      sim.applyAction({ kind: 'heal', host: 'pve1' })
       wait(sim, MINUTE, 'the operation is over', () => operationOf(sim, 'pve1') === undefined)
       demand(sim, sim.world.relayChanges.length === 0, 'what came back is not cut')
     },
@@ -103,7 +103,7 @@ export const powerScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       sim.fault({ kind: 'refused', op: 'off', times: 3 })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 5 * MINUTE, 'it is reported', () => sim.has('cycle-failed', 'pve1'))
       demand(sim, sim.isOn('strip', 0) && sim.crumbs.length === 0, 'nothing is left off')
     },
@@ -113,15 +113,15 @@ export const powerScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
-      sim.act({ kind: 'strip-offline', strip: 'strip' })
-      sim.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: false })
+      sim.applyAction({ kind: 'strip-offline', strip: 'strip' })
+      sim.applyAction({ kind: 'person-switches', strip: 'strip', outlet: 0, on: false })
       sim.world.strips[0]?.outlets.forEach((outlet) => {
         delete outlet.timer
       })
       wait(sim, 15 * MINUTE, 'it is reported', () => sim.has('on-failed', 'pve1'))
       wait(sim, 20 * MINUTE, 'and reported again', () => sim.has('on-overdue', 'pve1'))
       sim.runFor(3 * HOUR)
-      sim.act({ kind: 'strip-online', strip: 'strip' })
+      sim.applyAction({ kind: 'strip-online', strip: 'strip' })
       wait(sim, 2 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
       wait(sim, MINUTE, 'the operation is done', () => operationOf(sim, 'pve1') === undefined)
     },
@@ -131,11 +131,11 @@ export const powerScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under, fullSite({}, {}, false))
       untilCut(sim, 'pve1', 0)
-      sim.act({ kind: 'strip-offline', strip: 'strip' })
+      sim.applyAction({ kind: 'strip-offline', strip: 'strip' })
       wait(sim, HOUR, 'it is stuck', () => operationOf(sim, 'pve1')?.phase === 'stuck')
-      sim.act({ kind: 'hang', host: 'fall' })
+      sim.applyAction({ kind: 'hang', host: 'fall' })
       wait(sim, 5 * MINUTE, 'another device’s host is cycled', () => !sim.isOn('rack', 1))
-      sim.act({ kind: 'hang', host: 'pve2' })
+      sim.applyAction({ kind: 'hang', host: 'pve2' })
       sim.runFor(20 * MINUTE)
       demand(sim, sim.isOn('strip', 1), 'the same device’s host waits')
     },
@@ -145,7 +145,7 @@ export const powerScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under, fullSite())
       untilCut(sim, 'pve1', 0)
-      sim.act({ kind: 'strip-offline', strip: 'strip' })
+      sim.applyAction({ kind: 'strip-offline', strip: 'strip' })
       sim.order({
         by: 'op',
         order: 'switch',
@@ -157,7 +157,7 @@ export const powerScenarios: readonly Scenario[] = [
       })
       sim.runFor(MINUTE)
       demand(sim, operationOf(sim, 'pve1')?.kind === 'off', 'the disarming is owed')
-      sim.act({ kind: 'hang', host: 'fall' })
+      sim.applyAction({ kind: 'hang', host: 'fall' })
       wait(sim, 5 * MINUTE, 'another device’s host is cycled', () => !sim.isOn('rack', 1))
     },
   },
@@ -165,20 +165,20 @@ export const powerScenarios: readonly Scenario[] = [
     name: 'identity-mismatch: a strip that is another device is switched neither off nor on',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-OTHER' })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-OTHER' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       sim.runFor(20 * MINUTE)
       demand(sim, sim.isOn('strip', 0) && sim.has('identity-mismatch'), 'no OFF')
-      sim.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-STRIP' })
+      sim.applyAction({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-STRIP' })
       demandCut(sim, 0, 'with the right one it is cycled')
       sim.runFor(9 * MINUTE)
       sim.world.strips[0]?.outlets.forEach((outlet) => {
         delete outlet.timer
       })
-      sim.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-OTHER' })
+      sim.applyAction({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-OTHER' })
       sim.runFor(20 * MINUTE)
       demand(sim, !sim.isOn('strip', 0) && sim.has('on-failed'), 'no ON on a stranger, and it is reported')
-      sim.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-STRIP' })
+      sim.applyAction({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-STRIP' })
       wait(sim, 2 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
     },
   },
@@ -187,7 +187,7 @@ export const powerScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       sim.fault({ kind: 'other-identity', op: 'identify' })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'the operation is given up', () => sim.has('cycle-abandoned', 'pve1'))
       demand(sim, sim.isOn('strip', 0), 'nothing was cut')
     },
@@ -197,7 +197,7 @@ export const powerScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under, fullSite())
       sim.fault({ kind: 'lost', op: 'off', device: 'rack' })
-      sim.act({ kind: 'hang', host: 'duo' })
+      sim.applyAction({ kind: 'hang', host: 'duo' })
       wait(sim, 4 * MINUTE, 'the first is off', () => !sim.isOn('strip', 2))
       demand(sim, operationOf(sim, 'duo')?.phase === 'all-off', 'the hold waits for the second')
       wait(sim, MINUTE, 'the second is off', () => !sim.isOn('rack', 0))
@@ -213,7 +213,7 @@ export const powerScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under, fullSite())
       sim.fault({ kind: 'refused', op: 'off', device: 'rack', times: 3 })
-      sim.act({ kind: 'hang', host: 'duo' })
+      sim.applyAction({ kind: 'hang', host: 'duo' })
       wait(sim, 6 * MINUTE, 'it is reported', () => sim.has('cycle-failed', 'duo'))
       demand(sim, sim.isOn('strip', 2) && sim.isOn('rack', 0), 'both are on')
     },
@@ -222,14 +222,14 @@ export const powerScenarios: readonly Scenario[] = [
     name: 'the next level takes over if the first is unreachable or cannot switch',
     run: (under) => {
       const offline = site(under, fullSite())
-      offline.act({ kind: 'strip-offline', strip: 'rack' })
+      offline.applyAction({ kind: 'strip-offline', strip: 'rack' })
       offline.runFor(3 * MINUTE)
-      offline.act({ kind: 'hang', host: 'fall' })
+      offline.applyAction({ kind: 'hang', host: 'fall' })
       wait(offline, 5 * MINUTE, 'the BMC turns it off', () => offline.hostState('fall') === 'standby')
       wait(offline, 14 * MINUTE, 'and on', () => offline.hostState('fall') === 'up')
       const failing = site(under, fullSite())
       failing.fault({ kind: 'refused', op: 'off', device: 'rack', times: 3 })
-      failing.act({ kind: 'hang', host: 'fall' })
+      failing.applyAction({ kind: 'hang', host: 'fall' })
       wait(failing, 6 * MINUTE, 'the BMC turns it off', () => failing.hostState('fall') === 'standby')
       demand(failing, failing.has('cycle-fallback', 'fall') && failing.isOn('rack', 1), 'the first level is on again')
       wait(failing, 14 * MINUTE, 'and on', () => failing.hostState('fall') === 'up')
@@ -240,7 +240,7 @@ export const powerScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under, fullSite())
       sim.fault({ kind: 'lost', op: 'identify', device: 'rack', times: 3 })
-      sim.act({ kind: 'hang', host: 'fall' })
+      sim.applyAction({ kind: 'hang', host: 'fall' })
       wait(sim, 6 * MINUTE, 'the BMC turns it off', () => sim.hostState('fall') === 'standby')
       demand(sim, sim.isOn('rack', 1), 'the strip is untouched')
     },
@@ -261,7 +261,7 @@ export const powerScenarios: readonly Scenario[] = [
     name: 'a device without timers is still cycled',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'set-timers', strip: 'strip', supported: false })
+      sim.applyAction({ kind: 'set-timers', strip: 'strip', supported: false })
       untilCut(sim)
       wait(sim, 12 * MINUTE, 'the cycle is done', () => sim.has('cycle-done', 'pve1'))
     },
@@ -304,10 +304,10 @@ export const powerScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under, withPolicy({}, { bootGraceMs: SECOND, offHoldMs: 20 * MINUTE }))
       untilCut(sim)
-      sim.act({ kind: 'strip-offline', strip: 'strip' })
+      sim.applyAction({ kind: 'strip-offline', strip: 'strip' })
       sim.runFor(HOUR)
       demand(sim, operationOf(sim, 'pve1') !== undefined, 'the ON is still owed')
-      sim.act({ kind: 'strip-online', strip: 'strip' })
+      sim.applyAction({ kind: 'strip-online', strip: 'strip' })
       wait(sim, 2 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
       const setup = threeHosts()
       const long = site(under, {

@@ -7,7 +7,7 @@ export const recoveryScenarios: readonly Scenario[] = [
     name: 'a hung host is cycled with the documented times',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'hang', host: 'pve2' })
+      sim.applyAction({ kind: 'hang', host: 'pve2' })
       const hungMs = sim.nowMs
       wait(sim, 2 * MINUTE, 'it is down', () => sim.has('host-down', 'pve2'))
       const rounds = (sim.nowMs - hungMs) / (30 * SECOND)
@@ -30,8 +30,8 @@ export const recoveryScenarios: readonly Scenario[] = [
     name: 'five cycles cause a lockout that only a person or sustained health clears',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'break-boot', host: 'pve1', boots: 7 })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'break-boot', host: 'pve1', bootCount: 7 })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 4 * HOUR, 'the limit is reported', () => sim.has('cycle-limit', 'pve1'))
       demand(sim, sim.count('cycle-done', 'pve1') === 5, 'five cycles were tried')
       demand(sim, sim.state.hosts.pve1?.lockout !== undefined, 'it is locked')
@@ -41,10 +41,10 @@ export const recoveryScenarios: readonly Scenario[] = [
       sim.runFor(HOUR)
       demand(sim, sim.count('cycle-begun', 'pve1') === 5, 'no sixth after a restart either')
       // Being alive briefly does not count as sustained health.
-      sim.act({ kind: 'heal', host: 'pve1' })
+      sim.applyAction({ kind: 'heal', host: 'pve1' })
       sim.runFor(2 * MINUTE)
-      sim.act({ kind: 'break-boot', host: 'pve1', boots: 3 })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'break-boot', host: 'pve1', bootCount: 3 })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       sim.runFor(HOUR)
       demand(sim, sim.count('cycle-begun', 'pve1') === 5, 'one good probe does not clear the lockout')
       sim.order({ by: 'op', order: 'clear-lockout', host: 'pve1' })
@@ -55,11 +55,11 @@ export const recoveryScenarios: readonly Scenario[] = [
     name: 'sustained health clears the lockout',
     run: (under) => {
       const sim = site(under, withPolicy({ maxCyclesPerOutage: 1 }))
-      sim.act({ kind: 'break-boot', host: 'pve1', boots: 1 })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'break-boot', host: 'pve1', bootCount: 1 })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, HOUR, 'it is locked', () => sim.has('cycle-limit', 'pve1'))
       demand(sim, sim.count('cycle-done', 'pve1') === 1, 'one cycle was tried')
-      sim.act({ kind: 'heal', host: 'pve1' })
+      sim.applyAction({ kind: 'heal', host: 'pve1' })
       sim.runFor(32 * MINUTE)
       demand(sim, sim.state.hosts.pve1?.lockout === undefined, 'the lockout is gone')
       untilCut(sim)
@@ -73,7 +73,7 @@ export const recoveryScenarios: readonly Scenario[] = [
         untilCut(sim)
         wait(sim, 30 * MINUTE, 'its outage is closed', () => sim.count('outage-closed', 'pve1') === outage + 1)
       }
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, HOUR, 'the daily limit is reported', () => sim.has('cycle-limit', 'pve1'))
       sim.runFor(25 * HOUR)
       demand(sim, sim.count('cycle-begun', 'pve1') === 2, 'the lock outlasts the day')
@@ -83,9 +83,9 @@ export const recoveryScenarios: readonly Scenario[] = [
     name: 'a host that responds to the final check is not cut',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'a cycle is planned', () => sim.has('cycle-planned', 'pve1'))
-      sim.act({ kind: 'heal', host: 'pve1' })
+      sim.applyAction({ kind: 'heal', host: 'pve1' })
       // The round's result was already in flight, so only the next probe sees the host alive.
       sim.lies.push({ host: 'pve1', says: 'life' })
       sim.runFor(5 * MINUTE)
@@ -96,7 +96,7 @@ export const recoveryScenarios: readonly Scenario[] = [
     name: 'nothing is cut if the final check returns no result',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       sim.dropProbes = true
       wait(sim, 3 * MINUTE, 'a cycle is planned', () => sim.has('cycle-planned', 'pve1'))
       sim.runFor(29 * SECOND)
@@ -110,10 +110,10 @@ export const recoveryScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       sim.fault({ kind: 'lost', op: 'identify', times: 2 })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'a cycle is planned', () => sim.has('cycle-planned', 'pve1'))
       sim.runFor(SECOND)
-      sim.act({ kind: 'heal', host: 'pve1' })
+      sim.applyAction({ kind: 'heal', host: 'pve1' })
       sim.runFor(10 * MINUTE)
       demand(sim, sim.isOn('strip', 0) && !sim.has('outlets-off'), 'nothing was cut')
     },
@@ -122,13 +122,13 @@ export const recoveryScenarios: readonly Scenario[] = [
     name: 'wedged: a wedged host only raises an alert unless cycling it is configured',
     run: (under) => {
       const alert = site(under)
-      alert.act({ kind: 'wedge', host: 'pve1' })
+      alert.applyAction({ kind: 'wedge', host: 'pve1' })
       alert.runFor(30 * MINUTE)
       demand(alert, alert.has('host-wedged', 'pve1') && alert.isOn('strip', 0), 'it is reported, not cycled')
       demand(alert, alert.has('recovery-held', 'pve1'), 'and the hold is reported')
       demand(alert, guardsOf(alert, 'pve1').includes('wedged'), 'with its reason')
       const cycle = site(under, withPolicy({}, { onWedged: 'cycle' }))
-      cycle.act({ kind: 'wedge', host: 'pve1' })
+      cycle.applyAction({ kind: 'wedge', host: 'pve1' })
       demandCut(cycle, 0, 'where configured it is cycled')
       wait(cycle, 20 * MINUTE, 'and comes back', () => cycle.hostState('pve1') === 'up')
     },
@@ -137,7 +137,7 @@ export const recoveryScenarios: readonly Scenario[] = [
     name: 'dry-run reports what it would do, five times at most, and switches nothing',
     run: (under) => {
       const sim = site(under, withPolicy({ mode: 'dry-run' }))
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       sim.runFor(4 * HOUR)
       demand(sim, sim.isOn('strip', 0) && sim.world.relayChanges.length === 0, 'nothing was switched')
       demand(sim, sim.count('cycle-would-begin', 'pve1') === 5, 'five cycles are reported')
@@ -154,8 +154,8 @@ export const recoveryScenarios: readonly Scenario[] = [
         hosts: [...setup.world.hosts, ...hosts.map(({ name }) => ({ name, supplies: [] }))],
       }
       const sim = site(under, { ...setup, world, policy: many })
-      sim.act({ kind: 'hang', host: 'pve1' })
-      sim.act({ kind: 'hang', host: 'pve2' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve2' })
       demandCut(sim, 0, 'the first is cut')
       demand(sim, sim.isOn('strip', 1), 'the second waits')
       demand(sim, sim.count('cycle-planned') === 1, 'and is not even planned')
@@ -168,8 +168,8 @@ export const recoveryScenarios: readonly Scenario[] = [
     name: 'two hosts on two strips are still cycled one at a time',
     run: (under) => {
       const sim = site(under, fullSite())
-      sim.act({ kind: 'hang', host: 'pve1' })
-      sim.act({ kind: 'hang', host: 'fall' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'fall' })
       demandCut(sim, 0, 'the first is cut')
       sim.runFor(5 * MINUTE)
       demand(sim, sim.isOn('rack', 1), 'the other waits')
@@ -180,9 +180,9 @@ export const recoveryScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       const pause = { by: 'op', order: 'pause', target: 'pve1', reason: 'x' } as const
-      sim.act({ kind: 'break-boot', host: 'pve1', boots: 9 })
+      sim.applyAction({ kind: 'break-boot', host: 'pve1', bootCount: 9 })
       sim.order(pause)
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 20 * MINUTE, 'the hold is reported', () => sim.count('recovery-held', 'pve1') === 1)
       sim.order({ by: 'op', order: 'resume', target: 'pve1' })
       demandCut(sim, 0, 'it is cycled')
@@ -195,7 +195,7 @@ export const recoveryScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       sim.fault({ kind: 'unread', op: 'identify', times: 1000 })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       sim.runFor(HOUR)
       demand(sim, sim.count('cycle-abandoned', 'pve1') < 15, 'no storm of operations')
       demand(sim, sim.has('recovery-held', 'pve1'), 'the hold is reported')

@@ -37,12 +37,12 @@ export const restartScenarios: readonly Scenario[] = [
     name: 'after a reboot into 1970 the outlet stays off for at most one full hold',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'set-timers', strip: 'strip', supported: false })
+      sim.applyAction({ kind: 'set-timers', strip: 'strip', supported: false })
       untilCut(sim)
       sim.crash({ downMs: MINUTE, reboots: true, wallClockOffsetMs: IN_1970 })
       wait(sim, 12 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
       wait(sim, 5 * MINUTE, 'it is back', () => sim.hostState('pve1') === 'up')
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       demandCut(sim, 0, 'and the next outage is seen to', 15 * MINUTE)
     },
   },
@@ -93,8 +93,8 @@ export const restartScenarios: readonly Scenario[] = [
     name: 'budgets survive restarts',
     run: (under) => {
       const sim = site(under, withPolicy({ maxCyclesPerOutage: 2 }))
-      sim.act({ kind: 'break-boot', host: 'pve1', boots: 9 })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'break-boot', host: 'pve1', bootCount: 9 })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       for (let hour = 0; hour < 4; hour += 1) {
         sim.runFor(25 * MINUTE)
         sim.crash({ downMs: 10 * SECOND, reboots: hour === 2 })
@@ -109,7 +109,7 @@ export const restartScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       sim.fault({ kind: 'late', op: 'off', ms: 14_000 })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'the OFF is out', () => operationOf(sim, 'pve1')?.outlets[0]?.offCommittedAt !== undefined)
       sim.runFor(SECOND)
       sim.crash({ downMs: SECOND })
@@ -125,7 +125,7 @@ export const restartScenarios: readonly Scenario[] = [
     name: 'a crash during the check drops the operation, and the decision is made again after the grace',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'a cycle is planned', () => sim.has('cycle-planned', 'pve1'))
       sim.crash({ downMs: SECOND })
       const ms = wait(sim, 5 * MINUTE, 'it is cut', () => !sim.isOn('strip', 0))
@@ -160,7 +160,7 @@ export const restartScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       sim.fault({ kind: 'late', op: 'off', ms: 14_900 })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'the OFF is out', () => operationOf(sim, 'pve1')?.outlets[0]?.offCommittedAt !== undefined)
       sim.runFor(SECOND)
       sim.order({ by: 'op', order: 'switch', target: 'pve1', goal: 'on', reason: 'stop it', protected: false })
@@ -177,7 +177,7 @@ export const restartScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       sim.fault({ kind: 'lost', op: 'off' })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'the OFF is out', () => operationOf(sim, 'pve1')?.outlets[0]?.offCommittedAt !== undefined)
       const old = Object.values(sim.state.commands).find(({ op }) => op === 'off')
       demand(sim, old !== undefined, 'it is under way')
@@ -197,10 +197,10 @@ export const restartScenarios: readonly Scenario[] = [
       sim.crashes.plan({ point: 'after-commit', nth: 1, fate: { downMs: SECOND } })
       sim.order({ by: 'op', order: 'switch', target: 'pve1', goal: 'cycle', reason: 'x', protected: false })
       sim.runFor(500)
-      sim.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-OTHER' })
+      sim.applyAction({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-OTHER' })
       sim.runFor(2 * MINUTE)
       demand(sim, sim.isOn('strip', 0), 'a stranger is not switched')
-      sim.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-STRIP' })
+      sim.applyAction({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-STRIP' })
       wait(sim, 5 * MINUTE, 'the operation ends', () => operationOf(sim, 'pve1') === undefined)
     },
   },
@@ -215,7 +215,7 @@ export const restartScenarios: readonly Scenario[] = [
       demand(sim, sim.has('breadcrumb-honoured') && sim.has('store-corrupt'), 'it is reported')
       demand(sim, sim.world.strips[0]?.outlets[0]?.timer === undefined, 'its timer is disarmed')
       sim.runFor(10 * MINUTE)
-      sim.act({ kind: 'hang', host: 'pve2' })
+      sim.applyAction({ kind: 'hang', host: 'pve2' })
       sim.runFor(20 * MINUTE)
       demand(sim, sim.isOn('strip', 1), 'nothing is begun')
       sim.order({ by: 'op', order: 'resume', target: '*' })
@@ -230,11 +230,11 @@ export const restartScenarios: readonly Scenario[] = [
       sim.world.strips[0]?.outlets.forEach((outlet) => {
         delete outlet.timer
       })
-      sim.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-OTHER' })
+      sim.applyAction({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-OTHER' })
       sim.crash({ downMs: MINUTE, stateLossReason: true })
       sim.runFor(20 * MINUTE)
       demand(sim, !sim.isOn('strip', 0) && sim.has('on-failed'), 'a stranger is not switched, and it is reported')
-      sim.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-STRIP' })
+      sim.applyAction({ kind: 'swap-identity', strip: 'strip', deviceId: 'ID-STRIP' })
       wait(sim, 2 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
     },
   },
@@ -245,7 +245,7 @@ export const restartScenarios: readonly Scenario[] = [
       untilCut(sim)
       const crumbs = sim.crumbs
       wait(sim, 12 * MINUTE, 'the cycle is done', () => sim.has('cycle-done', 'pve1'))
-      sim.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: false })
+      sim.applyAction({ kind: 'person-switches', strip: 'strip', outlet: 0, on: false })
       sim.runFor(2 * MINUTE)
       // The removal of the breadcrumb did not reach the disk.
       sim.crumbs = crumbs
@@ -263,7 +263,7 @@ export const restartScenarios: readonly Scenario[] = [
       wait(sim, 11 * MINUTE, 'it is on', () => sim.isOn('strip', 0))
       wait(sim, MINUTE, 'the operation is done', () => sim.crumbs.length === 0)
       sim.runFor(5 * MINUTE)
-      sim.act({ kind: 'hang', host: 'pve2' })
+      sim.applyAction({ kind: 'hang', host: 'pve2' })
       sim.runFor(20 * MINUTE)
       demand(sim, sim.isOn('strip', 1) && sim.has('store-unavailable'), 'nothing is begun')
       demand(sim, sim.has('recovery-held', 'pve2'), 'and that is reported')
@@ -275,7 +275,7 @@ export const restartScenarios: readonly Scenario[] = [
     name: 'no OFF is sent if the disk is full when it is due',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'a cycle is planned', () => sim.has('cycle-planned', 'pve1'))
       sim.diskFull = true
       sim.runFor(10 * MINUTE)
@@ -288,7 +288,7 @@ export const restartScenarios: readonly Scenario[] = [
     run: (under) => {
       for (const counted of [true, false]) {
         const sim = site(under)
-        sim.act({ kind: 'cut-net', host: 'pve1' })
+        sim.applyAction({ kind: 'cut-net', host: 'pve1' })
         sim.runFor(65 * SECOND)
         demand(sim, sim.state.hostsNow.pve1?.failures === 2, 'two rounds had no reply')
         sim.pause(10 * MINUTE, counted)
@@ -303,7 +303,7 @@ export const restartScenarios: readonly Scenario[] = [
     name: 'a probe round that began before the process was suspended is ignored',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       sim.roundDelayMs = 25 * SECOND
       sim.runFor(80 * SECOND)
       sim.pause(5 * MINUTE, true)

@@ -40,7 +40,7 @@ export function operationOf(sim: Simulation, target: string): PowerOperation | u
 
 /** Hangs a host and runs until its outlet is off. */
 export function untilCut(sim: Simulation, host = 'pve1', outlet = 0): void {
-  sim.act({ kind: 'hang', host })
+  sim.applyAction({ kind: 'hang', host })
   wait(sim, 5 * MINUTE, `${host} is cut`, () => !sim.isOn('strip', outlet))
   wait(sim, MINUTE, 'the hold begins', () => operationOf(sim, host)?.phase === 'holding')
 }

@@ -7,7 +7,7 @@ export const stopAndReloadScenarios: readonly Scenario[] = [
     name: 'SIGTERM during the off hold turns the outlet on first if the device has no timer',
     run: (under) => {
       const sim = site(under)
-      sim.act({ kind: 'set-timers', strip: 'strip', supported: false })
+      sim.applyAction({ kind: 'set-timers', strip: 'strip', supported: false })
       untilCut(sim)
       sim.stop()
       wait(sim, 90 * SECOND, 'it has stopped', () => !sim.running)
@@ -36,7 +36,7 @@ export const stopAndReloadScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       sim.fault({ kind: 'lost', op: 'identify' })
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'a cycle is planned', () => sim.has('cycle-planned', 'pve1'))
       sim.stop()
       wait(sim, 10 * SECOND, 'it has stopped', () => !sim.running)
@@ -62,7 +62,7 @@ export const stopAndReloadScenarios: readonly Scenario[] = [
       )
       const planned = site(under)
       planned.fault({ kind: 'lost', op: 'identify' })
-      planned.act({ kind: 'hang', host: 'pve1' })
+      planned.applyAction({ kind: 'hang', host: 'pve1' })
       wait(planned, 3 * MINUTE, 'a cycle is planned', () => planned.has('cycle-planned', 'pve1'))
       planned.reload(policy)
       planned.runFor(30 * SECOND)
@@ -82,7 +82,7 @@ export const stopAndReloadScenarios: readonly Scenario[] = [
         wait(sim, MINUTE, 'the operation is done', () => sim.crumbs.length === 0)
         const early = site(under)
         early.fault({ kind: 'lost', op: 'identify' })
-        early.act({ kind: 'hang', host: 'pve1' })
+        early.applyAction({ kind: 'hang', host: 'pve1' })
         wait(early, 3 * MINUTE, 'a cycle is planned', () => early.has('cycle-planned', 'pve1'))
         early.reload(policy)
         early.runFor(10 * MINUTE)

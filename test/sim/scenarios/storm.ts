@@ -28,7 +28,7 @@ export const stormScenarios: readonly Scenario[] = [
     name: 'storm: if too many hosts fail at once none is cycled, except a single canary after half an hour',
     run: (under) => {
       const sim = site(under, stormSetup())
-      for (const name of ['pve1', 'pve2', 'pve3']) sim.act({ kind: 'hang', host: name })
+      for (const name of ['pve1', 'pve2', 'pve3']) sim.applyAction({ kind: 'hang', host: name })
       sim.runFor(29 * MINUTE)
       demand(sim, sim.world.relayChanges.length === 0 && sim.has('storm'), 'no host is cycled, and it is reported')
       demand(sim, sim.count('recovery-held') === 3, 'each hold is reported')
@@ -47,8 +47,8 @@ export const stormScenarios: readonly Scenario[] = [
     name: 'storm: a canary is cycled only if the references respond',
     run: (under) => {
       const sim = site(under, stormSetup())
-      for (const name of ['pve1', 'pve2', 'pve3']) sim.act({ kind: 'hang', host: name })
-      sim.act({ kind: 'gateway-down' })
+      for (const name of ['pve1', 'pve2', 'pve3']) sim.applyAction({ kind: 'hang', host: name })
+      sim.applyAction({ kind: 'gateway-down' })
       sim.runFor(2 * HOUR)
       demand(sim, sim.world.relayChanges.length === 0, 'none is tried blindly')
     },
@@ -57,7 +57,7 @@ export const stormScenarios: readonly Scenario[] = [
     name: 'storm: hosts in an unknown state count too',
     run: (under) => {
       const sim = site(under, stormSetup())
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       for (const name of ['pve2', 'pve3']) sim.lies.push({ host: name, says: 'probe-broken' })
       demandHeld(sim, 'pve1', 0, 'storm')
       sim.lies.length = 0
@@ -77,14 +77,14 @@ export const stormScenarios: readonly Scenario[] = [
       const mistyped = begin('pve3')
       demand(mistyped, !mistyped.has('probe-broken'), 'the probes work')
       demand(mistyped, mistyped.has('host-unknown', 'pve3') && !mistyped.has('storm'), 'it is reported alone')
-      mistyped.act({ kind: 'hang', host: 'pve1' })
+      mistyped.applyAction({ kind: 'hang', host: 'pve1' })
       demandCut(mistyped, 0, 'the others are served')
       const lost = begin('pve2', 'pve3')
-      lost.act({ kind: 'hang', host: 'pve1' })
+      lost.applyAction({ kind: 'hang', host: 'pve1' })
       demandHeld(lost, 'pve1', 0, 'storm')
       const heard = begin()
       heard.lies.push({ host: 'pve3', says: 'probe-broken', noSuchName: true })
-      heard.act({ kind: 'hang', host: 'pve1' })
+      heard.applyAction({ kind: 'hang', host: 'pve1' })
       demandHeld(heard, 'pve1', 0, 'storm')
     },
   },
@@ -96,7 +96,7 @@ export const stormScenarios: readonly Scenario[] = [
         sim.order({ by: 'op', order: 'switch', target, goal: 'off', reason: 'x', protected: false, untilMs: 'release' })
         sim.runFor(MINUTE)
       }
-      sim.act({ kind: 'hang', host: 'pve1' })
+      sim.applyAction({ kind: 'hang', host: 'pve1' })
       demandCut(sim, 0, 'one of three that should run is no storm')
     },
   },
@@ -104,13 +104,13 @@ export const stormScenarios: readonly Scenario[] = [
     name: 'storm: a new storm does not inherit the canary of the previous one',
     run: (under) => {
       const sim = site(under, stormSetup())
-      for (const name of ['pve1', 'pve2', 'pve3']) sim.act({ kind: 'cut-net', host: name })
+      for (const name of ['pve1', 'pve2', 'pve3']) sim.applyAction({ kind: 'cut-net', host: name })
       wait(sim, 40 * MINUTE, 'one canary is tried', () => sim.has('storm-canary'))
       sim.pause(5 * MINUTE, true)
-      for (const name of ['pve1', 'pve2', 'pve3']) sim.act({ kind: 'heal', host: name })
+      for (const name of ['pve1', 'pve2', 'pve3']) sim.applyAction({ kind: 'heal', host: name })
       sim.runFor(HOUR)
       const before = sim.world.relayChanges.length
-      for (const name of ['pve1', 'pve2', 'pve3']) sim.act({ kind: 'hang', host: name })
+      for (const name of ['pve1', 'pve2', 'pve3']) sim.applyAction({ kind: 'hang', host: name })
       sim.runFor(25 * MINUTE)
       demand(sim, sim.world.relayChanges.length === before, 'it waits its half hour again')
     },

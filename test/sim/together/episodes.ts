@@ -52,7 +52,9 @@ export async function update(site: Site, only?: readonly string[]): Promise<void
 
 export async function prove(site: Site, host: string): Promise<void> {
   site.judge.tested.add(host)
-  const answer = await site.ask(`outlets verify ${host} --drain`, (daemon) => daemon.updates()?.prove({ host }, BY))
+  const answer = await site.ask(`outlets verify ${host} --drain`, (daemon) =>
+    daemon.updates()?.startOutletTest({ host }, BY),
+  )
   if (answer?.ok === false) site.judge.tested.delete(host)
 }
 
@@ -87,7 +89,7 @@ export async function patch(site: Site, forMs: number, fails: boolean): Promise<
 }
 
 export function askPatching(site: Site, request: PatchGuestRequest) {
-  return site.ask(`patch ${request.action}`, async (daemon) => (await daemon.patching()).act(request))
+  return site.ask(`patch ${request.action}`, async (daemon) => (await daemon.patching()).handleRequest(request))
 }
 
 /** Pauses the watchdog, or puts one host in maintenance, until the time is over. */

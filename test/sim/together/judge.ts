@@ -121,8 +121,8 @@ export class Judge {
       ...settings.filter((setting) => !this.byHand.has(setting)),
       ...world.hosts.filter(({ state }) => state !== 'up').map(({ name, state }) => `${name} is ${state}`),
       ...cluster.ha.services
-        .filter(({ requested }) => requested !== 'started')
-        .map((s) => `${s.sid} is ${s.requested}`),
+        .filter(({ requestedState }) => requestedState !== 'started')
+        .map((s) => `${s.sid} is ${s.requestedState}`),
       ...cluster.guests.flatMap(({ name, vmid, running, snapshots }) => [
         ...(running === this.#ranAtDusk.has(vmid) || (!running && this.#lostGuests.has(vmid))
           ? []

@@ -33,8 +33,8 @@ const instead =
     )
   }
 
-const also = (after: Action['work']['do'], work: Action['work']) =>
-  instead((action) => (action.work.do === after ? [action, { ...action, purpose: 'order', work }] : [action]))
+const also = (after: Action['request']['do'], request: Action['request']) =>
+  instead((action) => (action.request.do === after ? [action, { ...action, purpose: 'order', request }] : [action]))
 
 const MUTANTS: readonly Mutant[] = [
   {
@@ -58,7 +58,7 @@ const MUTANTS: readonly Mutant[] = [
   {
     name: 'HA is never armed again',
     story: 'noout that a person has set outlasts a power failure',
-    mutate: instead((action) => (action.work.do === 'arm-ha' ? [] : [action])),
+    mutate: instead((action) => (action.request.do === 'arm-ha' ? [] : [action])),
     fault: /^not restored: HA disarmed/,
   },
   {

@@ -51,15 +51,15 @@ export class Site {
       world,
       nowMs: () => this.time.nowMs,
       catchUp: () => this.#catchUp(),
-      changed: () => this.#changed(),
+      onWorldChange: () => this.#changed(),
       act: async (action: Action) => applyLabAction(world, action),
       onChange: (watcher: () => void) => this.#watchers.push(watcher),
     }
     this.nodes = new SimulatedNodes(lab as unknown as Lab)
     this.watchdog = new Watchdog(this, seededRandom(seed))
-    const wall = new NodeWallClock(this.watchdog.machine.now().wallMs, 0, 1)
+    const wallClock = new NodeWallClock(this.watchdog.machine.now().wallMs, 0, 1)
     this.api = new PveApi(
-      { ...lab, wall },
+      { ...lab, wallClock },
       { delays: { loginFailureDelayMs: 0, unreachableNodeDelayMs: 0, lockMs: 0 } },
     )
   }

@@ -65,7 +65,7 @@ export class Watchdog {
     assert(opened.ok && opened.found.unreadable.length === 0, 'the state cannot be read back')
     this.#closeStore = () => opened.store.close()
     const daemon = new RunningDaemon({
-      about: { version: '0.0.0', startedAt: clock.now(), pid: 1, configuration: 'simulated', stateDirectory },
+      info: { version: '0.0.0', startedAt: clock.now(), pid: 1, configuration: 'simulated', stateDirectory },
       clock,
       store: opened.store,
       breadcrumbs: openBreadcrumbFolder(stateDirectory),
@@ -120,10 +120,10 @@ export class Watchdog {
     const loaded = loadConfiguration({ file: 'simulated.yaml', text, env: { TOKEN: 'unused' } })
     if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
     const assembly = await createComponents(loaded.configuration, this.#wires.clock)
-    const { probing } = assembly
-    const ask = probing.ask.bind(probing)
+    const { prober } = assembly
+    const ask = prober.runRound.bind(prober)
     const { clock } = this.#wires
-    probing.ask = async (...question) => {
+    prober.runRound = async (...question) => {
       const evidence = await ask(...question)
       return clock.arrive(evidence.every(({ says }) => says === 'life') ? 10 : PING_TIMEOUT_MS, () => evidence)
     }

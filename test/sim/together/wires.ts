@@ -86,8 +86,8 @@ export class Wires {
       kind: 'icmp',
       round: async (targets) =>
         targets.map(({ id, address }) => {
-          const says = this.#answersPing(address) ? 'life' : 'silence'
-          return { id, says, proves: says === 'life' ? 'kernel' : 'none', durationMs: 1, detail: says }
+          const outcome = this.#answersPing(address) ? 'life' : 'silence'
+          return { id, outcome, proves: outcome === 'life' ? 'kernel' : 'none', durationMs: 1, detail: outcome }
         }),
       close: async () => {},
     }
@@ -102,10 +102,10 @@ export class Wires {
           cluster,
           inspect: (...args) => this.#read(() => real.inspect(...args)),
           check: (...args) => this.#read(() => real.check(...args)),
-          act: (node, action, signal) => {
+          runAction: (node, action, signal) => {
             const detail =
               action.do === 'maintenance' ? ` ${action.enable ? 'enable' : 'disable'} ${action.target}` : ''
-            return this.#change(`ssh ${node} ${action.do}${detail}`, () => real.act(node, action, signal))
+            return this.#change(`ssh ${node} ${action.do}${detail}`, () => real.runAction(node, action, signal))
           },
         }
       },
@@ -114,7 +114,8 @@ export class Wires {
         return {
           ...real,
           inspect: (...args) => this.#read(() => real.inspect(...args)),
-          act: (node, act, signal) => this.#change(`ssh ${node} ${act}`, () => real.act(node, act, signal)),
+          runCommand: (node, act, signal) =>
+            this.#change(`ssh ${node} ${act}`, () => real.runCommand(node, act, signal)),
         }
       },
     }

@@ -17,7 +17,7 @@ function refuses(
   return (open) => {
     const night = open({ ...options, updates: { waitDeadline: '1m', ...options.updates } })
     if (typeof cause === 'function') cause(night)
-    else if (cause !== undefined) night.sim.act(cause)
+    else if (cause !== undefined) night.sim.applyAction(cause)
     night.sim.runFor(2 * MINUTE)
     const plan = night.plan()
     expect([plan, ...plan.hosts].flatMap(({ objections }) => objections.map((each) => each.code))).toContain(code)
@@ -68,9 +68,9 @@ export const checkStories: Stories = {
     'ups-charge',
     { batteryWattHours: 100, updates: { minCharge: 100 } },
     ({ sim }) => {
-      sim.act({ kind: 'ups-mains-off', ups: 'rack' })
+      sim.applyAction({ kind: 'ups-mains-off', ups: 'rack' })
       sim.runFor(10 * MINUTE)
-      sim.act({ kind: 'ups-mains-on', ups: 'rack' })
+      sim.applyAction({ kind: 'ups-mains-on', ups: 'rack' })
       sim.runUntilTrue(() => sim.has('power-outage-over'), HOUR)
     },
   ),
@@ -106,8 +106,8 @@ export const checkStories: Stories = {
 
   'two nodes with a QDevice are updated, and it is asked again before each reboot'(open) {
     const night = open({ nodes: 2, cluster: QDEVICE }).order('run').installs('pve2')
-    night.sim.act({ kind: 'qdevice-down' })
-    night.stops('qdevice').sim.act({ kind: 'qdevice-up' })
+    night.sim.applyAction({ kind: 'qdevice-down' })
+    night.stops('qdevice').sim.applyAction({ kind: 'qdevice-up' })
     night.order('resume').finishes()
   },
 
@@ -115,22 +115,22 @@ export const checkStories: Stories = {
     const night = open()
       .order('run', { only: ['pve1'] })
       .installs('pve1')
-    night.sim.act({ kind: 'backup-start', guest: 'lxc/102', forMs: 5 * MINUTE })
+    night.sim.applyAction({ kind: 'backup-start', guest: 'lxc/102', forMs: 5 * MINUTE })
     night.until('the wait', () => night.run.waiting?.code === 'task-running').finishes()
   },
 
   'a node whose membership flickers stops the run'(open) {
     const night = open({ nodes: 5, guests: [] }).order('run').installs('pve1')
-    night.sim.act({ kind: 'partition', host: 'pve5' })
+    night.sim.applyAction({ kind: 'partition', host: 'pve5' })
     night.sim.runFor(MINUTE / 2)
-    night.sim.act({ kind: 'rejoin', host: 'pve5' })
-    expect(night.stops('node-offline').inside('pve1').boots).toBe(0)
+    night.sim.applyAction({ kind: 'rejoin', host: 'pve5' })
+    expect(night.stops('node-offline').inside('pve1').bootCount).toBe(0)
   },
 
   'a node that fenced itself unseen stops the run'(open) {
     const night = open({ nodes: 2, cluster: QDEVICE }).order('run').reaches('pve1', 'booting')
     night.sim.crash({ downMs: 5 * MINUTE })
-    night.sim.act({ kind: 'panic', host: 'pve2', rebootsAfterMs: 1_000 })
+    night.sim.applyAction({ kind: 'panic', host: 'pve2', rebootsAfterMs: 1_000 })
     expect(night.stops('node-offline', /pve2 left/).results).toBe('pve1 updated, pve2 not-updated')
   },
 

@@ -34,7 +34,7 @@ export const guestStories: Stories = {
     night.order('run', PVE1).installs('pve1')
     expect(night.proxmox.node('pve1').lrm.state).not.toBe('active')
     expect(night.runningGuests().gpu).toBe('pve1')
-    expect(night.finishes().inside('pve1').boots).toBe(0)
+    expect(night.finishes().inside('pve1').bootCount).toBe(0)
   },
 
   'guests are spread by the memory that is left after each'(open) {
@@ -88,23 +88,23 @@ export const guestStories: Stories = {
 
   'a migration that fails stops the run before the upgrade, and resume goes on'(open) {
     const night = open()
-    night.sim.act({ kind: 'migration-fail', guest: 'qemu/101' })
+    night.sim.applyAction({ kind: 'migration-fail', guest: 'qemu/101' })
     night.order('run', PVE1).stops('guest-not-moved', /migration problems/)
     expect(night.actions.slice(1)).toEqual(Array(MAX_ATTEMPTS).fill(expect.stringMatching(/^migrate/)))
-    night.sim.act({ kind: 'migration-ok', guest: 'qemu/101' })
+    night.sim.applyAction({ kind: 'migration-ok', guest: 'qemu/101' })
     night.order('resume').finishes()
   },
 
   'a migration that HA tries for ever stops the run'(open) {
     const night = open()
-    night.sim.act({ kind: 'migration-fail', guest: 'qemu/100' })
+    night.sim.applyAction({ kind: 'migration-fail', guest: 'qemu/100' })
     expect(night.order('run').settles().run.paused?.sentence).toMatch(/web/)
     expect(night.order('abort').finishes().inside('pve1').units.size).toBe(0)
   },
 
   'a guest that arrives during the upgrade is moved before the reboot'(open) {
     const night = open().order('run', PVE1).installs('pve1')
-    night.sim.act({ kind: 'migrate', guest: 'qemu/101', to: 'pve1' })
+    night.sim.applyAction({ kind: 'migrate', guest: 'qemu/101', to: 'pve1' })
     expect(night.finishes().actions.filter((what) => what.includes('101 from pve1'))).toHaveLength(2)
   },
 
@@ -112,9 +112,9 @@ export const guestStories: Stories = {
     const night = open().order('run', PVE1)
     for (let count = 0; count < MAX_ATTEMPTS; count += 1) {
       night.reaches('pve1', 'draining').reaches('pve1', 'upgrading')
-      night.sim.act({ kind: 'migrate', guest: 'qemu/101', to: 'pve1' })
+      night.sim.applyAction({ kind: 'migrate', guest: 'qemu/101', to: 'pve1' })
     }
-    expect(night.stops('guest-returns').inside('pve1').boots).toBe(0)
+    expect(night.stops('guest-returns').inside('pve1').bootCount).toBe(0)
   },
 
   'a VM is not migrated back from an updated host to one that is not'(open) {

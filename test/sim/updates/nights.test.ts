@@ -15,18 +15,18 @@ const SEED = Number(process.env.SIM_SEED ?? 4711)
 type Details = { readonly host: string; readonly guest: string; readonly forMs: number }
 
 function forAWhile({ sim }: UpdateNight, forMs: number, begin: Action, end: Action): void {
-  sim.act(begin)
-  sim.at(sim.nowMs + forMs, () => sim.act(end))
+  sim.applyAction(begin)
+  sim.at(sim.nowMs + forMs, () => sim.applyAction(end))
 }
 
 const MISHAPS = {
   'mains fails': (night, { forMs }) =>
     forAWhile(night, forMs, { kind: 'ups-mains-off', ups: 'rack' }, { kind: 'ups-mains-on', ups: 'rack' }),
-  'a host dies': ({ sim }, { host }) => sim.act({ kind: 'hang', host }),
+  'a host dies': ({ sim }, { host }) => sim.applyAction({ kind: 'hang', host }),
   'the watchdog is killed': ({ sim }, { forMs }) => sim.crash({ downMs: forMs / 10 }),
   'migrations fail': (night, { guest, forMs }) =>
     forAWhile(night, forMs, { kind: 'migration-fail', guest }, { kind: 'migration-ok', guest }),
-  'a backup begins': ({ sim }, { guest, forMs }) => sim.act({ kind: 'backup-start', guest, forMs }),
+  'a backup begins': ({ sim }, { guest, forMs }) => sim.applyAction({ kind: 'backup-start', guest, forMs }),
   'the QDevice is lost': (night, { forMs }) =>
     forAWhile(night, forMs, { kind: 'qdevice-down' }, { kind: 'qdevice-up' }),
   'a kernel is bad': (night, { host }) => Object.assign(night.inside(host), { newKernelHangs: true }),

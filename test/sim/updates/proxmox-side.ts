@@ -30,7 +30,7 @@ export const DONE: ActionResult = { outcome: 'done', code: 'done', sentence: 'It
 export const failed = (sentence: string): ActionResult => ({ outcome: 'failed', code: 'failed', sentence })
 
 const CALL = {
-  wall: new NodeWallClock(WALL_START, 0, 1),
+  wallClock: new NodeWallClock(WALL_START, 0, 1),
   caller: { user: 'watchdog@pve', tokenId: undefined, grants: { '/': ALL_PRIVILEGES } },
   delays: DEFAULT_PVE_DELAYS,
   faults: NO_PVE_FAULTS,
@@ -140,7 +140,7 @@ export class ProxmoxSide {
     routes.set(verb + path, route)
     const { cluster } = this
     const parameters = { ...given, ...route.pathParameters }
-    return route.answer({ ...CALL, world: this.#sim.world, cluster, node, version: cluster.version, parameters })
+    return route.handler({ ...CALL, world: this.#sim.world, cluster, node, version: cluster.version, parameters })
   }
 }
 

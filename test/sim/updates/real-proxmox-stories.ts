@@ -35,10 +35,10 @@ export const realProxmoxStories: Stories = {
     const night = open({ guests: [DB] })
       .order('run')
       .reaches('pve1', 'booting')
-    night.sim.act({ kind: 'migration-fail', guest: 'qemu/100' })
+    night.sim.applyAction({ kind: 'migration-fail', guest: 'qemu/100' })
     night.stops('guest-not-back', /db will stay on pve.*unable to detect remote migration address/)
     expect(night.results).toBe('pve1 updated, pve2 not-updated, pve3 not-updated')
-    night.sim.act({ kind: 'migration-ok', guest: 'qemu/100' })
+    night.sim.applyAction({ kind: 'migration-ok', guest: 'qemu/100' })
     night.order('resume').finishes(night.runningGuests())
     expect(night.run.ended?.sentence).toMatch(/^The update ended with unfinished work/)
     expect(severitiesOfEnds(night)).toEqual(['warning'])
@@ -47,7 +47,7 @@ export const realProxmoxStories: Stories = {
   'attempts to migrate a guest are counted across its targets'(open) {
     const others = ['pve2', 'pve3'].map((node, index) => ({ vmid: 101 + index, name: `on-${node}`, node }))
     const night = open({ guests: [DB, ...others] })
-    night.sim.act({ kind: 'migration-fail', guest: 'qemu/100' })
+    night.sim.applyAction({ kind: 'migration-fail', guest: 'qemu/100' })
     night.order('run', PVE1)
     for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt += 1) {
       night.until('an attempt', () => night.actions.length === attempt)
@@ -108,9 +108,9 @@ export const realProxmoxStories: Stories = {
     const { sim } = open({ guests: [] })
     sim.order({ order: 'pause', target: '*', by: 'cli:root', reason: 'cabling' })
     for (const absentMs of [10 * MINUTE, 3 * MINUTE]) {
-      sim.act({ kind: 'cut-net', host: 'pve1' })
+      sim.applyAction({ kind: 'cut-net', host: 'pve1' })
       sim.runFor(absentMs)
-      sim.act({ kind: 'heal', host: 'pve1' })
+      sim.applyAction({ kind: 'heal', host: 'pve1' })
       sim.runFor(2 * MINUTE)
     }
     expect(sim.count('outage-closed')).toBe(0)

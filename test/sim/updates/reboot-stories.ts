@@ -20,7 +20,7 @@ export const rebootStories: Stories = {
       .order('run', { ...PVE1, securityOnly: true })
       .installs('pve1')
     night.inside('pve1').rebootReasons = ['a kernel module has changed']
-    expect(night.finishes().inside('pve1').boots).toBe(1)
+    expect(night.finishes().inside('pve1').bootCount).toBe(1)
   },
 
   'a host that would not boot properly is not rebooted'(open) {
@@ -122,7 +122,7 @@ export const rebootStories: Stories = {
     const { sim } = night.order('run').reaches('pve1', 'booting')
     sim.dropProbes = true
     night.until('the request', () => sim.has('cycle-planned'))
-    sim.act({ kind: 'heal', host: 'pve1' })
+    sim.applyAction({ kind: 'heal', host: 'pve1' })
     sim.runFor(2 * MINUTE)
     expect([sim.has('cycle-abandoned'), sim.has('cycle-begun')]).toEqual([true, false])
   },
@@ -147,7 +147,7 @@ export const rebootStories: Stories = {
     const night = open({ guests: [] }).order('run').reaches('pve1', 'booting')
     night.inside('pve1').servicesDown = ['pvestatd']
     night.stops('services').sim.runFor(MINUTE)
-    night.sim.act({ kind: 'hang', host: 'pve1' })
+    night.sim.applyAction({ kind: 'hang', host: 'pve1' })
     night.until('recovery', () => night.sim.has('cycle-done', 'pve1'))
     expect(night.sim.inbox.fires('ProxmoxHostDown')).toBe(true)
   },
@@ -155,17 +155,17 @@ export const rebootStories: Stories = {
   'a host is back only as a member, with its services'(open) {
     const night = open().order('run').reaches('pve1', 'booting')
     night.inside('pve1').servicesDown = ['pvestatd']
-    night.sim.act({ kind: 'partition', host: 'pve1' })
-    night.stops('not-member').sim.act({ kind: 'rejoin', host: 'pve1' })
+    night.sim.applyAction({ kind: 'partition', host: 'pve1' })
+    night.stops('not-member').sim.applyAction({ kind: 'rejoin', host: 'pve1' })
     expect(night.order('resume').stops('services').results).toBe(ONLY_FIRST)
   },
 
   'guests that missed their start are started once the storage is there'(open) {
     const night = open({ guests: [{ vmid: 100, name: 'db', node: 'pve1', onboot: true, tags: ['update-shutdown'] }] })
-    night.order('run', PVE1).reaches('pve1', 'booting').sim.act({ kind: 'cut-net', host: 'nas' })
+    night.order('run', PVE1).reaches('pve1', 'booting').sim.applyAction({ kind: 'cut-net', host: 'nas' })
     night.sim.runFor(4 * MINUTE)
     expect(night.run.waiting?.code).toBe('storage')
-    night.sim.act({ kind: 'heal', host: 'nas' })
+    night.sim.applyAction({ kind: 'heal', host: 'nas' })
     expect(night.finishes().actions.at(-1)).toBe('start qemu/100 on pve1')
   },
 }

@@ -40,7 +40,7 @@ export const runStories: Stories = {
   'a canary that crashes during its pause stops the run'(open) {
     const night = open({ updates: { canary: { host: 'pve3' } } })
     night.order('run').reaches('pve3', 'observing').sim.runFor(MINUTE)
-    night.sim.act({ kind: 'panic', host: 'pve3', rebootsAfterMs: 1_000 })
+    night.sim.applyAction({ kind: 'panic', host: 'pve3', rebootsAfterMs: 1_000 })
     expect(night.stops('canary-failed').results).toBe('pve3 updated, pve1 not-updated, pve2 not-updated')
   },
 
@@ -65,7 +65,7 @@ export const runStories: Stories = {
       const night = Object.assign(open(options), { killAt })
       night.order('run', { only: ['pve2'] }).finishes()
       expect(night.killAt).toBeUndefined()
-      expect(night.inside('pve2')).toMatchObject({ boots: 1, runningKernel: NEW_KERNEL, fallbackKernel: undefined })
+      expect(night.inside('pve2')).toMatchObject({ bootCount: 1, runningKernel: NEW_KERNEL, fallbackKernel: undefined })
       expect(night.inside('pve2').units.size).toBe(1)
     }
   },
@@ -81,7 +81,7 @@ export const runStories: Stories = {
 
   'a forced abort releases a host that is gone, and lists what is left'(open) {
     const night = open().order('run').installs('pve1')
-    night.sim.act({ kind: 'hang', host: 'pve1' })
+    night.sim.applyAction({ kind: 'hang', host: 'pve1' })
     night.stops('upgrade-unreachable').order('abort', { force: true })
     expect(night.results).toBe('pve1 incomplete, pve2 not-updated, pve3 not-updated')
     expect(night.run.ended?.sentence).toMatch(
@@ -109,7 +109,7 @@ export const runStories: Stories = {
     sim.reload({ ...sim.policy, mode: 'act' })
     sim.diskFull = true
     night.order('resume').sim.runFor(5 * MINUTE)
-    expect(night.inside('pve1').boots).toBe(0)
+    expect(night.inside('pve1').bootCount).toBe(0)
     sim.diskFull = false
     sim.runFor(MINUTE)
     night.finishes()
@@ -175,7 +175,7 @@ export const runStories: Stories = {
       reason: '',
       protected: false,
     } as const
-    sim.act({ kind: 'cut-net', host: 'pve1' })
+    sim.applyAction({ kind: 'cut-net', host: 'pve1' })
     expect(sim.order(cycle)).toMatchObject({ ok: false, code: 'updating' })
     night.stops('upgrade-unreachable')
     sim.crash({ downMs: 20 * MINUTE })
@@ -186,25 +186,25 @@ export const runStories: Stories = {
 
   'a second host that dies stops the update, and is recovered'(open) {
     const night = open({ nodes: 5 }).order('run', PVE1).installs('pve1')
-    night.sim.act({ kind: 'hang', host: 'pve5' })
+    night.sim.applyAction({ kind: 'hang', host: 'pve5' })
     night.stops('node-offline', /pve5 left/).until('recovery', () => night.sim.has('host-recovered', 'pve5'))
-    expect(night.inside('pve1').boots).toBe(0)
+    expect(night.inside('pve1').bootCount).toBe(0)
   },
 
   'a power failure lets dpkg finish, and the update goes on afterwards'(open) {
     const night = open({ batteryWattHours: 500 })
     night.inside('pve1').upgradeMs = 8 * MINUTE
-    night.order('run').installs('pve1').sim.act({ kind: 'ups-mains-off', ups: 'rack' })
+    night.order('run').installs('pve1').sim.applyAction({ kind: 'ups-mains-off', ups: 'rack' })
     night.until('the shutdown', () => night.sim.has('power-node-off', 'pve1'))
     expect([...night.inside('pve1').units.values()]).toEqual([{ state: 'done' }])
-    night.sim.act({ kind: 'ups-mains-on', ups: 'rack' })
+    night.sim.applyAction({ kind: 'ups-mains-on', ups: 'rack' })
     expect(night.finishes().results).toBe('pve1 updated, pve2 updated, pve3 updated')
   },
 
   'a battery that runs out does not wait for dpkg'(open) {
     const night = open({ batteryWattHours: 50 })
     night.inside('pve1').upgradeMs = 3 * HOUR
-    night.order('run').installs('pve1').sim.act({ kind: 'ups-mains-off', ups: 'rack' })
+    night.order('run').installs('pve1').sim.applyAction({ kind: 'ups-mains-off', ups: 'rack' })
     night.until('the shutdown', () => night.sim.hostState('pve1') !== 'up')
     expect(night.sim.hostState('pve1')).toBe('shutting-down')
   },

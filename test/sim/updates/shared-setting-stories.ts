@@ -6,9 +6,9 @@ import type { UpdateNight } from './update-night.ts'
 /** Mains fails until every node is off, and then returns. */
 function failMains(night: UpdateNight): UpdateNight {
   const { sim } = night
-  sim.act({ kind: 'ups-mains-off', ups: 'rack' })
+  sim.applyAction({ kind: 'ups-mains-off', ups: 'rack' })
   night.until('the shutdown', () => sim.count('power-node-off') === night.proxmox.cluster.nodes.length)
-  sim.act({ kind: 'ups-mains-on', ups: 'rack' })
+  sim.applyAction({ kind: 'ups-mains-on', ups: 'rack' })
   return night
 }
 
@@ -16,11 +16,11 @@ export const sharedSettingStories: Stories = {
   'after a power failure the guests of a frozen HA run again, and HA stays as the person left it'(open) {
     const night = open({ batteryWattHours: 500 })
     const { ha } = night.proxmox.cluster
-    night.sim.act({ kind: 'disarm-ha', mode: 'freeze' })
+    night.sim.applyAction({ kind: 'disarm-ha', mode: 'freeze' })
     night.sim.runFor(MINUTE)
     failMains(night).until('the end', () => night.sim.has('power-outage-over'))
     expect(night.runningGuests()).toEqual(night.ranOn)
-    expect(ha).toMatchObject({ armed: 'disarmed', mode: 'freeze', services: [{ requested: 'started' }] })
+    expect(ha).toMatchObject({ armed: 'disarmed', mode: 'freeze', services: [{ requestedState: 'started' }] })
   },
 
   'after a power failure noout stays until Ceph is healthy'(open) {

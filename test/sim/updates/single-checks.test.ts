@@ -78,8 +78,8 @@ const node = (facts: Partial<UpdateNode>, names = ['pve2']) => {
   return (at: Moment) => siteOf(at).nodes.map((each) => names.includes(each.node) && Object.assign(each, facts))
 }
 const inside = (facts: Partial<HostFacts>) => (at: Moment) => {
-  const { inspected } = at.input.observation.hosts.pve1!
-  return inspected.ok && Object.assign(inspected.facts, facts)
+  const { inspection } = at.input.observation.hosts.pve1!
+  return inspection.ok && Object.assign(inspection.facts, facts)
 }
 const supply = (supply: string) => (at: Moment) => Object.assign(at.state.upsUnits.rack!, { supply })
 const switching = (target: string) => (at: Moment) =>
@@ -95,7 +95,7 @@ const IN_THE_CLUSTER: [string, string, Change][] = [
   ['another node is in maintenance', 'maintenance', node({ inMaintenance: true })],
   ['the nodes disagree', 'split-brain-risk', site({ uncertaintyReason: 'pve2 does not see pve3.' })],
   ['HA is busy', 'ha-transition', (at) => Object.assign(siteOf(at).ha, { busy: 'HA is fencing pve3.' })],
-  ['Ceph is not healthy', 'ceph', site({ ceph: { noout: true, troubles: ['OSD_DOWN'] } })],
+  ['Ceph is not healthy', 'ceph', site({ ceph: { noout: true, failingChecks: ['OSD_DOWN'] } })],
   ['the state of the UPS is unknown', 'ups-unknown', supply('unknown')],
   ['the UPS has just gone on battery', 'ups-on-battery', supply('battery')],
   [
@@ -117,8 +117,8 @@ test.each<[Decision, string, string, Change]>([
     'the simulated upgrade shows a problem',
     'dkms',
     ({ input }) => {
-      const { checked } = input.observation.hosts.pve1!
-      return checked?.ok && Object.assign(checked.pending, { problems: [NO_MODULE] })
+      const { upgradeCheck } = input.observation.hosts.pve1!
+      return upgradeCheck?.ok && Object.assign(upgradeCheck.pending, { problems: [NO_MODULE] })
     },
   ],
   ['the upgrade', 'apt is running', 'packages-busy', inside({ packagesBusy: true })],

@@ -42,7 +42,7 @@ export function updateSite(options: SiteOptions): Setup {
     nodes: names.map((name) => ({ host: name, memoryBytes: 16 * 1024 ** 3 })),
     storages: [{ name: 'local' }, { name: 'nas', shared: true, servedBy: 'nas' }],
     guests: guests.map((guest) => ({ storage: 'nas', ...guest })),
-    journals: false,
+    hasJournals: false,
     ...options.cluster,
   }
   const written = {

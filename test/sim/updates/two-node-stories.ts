@@ -10,7 +10,7 @@ const DB = { vmid: 100, name: 'db', node: 'pve1', onboot: true }
 const DISARM = 'disarm HA in cluster main, so that no node fences itself'
 const ARM = 'arm HA in cluster main again'
 
-const bootsOf = (night: UpdateNight) => ['pve1', 'pve2'].map((host) => night.inside(host).boots)
+const bootsOf = (night: UpdateNight) => ['pve1', 'pve2'].map((host) => night.inside(host).bootCount)
 
 export const twoNodeStories: Stories = {
   'two nodes without a QDevice are updated with HA disarmed, exactly as planned'(open) {
@@ -51,7 +51,7 @@ export const twoNodeStories: Stories = {
         .sim.runFor(5 * MINUTE)
       expect(night.runningGuests()).toEqual(night.ranOn)
       night.order('resume').finishes()
-      expect(night.proxmox.cluster.ha.services).toMatchObject([{ requested: 'started' }])
+      expect(night.proxmox.cluster.ha.services).toMatchObject([{ requestedState: 'started' }])
     }
   },
 
@@ -66,7 +66,7 @@ export const twoNodeStories: Stories = {
 
   'one of two nodes is not rebooted while the HA that a person has armed again holds a watchdog'(open) {
     const night = open(TWO).order('run', PVE1).installs('pve1')
-    night.sim.act({ kind: 'arm-ha' })
+    night.sim.applyAction({ kind: 'arm-ha' })
     expect(night.finishes().actions.filter((what) => what === DISARM)).toHaveLength(2)
     expect(bootsOf(night)).toEqual([1, 0])
   },
@@ -110,7 +110,7 @@ export const twoNodeStories: Stories = {
       expect(bootsOf(killed.order('run', PVE1).finishes())).toEqual([1, 0])
       const aborted = open(TWO).order('run', PVE1)
       aborted.until('the action', () => aborted.actions.length > action)
-      expect(aborted.order('abort').finishes().inside('pve2').boots).toBe(0)
+      expect(aborted.order('abort').finishes().inside('pve2').bootCount).toBe(0)
     }
   },
 }

@@ -55,7 +55,7 @@ export class UpdateNight {
         sent: ({ op, operation }) => {
           const { target = '', purpose } = this.sim.state.operations[operation] ?? {}
           assert(
-            op !== 'off' || purpose === 'operator' || !this.inside(target).dpkg,
+            op !== 'off' || purpose === 'operator' || !this.inside(target).dpkgRun,
             `${target} is cut while dpkg runs`,
           )
         },
@@ -126,7 +126,7 @@ export class UpdateNight {
   }
 
   installs(host: string): this {
-    return this.until(`dpkg on ${host}`, () => this.inside(host).dpkg !== undefined)
+    return this.until(`dpkg on ${host}`, () => this.inside(host).dpkgRun !== undefined)
   }
 
   settles(): this {
@@ -162,7 +162,7 @@ export class UpdateNight {
       return [
         host,
         {
-          inspected: inside.inspect(unit),
+          inspection: inside.inspect(unit),
           checked: packages && inside.check(packages.securityOnly),
           migrationConstraints,
         },
@@ -180,7 +180,7 @@ export class UpdateNight {
       clusterStates,
       hosts: Object.fromEntries(hosts),
       alerts: this.alerts,
-      patching: this.patching,
+      isPatching: this.patching,
       minuteOfWeek: minuteOfWeek(at.wallMs, undefined),
     }
   }
@@ -252,7 +252,7 @@ export class UpdateNight {
     this.actions.push(this.run.lastAction?.what ?? '')
     if ('guest' in work || 'method' in work || work.do === 'ceph-flags' || work.do === 'wake')
       return this.proxmox.act(work, end)
-    const outcome = this.inside(host).act(work)
+    const outcome = this.inside(host).runAction(work)
     sim.at(sim.nowMs + SECOND, () => end(outcome.ok ? DONE : failed(outcome.sentence)))
   }
 }

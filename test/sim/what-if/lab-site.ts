@@ -107,7 +107,7 @@ export class LabSite {
         ...counts,
       })
     }
-    const whole = { ownAddresses: [], relied: [], channels: [], heartbeats: [], relay: false, ...path }
+    const whole = { ownAddresses: [], relied: [], channels: [], heartbeats: [], hasRelay: false, ...path }
     return { state: draft.state, now, clusters: [{ ...facts, views }], path: whole }
   }
 
@@ -163,8 +163,15 @@ export class LabSite {
     const parameters = { ...(params as Record<string, string>), ...route.pathParameters }
     checkParameters(route.path, route.method, parameters, cluster.version)
     try {
-      const data = route.answer({
-        ...{ world, cluster, node, parameters, version: cluster.version, wall: new NodeWallClock(WALL_START, 0, 1) },
+      const data = route.handler({
+        ...{
+          world,
+          cluster,
+          node,
+          parameters,
+          version: cluster.version,
+          wallClock: new NodeWallClock(WALL_START, 0, 1),
+        },
         ...{ delays: DEFAULT_PVE_DELAYS, faults: NO_PVE_FAULTS },
         caller: { user: 'watchdog@pve', tokenId: undefined, grants: { '/': this.privileges } },
       })

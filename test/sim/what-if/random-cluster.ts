@@ -75,7 +75,7 @@ export function randomScenario(seed: number): Scenario {
   const absent = pick(othersThan(fails))
   const isEmpty = guests.every(({ node }) => node !== absent)
   const cluster: ClusterSpec = {
-    ...{ name: 'main', version, ceph, guests, haRules, replications, journals: false },
+    ...{ name: 'main', version, ceph, guests, haRules, replications, hasJournals: false },
     cephPool: pick([
       { size: 3, minSize: 2 },
       { size: 3, minSize: 2 },

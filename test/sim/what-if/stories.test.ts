@@ -27,14 +27,14 @@ const DNS: GuestSpec = { vmid: 104, name: 'c4', type: 'lxc', node: 'pve2', onboo
 
 function siteWith(guests: readonly GuestSpec[], more: Partial<ClusterSpec> = {}, before?: Scenario['before']): LabSite {
   return new LabSite({
-    cluster: { name: 'main', nodes: NODES, storages: STORAGES, journals: false, guests, ...more },
+    cluster: { name: 'main', nodes: NODES, storages: STORAGES, hasJournals: false, guests, ...more },
     before,
   })
 }
 
 const textOf = ({ lines }: WhatIfResult) => lines.map(({ sentence }) => sentence).join('\n')
-const relying = (what: AlertingDependency['what'], name: string, address = '192.0.2.53') => ({
-  what,
+const relying = (kind: AlertingDependency['kind'], name: string, address = '192.0.2.53') => ({
+  kind,
   name,
   addresses: [address],
 })
@@ -303,7 +303,7 @@ describe('a guest that HA could not restart', () => {
     const site = siteWith([WEB, DB, { ...DB, vmid: 102, ha: 'stopped', running: false }])
     const sentence =
       'If pve2 fails, HA will not be able to restart db1 (101): its disk is on local-lvm and is not replicated.'
-    expect(alert.failing(contextOf(site))).toEqual([{ subject: 'qemu/101', sentence }])
+    expect(alert.findProblems(contextOf(site))).toEqual([{ subject: 'qemu/101', sentence }])
     const audited = {
       cluster: 'main',
       nodes: [],
@@ -332,15 +332,17 @@ describe('a guest that HA could not restart', () => {
 
   test('the warning is not raised while a node is in maintenance, or for a silenced guest', () => {
     const pinned = { ...WEB, haNodes: ['pve2', 'pve3'] }
-    const [finding] = alert.failing(contextOf(siteWith([pinned], {}, [{ kind: 'node-maintenance', host: 'pve3' }])))
+    const [finding] = alert.findProblems(
+      contextOf(siteWith([pinned], {}, [{ kind: 'node-maintenance', host: 'pve3' }])),
+    )
     expect(finding?.suppressedBy).toBe('pve3 is offline or in maintenance.')
-    expect(alert.failing(contextOf(siteWith([{ ...DB, tags: ['no-alert'] }])))).toEqual([])
+    expect(alert.findProblems(contextOf(siteWith([{ ...DB, tags: ['no-alert'] }])))).toEqual([])
   })
 
   test('the warning does not repeat the alert about a storage that is down', () => {
     const cluster = { name: 'main', nodes: NODES, storages: STORAGES, guests: [WEB] }
     const site = new LabSite({ cluster, unmounted: ['pve1', 'pve3'].map((node) => [node, 'nas']) })
-    expect(alert.failing(contextOf(site))).toMatchObject([{ suppressedBy: 'Storage nas is not active on pve1.' }])
+    expect(alert.findProblems(contextOf(site))).toMatchObject([{ suppressedBy: 'Storage nas is not active on pve1.' }])
   })
 
   test('the warning does not resolve while the HA rules cannot be read', () => {

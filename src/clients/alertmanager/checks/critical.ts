@@ -12,7 +12,7 @@ export const checkCriticalDelivery: Check = (model) => {
     return [
       buildConfigFinding('error', 'critical-nowhere', findReceiverEntry(first, model.root), {
         sentence: `Critical alerts are routed to ${first.receiver}, which does not send any notifications.`,
-        why: 'The most important alerts are never delivered.',
+        impact: 'The most important alerts are never delivered.',
         remedy: 'Add an integration to the default receiver, or route severity="critical" to a receiver that has one.',
       }),
     ]
@@ -30,7 +30,7 @@ export const checkCriticalDelivery: Check = (model) => {
       route.entry.get(key),
       {
         sentence: `Critical alerts to ${route.receiver} are muted at certain times (${names}).`,
-        why: hasUnmutedRoute
+        impact: hasUnmutedRoute
           ? 'While the route is muted, fewer people are notified.'
           : 'While the route is muted, you will not be notified of critical alerts.',
         remedy: 'Use quiet hours only on routes for alerts that can wait.',
@@ -49,7 +49,7 @@ export const checkInhibitScope: Check = ({ inhibitions }) =>
       const subject = source.length === 0 ? 'Any alert' : 'A single alert'
       return buildConfigFinding(mutesCritical ? 'error' : 'warning', 'inhibits-everywhere', entry, {
         sentence: 'This rule has no `equal` labels.',
-        why: `${subject} that matches the rule’s source matchers mutes every alert that matches its target matchers${mutesCritical ? ', including critical alerts' : ''}, on every host.`,
+        impact: `${subject} that matches the rule’s source matchers mutes every alert that matches its target matchers${mutesCritical ? ', including critical alerts' : ''}, on every host.`,
         remedy:
           'List the labels that the source and target alerts must share, such as equal: [host] or equal: [cluster, namespace].',
       })

@@ -26,7 +26,8 @@ export const checkDeadMansSwitch: Check = (model) => {
     return [
       buildConfigFinding('error', 'watchdog-nowhere', findReceiverEntry(first, root), {
         sentence: `${options.deadMan} is routed to ${first.receiver}, which does not send any notifications.`,
-        why: 'This alert always fires, so that you can detect an Alertmanager, Prometheus or network failure when it stops arriving. With the current routing, such a failure would go unnoticed.',
+        impact:
+          'This alert always fires, so that you can detect an Alertmanager, Prometheus or network failure when it stops arriving. With the current routing, such a failure would go unnoticed.',
         remedy:
           "Add a dedicated route that sends this alert to the relay and to an external dead man's switch about once a minute.",
       }),
@@ -43,7 +44,7 @@ export const checkDeadMansSwitch: Check = (model) => {
 function sharedRouteFinding({ options, root }: AlertmanagerModel, route: Route): AlertmanagerFinding {
   return buildConfigFinding('warning', 'watchdog-shared', findReceiverEntry(route, root), {
     sentence: `${options.deadMan} goes to ${route.receiver} together with ordinary alerts, about every ${formatDuration(effectiveRepeatIntervalMs(route))}.`,
-    why: 'People learn to ignore the repeated message, and will not notice when it stops.',
+    impact: 'People learn to ignore the repeated message, and will not notice when it stops.',
     remedy:
       'Add a dedicated route above the others that sends this alert to a service that pages you when it stops arriving.',
   })
@@ -62,7 +63,7 @@ function checkDedicatedRoute(model: AlertmanagerModel, route: Route): Alertmanag
         repeat.isPresent ? repeat : route.entry,
         {
           sentence: `${options.deadMan} is sent to ${route.receiver} only about every ${formatDuration(intervalMs)}.`,
-          why: 'If the alert stops arriving, it will take at least that long to detect the outage.',
+          impact: 'If the alert stops arriving, it will take at least that long to detect the outage.',
           remedy:
             'Set group_interval: 30s and repeat_interval: 45s on the alert’s route, so that the alert is sent every minute.',
         },
@@ -73,7 +74,7 @@ function checkDedicatedRoute(model: AlertmanagerModel, route: Route): Alertmanag
     findings.push(
       buildConfigFinding('warning', 'watchdog-unexpected', findReceiverEntry(route, root), {
         sentence: `${options.deadMan} goes to ${route.receiver}, which has no webhook.`,
-        why: 'People are unlikely to notice that a routine message has stopped arriving.',
+        impact: 'People are unlikely to notice that a routine message has stopped arriving.',
         remedy:
           "Use `webhook_configs` to send the alert to a service that detects its absence: the relay, another watchdog, Healthchecks or Dead Man's Snitch.",
       }),
@@ -87,7 +88,8 @@ function checkDedicatedRoute(model: AlertmanagerModel, route: Route): Alertmanag
         route.entry.get(route.muteTimeIntervals.length > 0 ? 'mute_time_intervals' : 'active_time_intervals'),
         {
           sentence: `${options.deadMan} is muted at certain times.`,
-          why: 'While the alert is muted, the dead man’s switch either raises a false alarm or cannot detect an outage.',
+          impact:
+            'While the alert is muted, the dead man’s switch either raises a false alarm or cannot detect an outage.',
           remedy: 'Remove the time intervals from the alert’s route.',
         },
         'key',
@@ -109,7 +111,7 @@ export const checkDeadManInhibition: Check = ({ inhibitions, options }) =>
     .map(({ entry, equal }) =>
       buildConfigFinding(equal.length === 0 ? 'error' : 'warning', 'watchdog-inhibited', entry, {
         sentence: `This rule may mute ${options.deadMan}.`,
-        why:
+        impact:
           equal.length === 0
             ? 'Whenever any alert matches the rule’s source matchers, the heartbeat stops and causes a false alarm.'
             : `The rule applies if both alerts have the same values for ${equal.join(', ')}, or if neither alert has these labels.`,

@@ -16,7 +16,7 @@ export const checkRouteReceivers: Check = ({ route, receivers }) => {
     return [
       buildConfigFinding('error', 'receiver-undefined', receiver, {
         sentence: `Receiver ${name} is not defined.`,
-        why: FILE_REJECTED,
+        impact: FILE_REJECTED,
         remedy: 'Define the receiver in `receivers`, or use an existing receiver.',
       }),
     ]
@@ -29,7 +29,7 @@ function unquotedNullFinding(
 ): AlertmanagerFinding {
   return buildConfigFinding('warning', 'receiver-null', entry.get('receiver'), {
     sentence: 'An unquoted null is not a valid receiver name.',
-    why: `YAML reads an unquoted null as an empty value, so the route inherits its receiver from ${inheritedFrom}.`,
+    impact: `YAML reads an unquoted null as an empty value, so the route inherits its receiver from ${inheritedFrom}.`,
     remedy: 'Write receiver: "null", and quote the name in `receivers` too.',
   })
 }
@@ -50,7 +50,7 @@ export const checkReceivers: Check = ({ route, receivers }) => {
 function unnamedReceiverFinding({ entry }: Receiver): AlertmanagerFinding {
   return buildConfigFinding('error', 'receiver-unnamed', entry, {
     sentence: 'A receiver has no name.',
-    why: FILE_REJECTED,
+    impact: FILE_REJECTED,
     remedy: 'Give the receiver a name. If the name should be null, use quotes: name: "null".',
   })
 }
@@ -58,7 +58,7 @@ function unnamedReceiverFinding({ entry }: Receiver): AlertmanagerFinding {
 function duplicateReceiverFinding({ entry, name }: Receiver): AlertmanagerFinding {
   return buildConfigFinding('error', 'receiver-twice', entry.get('name'), {
     sentence: `There are two receivers named ${name}.`,
-    why: FILE_REJECTED,
+    impact: FILE_REJECTED,
     remedy: 'Merge the integrations of both receivers into one receiver.',
   })
 }
@@ -66,7 +66,7 @@ function duplicateReceiverFinding({ entry, name }: Receiver): AlertmanagerFindin
 function unusedReceiverFinding({ entry, name }: Receiver): AlertmanagerFinding {
   return buildConfigFinding('warning', 'receiver-unused', entry.get('name'), {
     sentence: `No route uses the receiver ${name}.`,
-    why: 'This receiver never sends a notification.',
+    impact: 'This receiver never sends a notification.',
     remedy: 'Use the receiver in a route, or remove it.',
   })
 }
@@ -74,7 +74,7 @@ function unusedReceiverFinding({ entry, name }: Receiver): AlertmanagerFinding {
 function emptyReceiverFinding({ entry, name }: Receiver, routeCount: number): AlertmanagerFinding {
   return buildConfigFinding('note', 'receiver-empty', entry.get('name'), {
     sentence: `Receiver ${name} has no integrations, but ${routeCount === 1 ? 'one route uses' : `${routeCount} routes use`} it.`,
-    why: 'Alerts routed to this receiver are silently dropped.',
+    impact: 'Alerts routed to this receiver are silently dropped.',
     remedy: 'If this is unintended, check the routes that use the receiver.',
   })
 }

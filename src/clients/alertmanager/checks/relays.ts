@@ -38,7 +38,7 @@ export const checkRelayRedundancy: Check = (model) => {
       root.get('receivers'),
       {
         sentence: `No receiver posts to ${redactUrl(buildRelayHookUrl(relay))}.`,
-        why: 'This relay gets no alerts from this Alertmanager.',
+        impact: 'This relay gets no alerts from this Alertmanager.',
         remedy: 'Add an entry for this relay to `webhook_configs`, next to the entry for the other relay.',
       },
       'key',
@@ -76,7 +76,7 @@ function singleRelayFinding(hooks: readonly Webhook[]): AlertmanagerFinding {
   const duplicateNote = hooks.length > 1 ? ', although it has several entries for that relay' : ''
   return buildConfigFinding('warning', 'one-relay', webhookUrlEntry(hook), {
     sentence: `Receiver ${hook.receiver.name} posts to only one relay (${redactUrl(url)})${duplicateNote}.`,
-    why: looksLikeLoadBalancer(url)
+    impact: looksLikeLoadBalancer(url)
       ? 'The URL looks like a load balancer: each alert reaches only one relay, and is lost if that relay fails.'
       : 'If that relay goes down, you will get no notifications, and alerts that fire and resolve during the outage will be lost.',
     remedy:
@@ -92,7 +92,8 @@ function noRelayFinding({ root, options }: AlertmanagerModel): AlertmanagerFindi
     root.get('receivers'),
     {
       sentence: 'No receiver posts to a proxmox-watchdog relay.',
-      why: 'Without a relay, fallback channels, escalation and delayed delivery are not available for Prometheus alerts.',
+      impact:
+        'Without a relay, fallback channels, escalation and delayed delivery are not available for Prometheus alerts.',
       remedy: 'To use a relay, copy the receiver that this command prints into alertmanager.yml.',
     },
     'key',

@@ -9,7 +9,7 @@ export const checkRootRoute: Check = ({ route }) => {
   if (!route.entry.isMap) return []
   const findings: AlertmanagerFinding[] = []
   const reportError = (entry: YamlEntry, sentence: string, remedy: string) =>
-    findings.push(buildConfigFinding('error', 'root-invalid', entry, { sentence, why: FILE_REJECTED, remedy }))
+    findings.push(buildConfigFinding('error', 'root-invalid', entry, { sentence, impact: FILE_REJECTED, remedy }))
   if (route.receiver === '') {
     reportError(
       route.entry,
@@ -24,7 +24,7 @@ export const checkRootRoute: Check = ({ route }) => {
       'Move the matchers to a child route. The root route must match every alert.',
     )
   }
-  if (route.goOn)
+  if (route.shouldContinue)
     reportError(
       route.entry.get('continue'),
       'The root route sets `continue`.',
@@ -41,12 +41,12 @@ export const checkRootRoute: Check = ({ route }) => {
 /** Finds routes that are unreachable because an earlier sibling matches everything and does not continue. */
 export const checkUnreachableRoutes: Check = ({ route }) =>
   flattenRoutes(route).flatMap(({ routes }) => {
-    const catchAll = routes.findIndex((child) => child.matchers.length === 0 && !child.goOn)
+    const catchAll = routes.findIndex((child) => child.matchers.length === 0 && !child.shouldContinue)
     const unreachableRoutes = catchAll < 0 ? [] : routes.slice(catchAll + 1)
     return unreachableRoutes.map(({ entry }) =>
       buildConfigFinding('warning', 'route-unreached', entry, {
         sentence: 'This route is unreachable.',
-        why: 'An earlier route has no matchers, so it matches every alert.',
+        impact: 'An earlier route has no matchers, so it matches every alert.',
         remedy: 'Move the earlier route to the end, or give it a matcher or `continue: true`.',
       }),
     )
@@ -68,7 +68,7 @@ export const checkTimeIntervals: Check = ({ root, route }) => {
 function duplicateIntervalFinding(entry: YamlEntry): AlertmanagerFinding {
   return buildConfigFinding('error', 'time-interval-twice', entry, {
     sentence: `There are two time intervals named ${entry.text()}.`,
-    why: FILE_REJECTED,
+    impact: FILE_REJECTED,
     remedy: 'Merge the two definitions into one time interval.',
   })
 }
@@ -80,7 +80,7 @@ function findUndefinedIntervals(route: Route, definedNames: ReadonlySet<string |
     .map((entry) =>
       buildConfigFinding('error', 'time-interval-undefined', entry, {
         sentence: `The time interval ${entry.text() ?? 'named here'} is not defined.`,
-        why: FILE_REJECTED,
+        impact: FILE_REJECTED,
         remedy: 'Define the time interval in `time_intervals`.',
       }),
     )
@@ -106,7 +106,8 @@ export const checkRepeatInterval: Check = ({ route }) =>
         repeat.isPresent ? repeat : entry.get('group_interval'),
         {
           sentence: '`repeat_interval` is the same as `group_interval`.',
-          why: 'When the group is next evaluated, the last notification is not yet older than `repeat_interval`, so the notification repeats only every other interval.',
+          impact:
+            'When the group is next evaluated, the last notification is not yet older than `repeat_interval`, so the notification repeats only every other interval.',
           remedy:
             'Set `repeat_interval` slightly below the desired time between notifications, and `group_interval` to a fraction of that time.',
         },

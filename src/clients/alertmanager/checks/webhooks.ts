@@ -11,7 +11,7 @@ import { postsToRelay } from './relays.ts'
 export const checkSendResolved: Check = (model) =>
   model.receivers.flatMap((receiver) =>
     receiver.integrations
-      .filter(({ entry }) => entry.get('send_resolved').flag() === false)
+      .filter(({ entry }) => entry.get('send_resolved').asBoolean() === false)
       .filter(() => !isOnlyDeadMansSwitch(model, receiver))
       .map(({ entry, kind }) => {
         const isRelay = model.webhooks.some(
@@ -23,7 +23,7 @@ export const checkSendResolved: Check = (model) =>
           entry.get('send_resolved'),
           {
             sentence: `The ${kind} integration in ${receiver.name} is not notified when an alert is resolved.`,
-            why: isRelay
+            impact: isRelay
               ? 'The relay will treat the alert as firing forever, and will keep escalating it and sending reminders.'
               : 'Recipients cannot tell whether a problem has been fixed.',
             remedy: 'Set send_resolved: true.',
@@ -60,7 +60,7 @@ export const checkTruncation: Check = (model) =>
         limit,
         {
           sentence: `Each notification to ${hook.receiver.name} is cut off after ${limit.text()} ${limit.text() === '1' ? 'alert' : 'alerts'}.`,
-          why: 'If more alerts fire at once, the extra alerts are counted but left out of the notification.',
+          impact: 'If more alerts fire at once, the extra alerts are counted but left out of the notification.',
           remedy: 'Remove max_alerts, or set it to 0.',
         },
         'key',
@@ -76,11 +76,11 @@ export const checkWebhookUrls: Check = ({ webhooks }) =>
     if (service !== undefined) return [incompatibleServiceFinding(hook, service)]
     const redirectReason = likelyRedirectReason(url)
     if (redirectReason === undefined) return []
-    const followsRedirects = hook.httpConfig.get('follow_redirects').flag() !== false
+    const followsRedirects = hook.httpConfig.get('follow_redirects').asBoolean() !== false
     return [
       buildConfigFinding('warning', 'url-may-redirect', webhookUrlEntry(hook), {
         sentence: `${redactUrl(url)} may respond with a redirect: ${redirectReason}.`,
-        why: followsRedirects
+        impact: followsRedirects
           ? 'Alertmanager follows redirects, and most of them (301, 302, 303) turn the POST into an empty GET that counts as delivered, so the alert is silently lost.'
           : 'Alertmanager does not follow the redirect, so every notification fails.',
         remedy: 'Use the final URL. Run with `--probe` to test it.',
@@ -90,11 +90,11 @@ export const checkWebhookUrls: Check = ({ webhooks }) =>
 
 function incompatibleServiceFinding(
   { entry, receiver }: Webhook,
-  { what, answer, remedy }: IncompatibleService,
+  { description, reason, remedy }: IncompatibleService,
 ): AlertmanagerFinding {
   return buildConfigFinding('error', 'url-takes-none', entry.get('url'), {
-    sentence: `A webhook in receiver ${receiver.name} posts to ${what}.`,
-    why: `${answer}, so no notifications will be delivered.`,
+    sentence: `A webhook in receiver ${receiver.name} posts to ${description}.`,
+    impact: `${reason}, so no notifications will be delivered.`,
     remedy,
   })
 }
@@ -103,7 +103,7 @@ function incompatibleServiceFinding(
 export const checkFollowRedirects: Check = (model) =>
   model.webhooks.flatMap((hook) => {
     const followEntry = hook.httpConfig.get('follow_redirects')
-    const flag = followEntry.flag()
+    const flag = followEntry.asBoolean()
     if (flag === false || (flag === undefined && !postsToRelay(model, hook))) return []
     return [
       buildConfigFinding(
@@ -112,7 +112,8 @@ export const checkFollowRedirects: Check = (model) =>
         flag === true ? followEntry : hook.entry,
         {
           sentence: `Alertmanager follows redirects for ${hook.receiver.name}${flag === true ? '' : ', which is the default'}.`,
-          why: 'A 301, 302 or 303 redirect turns the POST into an empty GET that counts as delivered, so the alert is silently lost.',
+          impact:
+            'A 301, 302 or 303 redirect turns the POST into an empty GET that counts as delivered, so the alert is silently lost.',
           remedy:
             'Set follow_redirects: false in the webhook’s `http_config`, so that a redirect counts as an error and the notification is retried.',
         },

@@ -44,7 +44,7 @@ describe('Go regular expressions', () => {
   })
 
   it('the parser reports the required Alertmanager version and untranslatable syntax', () => {
-    expect(compileGoRegExp('(?<n>x)')).toMatchObject({ ok: true, since: '0.28' })
+    expect(compileGoRegExp('(?<n>x)')).toMatchObject({ ok: true, minVersion: '0.28' })
     expect(compileGoRegExp('a(?i)*')).toEqual({ ok: true })
   })
 })

@@ -9,9 +9,9 @@ import {
 
 /**
  * A translated Go regular expression. `test` is undefined if Go accepts the expression but it cannot be translated.
- * `since` is the first Alertmanager version that accepts it.
+ * `minVersion` is the first Alertmanager version that accepts it.
  */
-export type GoRegExp = Result<{ test?: (text: string) => boolean; since?: string }>
+export type GoRegExp = Result<{ test?: (text: string) => boolean; minVersion?: string }>
 
 const MAX_REPEAT = 1_000
 const MAX_DEPTH = 1_000
@@ -27,9 +27,9 @@ const TEXT_END = '(?![\\s\\S])'
 export function compileGoRegExp(source: string): GoRegExp {
   const parser = new GoRegExpParser(`^(?:${source})$`)
   try {
-    const body = parser.whole()
+    const body = parser.parse()
     const expression = parser.unsupported ? undefined : tryCompile(body)
-    return { ok: true, since: parser.since, test: expression && ((text) => expression.test(text)) }
+    return { ok: true, minVersion: parser.minVersion, test: expression && ((text) => expression.test(text)) }
   } catch (error) {
     if (error instanceof InvalidRegExpError) return { ok: false, sentence: error.message }
     if (error instanceof RangeError) return { ok: false, sentence: 'it is nested too deeply' }
@@ -46,12 +46,12 @@ function tryCompile(body: string): RegExp | undefined {
 }
 
 type Flags = { readonly i: boolean; readonly m: boolean; readonly s: boolean }
-/** An expression that can be repeated. `times` is the product of the repetition counts nested in it. */
-type RegExpTerm = { readonly text: string; readonly times: number }
+/** An expression that can be repeated. `repeatCount` is the product of the repetition counts nested in it. */
+type RegExpTerm = { readonly text: string; readonly repeatCount: number }
 
 class GoRegExpParser {
   /** The first Alertmanager version that accepts the whole expression. */
-  since: string | undefined
+  minVersion: string | undefined
   /** Whether the expression uses syntax that Go accepts but this parser does not translate. */
   unsupported = false
   readonly #source: string
@@ -63,7 +63,7 @@ class GoRegExpParser {
     this.#source = source
   }
 
-  whole(): string {
+  parse(): string {
     const { text } = this.#parseAlternatives({ i: false, m: false, s: false })
     if (this.#position < this.#source.length) throw new InvalidRegExpError('it has an unmatched closing parenthesis')
     return text
@@ -99,8 +99,8 @@ class GoRegExpParser {
       }
     }
     this.#depth -= 1
-    const times = Math.max(1, ...alternatives.flat().map((piece) => piece.times))
-    return { text: alternatives.map((pieces) => pieces.map(({ text }) => text).join('')).join('|'), times }
+    const repeatCount = Math.max(1, ...alternatives.flat().map((piece) => piece.repeatCount))
+    return { text: alternatives.map((pieces) => pieces.map(({ text }) => text).join('')).join('|'), repeatCount }
   }
 
   #parseRepetition(): { readonly text: string; readonly maxRepetitions: number } | undefined {
@@ -121,10 +121,10 @@ class GoRegExpParser {
     { text, maxRepetitions }: { readonly text: string; readonly maxRepetitions: number },
   ): RegExpTerm {
     if (piece === undefined) throw new InvalidRegExpError(`there is nothing before ${text} to repeat`)
-    const times = piece.times * maxRepetitions
-    if (maxRepetitions > 1 && times > MAX_REPEAT)
+    const repeatCount = piece.repeatCount * maxRepetitions
+    if (maxRepetitions > 1 && repeatCount > MAX_REPEAT)
       throw new InvalidRegExpError('its nested repetition counts exceed 1000')
-    return { text: `(?:${piece.text})${text}`, times }
+    return { text: `(?:${piece.text})${text}`, repeatCount }
   }
 
   /** Parses a bare flag group such as `(?i)`, which applies to the rest of the enclosing group. */
@@ -137,7 +137,7 @@ class GoRegExpParser {
 
   #parseTerms(flags: Flags): RegExpTerm[] {
     if (this.#peek('(')) return [this.#parseGroup(flags)]
-    const toTerms = (text: string) => [{ text: flags.i ? `(?i:${text})` : text, times: 1 }]
+    const toTerms = (text: string) => [{ text: flags.i ? `(?i:${text})` : text, repeatCount: 1 }]
     const next = this.#next()
     if (next === '.') return toTerms(flags.s ? '[\\s\\S]' : '[^\\n]')
     if (next === '^') return toTerms(flags.m ? '(?<![^\\n])' : TEXT_START)
@@ -155,8 +155,8 @@ class GoRegExpParser {
     if (this.#consume('A')) return toTerms(TEXT_START)
     if (this.#consume('z')) return toTerms(TEXT_END)
     // In Go, word boundaries consider only ASCII letters. JavaScript's `i` flag would add other letters.
-    if (this.#consume('b')) return [{ text: '\\b', times: 1 }]
-    if (this.#consume('B')) return [{ text: '\\B', times: 1 }]
+    if (this.#consume('b')) return [{ text: '\\b', repeatCount: 1 }]
+    if (this.#consume('B')) return [{ text: '\\B', repeatCount: 1 }]
     if (this.#consume('Q')) {
       const end = this.#source.indexOf('\\E', this.#position)
       const literal = this.#source.slice(this.#position, end < 0 ? undefined : end)
@@ -177,7 +177,7 @@ class GoRegExpParser {
     if (name !== undefined) this.#registerGroupName(name, isPythonSyntax !== undefined)
     const inner = this.#parseAlternatives(applyFlags(flags, on, off))
     if (!this.#consume(')')) throw new InvalidRegExpError('a closing parenthesis is missing')
-    return { text: `(?:${inner.text})`, times: inner.times }
+    return { text: `(?:${inner.text})`, repeatCount: inner.repeatCount }
   }
 
   #registerGroupName(name: string, isPythonSyntax: boolean): void {
@@ -185,7 +185,7 @@ class GoRegExpParser {
     if (this.#groupNames.has(name)) throw new InvalidRegExpError('two capture groups have the same name')
     this.#groupNames.add(name)
     // This syntax needs Go 1.22, and Alertmanager 0.28 is the first release built with it.
-    if (!isPythonSyntax) this.since = '0.28'
+    if (!isPythonSyntax) this.minVersion = '0.28'
   }
 
   #remainingSource(): string {

@@ -7,7 +7,7 @@ const MONTHS = [
 ]
 
 type CalendarRangeKind = 'weekdays' | 'daysOfMonth' | 'months' | 'years'
-type CalendarProblem = { readonly words: string; readonly remedy: string }
+type CalendarProblem = { readonly message: string; readonly remedy: string }
 
 const RANGE_SYNTAX_HINTS: Readonly<Record<CalendarRangeKind, string>> = {
   weekdays:
@@ -19,7 +19,7 @@ const RANGE_SYNTAX_HINTS: Readonly<Record<CalendarRangeKind, string>> = {
 }
 
 export function validateRange(text: string, kind: CalendarRangeKind): CalendarProblem | undefined {
-  const problem = (words: string) => ({ words, remedy: RANGE_SYNTAX_HINTS[kind] })
+  const problem = (message: string) => ({ message, remedy: RANGE_SYNTAX_HINTS[kind] })
   const bounds = text.toLowerCase().split(':')
   if (bounds.length > 2) return problem('has more than one colon')
   const numbers = bounds.map((bound) => parseRangeBound(bound, kind))

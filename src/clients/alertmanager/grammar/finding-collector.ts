@@ -15,7 +15,7 @@ export const FILE_REJECTED = 'Alertmanager rejects the whole file.'
 /** Collects findings and version requirements while a file is validated. */
 export class FindingCollector {
   readonly findings: AlertmanagerFinding[] = []
-  readonly needs: VersionRequirement[] = []
+  readonly versionRequirements: VersionRequirement[] = []
   readonly root: YamlEntry
 
   constructor(root: YamlEntry) {
@@ -29,19 +29,19 @@ export class FindingCollector {
     remedy: string,
     at: AlertmanagerFinding['at'] = 'value',
   ): void {
-    this.findings.push(buildConfigFinding('error', code, entry, { sentence, why: FILE_REJECTED, remedy }, at))
+    this.findings.push(buildConfigFinding('error', code, entry, { sentence, impact: FILE_REJECTED, remedy }, at))
   }
 
   /**
    * Records a setting that older versions accept but that would prevent Alertmanager from starting after an upgrade.
    */
   warnRejectedSince(entry: YamlEntry, version: string, sentence: string, remedy: string): void {
-    const why = `Alertmanager ${version} and newer reject the whole file.`
-    this.findings.push(buildConfigFinding('warning', 'newer-refuses', entry, { sentence, why, remedy }))
+    const impact = `Alertmanager ${version} and newer reject the whole file.`
+    this.findings.push(buildConfigFinding('warning', 'newer-refuses', entry, { sentence, impact, remedy }))
   }
 
   requireVersion(entry: YamlEntry, version: string, rejectedByOlderVersions = true): void {
-    this.needs.push({ entry, version, rejectedByOlderVersions })
+    this.versionRequirements.push({ entry, version, rejectedByOlderVersions })
   }
 }
 

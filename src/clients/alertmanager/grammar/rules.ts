@@ -161,12 +161,12 @@ export const CROSS_FIELD_RULES: Readonly<Record<string, CrossFieldRule>> = {
 function checkProxySettings(entry: YamlEntry, collector: FindingCollector): void {
   const fromEnvironment = entry.get('proxy_from_environment')
   const conflictingKeys = ['proxy_url', 'no_proxy'].filter((key) => hasValue(entry, key))
-  if (fromEnvironment.flag() === true && conflictingKeys.length > 0) {
+  if (fromEnvironment.asBoolean() === true && conflictingKeys.length > 0) {
     const sentence = `\`proxy_from_environment\` and \`${conflictingKeys[0]}\` are mutually exclusive.`
     return collector.addError(fromEnvironment, 'keys-conflict', sentence, 'Remove one of the two keys.', 'key')
   }
   const orphanedKey = ['no_proxy', 'proxy_connect_header'].find((key) => hasValue(entry, key))
-  if (orphanedKey === undefined || fromEnvironment.flag() === true || hasValue(entry, 'proxy_url')) return
+  if (orphanedKey === undefined || fromEnvironment.asBoolean() === true || hasValue(entry, 'proxy_url')) return
   collector.addError(
     entry.get(orphanedKey),
     'key-missing',
@@ -204,9 +204,9 @@ function checkGroupBy(list: YamlEntry, collector: FindingCollector): void {
       return
     }
     const problem = validateLabelName(name)
-    if (problem?.since !== undefined) collector.requireVersion(entry, problem.since)
+    if (problem?.minVersion !== undefined) collector.requireVersion(entry, problem.minVersion)
     else if (problem !== undefined)
-      collector.addError(entry, 'malformed', `\`group_by\` ${problem.words}.`, problem.remedy)
+      collector.addError(entry, 'malformed', `\`group_by\` ${problem.message}.`, problem.remedy)
     if (names.slice(0, index).some(([other]) => other === name)) {
       collector.addError(entry, 'keys-conflict', `\`group_by\` lists ${name} twice.`, 'Remove the duplicate label.')
     }

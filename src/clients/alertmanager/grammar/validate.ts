@@ -27,7 +27,7 @@ export function buildVersionFindings(requirements: readonly VersionRequirement[]
       entry,
       {
         sentence: `${entryDisplayName(entry)} needs Alertmanager ${version} or newer.`,
-        why: 'Older versions reject the whole file or interpret this setting differently.',
+        impact: 'Older versions reject the whole file or interpret this setting differently.',
         remedy: 'Check your version with `alertmanager --version`.',
       },
       'key',
@@ -54,8 +54,14 @@ function validateValue(entry: YamlEntry, type: string, collector: FindingCollect
   }
   const problem = VALUE_VALIDATORS[type]?.(text, entry)
   if (problem === undefined) return
-  if (problem.since !== undefined) return collector.requireVersion(entry, problem.since, type !== 'templateUrl')
-  collector.addError(entry, problem.code ?? 'malformed', `${entryDisplayName(entry)} ${problem.words}.`, problem.remedy)
+  if (problem.minVersion !== undefined)
+    return collector.requireVersion(entry, problem.minVersion, type !== 'templateUrl')
+  collector.addError(
+    entry,
+    problem.code ?? 'malformed',
+    `${entryDisplayName(entry)} ${problem.message}.`,
+    problem.remedy,
+  )
 }
 
 function validateList(list: YamlEntry, type: string, collector: FindingCollector): void {
@@ -111,7 +117,7 @@ function validateStructure(entry: YamlEntry, name: string, collector: FindingCol
       collector.addError(value, 'key-unknown', `The key \`${key}\` is not recognized in this section.`, remedy, 'key')
       continue
     }
-    if (keySchema.since !== undefined) collector.requireVersion(value, keySchema.since)
+    if (keySchema.minVersion !== undefined) collector.requireVersion(value, keySchema.minVersion)
     validateValue(value, keySchema.type, collector)
   }
   for (const group of schema.needs ?? []) requireOneOf(entry, group.split(' '), collector)
@@ -119,7 +125,7 @@ function validateStructure(entry: YamlEntry, name: string, collector: FindingCol
   CROSS_FIELD_RULES[name]?.(entry, collector)
 }
 
-type KeySchema = { readonly type: string; readonly since?: string }
+type KeySchema = { readonly type: string; readonly minVersion?: string }
 const KEY_SCHEMA_CACHE = new WeakMap<SectionSchema, ReadonlyMap<string, KeySchema>>()
 
 function getKeySchemas(schema: SectionSchema): ReadonlyMap<string, KeySchema> {
@@ -128,8 +134,8 @@ function getKeySchemas(schema: SectionSchema): ReadonlyMap<string, KeySchema> {
   const keySchemas = new Map(
     Object.entries(schema.keys).flatMap(([type, keys]) =>
       keys.split(' ').map((keySpec): [string, KeySchema] => {
-        const [key = '', since] = keySpec.split('@')
-        return [key, { type, since }]
+        const [key = '', minVersion] = keySpec.split('@')
+        return [key, { type, minVersion }]
       }),
     ),
   )

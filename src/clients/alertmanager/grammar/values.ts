@@ -5,19 +5,19 @@ import { findTemplateError, isTemplated } from '../go/template.ts'
 import { httpUrlError, parseGoUrl } from '../go/url.ts'
 import { isTimeZoneName, validateRange } from './calendar.ts'
 
-/** A problem with a value and its fix. `words` completes a sentence that starts with the name of the key. */
+/** A problem with a value and its fix. `message` completes a sentence that starts with the name of the key. */
 export type ValueProblem = {
-  readonly words: string
+  readonly message: string
   readonly remedy: string
   readonly code?: FindingCode
   /** If this is set, only Alertmanager versions older than this one reject the value. */
-  readonly since?: string
+  readonly minVersion?: string
 }
 
 type ValueValidator = (text: string, entry: YamlEntry) => ValueProblem | undefined
 
-const valueProblem = (words: string, remedy: string, code?: FindingCode): ValueProblem => ({
-  words,
+const valueProblem = (message: string, remedy: string, code?: FindingCode): ValueProblem => ({
+  message,
   remedy,
   code,
 })
@@ -48,7 +48,7 @@ export const VALUE_VALIDATORS: Readonly<Record<string, ValueValidator>> = {
   text: () => undefined,
   any: () => undefined,
   flag: (_, entry) => {
-    if (entry.flag() !== undefined) return undefined
+    if (entry.asBoolean() !== undefined) return undefined
     return valueProblem('is not a boolean', 'Use true or false, without quotes.')
   },
   integer: (text, entry) =>
@@ -86,7 +86,7 @@ export const VALUE_VALIDATORS: Readonly<Record<string, ValueValidator>> = {
       )
     }
     // Alertmanager versions before 0.31 do not expand templates in a URL.
-    return { words: 'is a template', remedy: '', since: '0.31' }
+    return { message: 'is a template', remedy: '', minVersion: '0.31' }
   },
   files: (text) =>
     GLOB.test(text)
@@ -115,7 +115,7 @@ export const VALUE_VALIDATORS: Readonly<Record<string, ValueValidator>> = {
 
 function validateCalendarRange(text: string, kind: Parameters<typeof validateRange>[1]): ValueProblem | undefined {
   const problem = validateRange(text, kind)
-  return problem === undefined ? undefined : valueProblem(problem.words, problem.remedy, 'time-interval-invalid')
+  return problem === undefined ? undefined : valueProblem(problem.message, problem.remedy, 'time-interval-invalid')
 }
 
 /** Validates a label name. Since 0.27, any text is valid unless Alertmanager runs in classic mode. */
@@ -123,8 +123,8 @@ export function validateLabelName(name: string): ValueProblem | undefined {
   if (/^[a-zA-Z_][a-zA-Z0-9_]*$/.test(name)) return undefined
   if (name === '') return valueProblem('contains an empty label name', 'Specify a label name, such as host.')
   return {
-    words: `contains a label name (${name}) with characters other than letters, digits and underscores`,
+    message: `contains a label name (${name}) with characters other than letters, digits and underscores`,
     remedy: '',
-    since: '0.27',
+    minVersion: '0.27',
   }
 }

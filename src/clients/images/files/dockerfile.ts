@@ -1,6 +1,6 @@
 import { createImageUse, expandVariables, findUnsetVariables, type ImageUse } from './image-use.ts'
 
-type Instruction = { readonly name: string; readonly words: readonly string[]; readonly line: number }
+type Instruction = { readonly name: string; readonly args: readonly string[]; readonly line: number }
 
 /** Returns the images used by `FROM`, `COPY --from` and `RUN --mount`, excluding the file's own stages. */
 export function findDockerfileImages(text: string): ImageUse[] {
@@ -14,20 +14,20 @@ export function findDockerfileImages(text: string): ImageUse[] {
     ...new Set(findUnsetVariables(rawText).flatMap((key) => [key, ...(argDependencies.get(key) ?? [])])),
   ]
   let hasSeenFrom = false
-  for (const { name, words, line } of instructions) {
+  for (const { name, args, line } of instructions) {
     // A FROM instruction can use only an ARG that is declared before the first FROM.
     if (name === 'ARG' && !hasSeenFrom) {
-      for (const [key = '', ...value] of words.map((word) => word.split('='))) {
+      for (const [key = '', ...value] of args.map((word) => word.split('='))) {
         argDependencies.set(key, listReferencedArgs(value.join('=')))
         if (value.length > 0) defaults.set(key, expandVariables(value.join('='), defaults))
       }
     }
-    const flags = words.slice(
+    const flags = args.slice(
       0,
-      words.findIndex((word) => !word.startsWith('--')),
+      args.findIndex((word) => !word.startsWith('--')),
     )
     if (name === 'FROM') {
-      const [rawText = '', , stage] = words.slice(flags.length)
+      const [rawText = '', , stage] = args.slice(flags.length)
       const image = expandVariables(rawText, defaults)
       // An empty default such as `ARG VERSION=""` means that the value comes from --build-arg.
       const isIncomplete = /^$|^[/:]|:-|[:@]$/.test(image)
@@ -67,9 +67,9 @@ function parseInstructions(text: string): Instruction[] {
     pending ??= { text: '', line: index + 1 }
     pending.text += line.endsWith(escapeCharacter) ? line.slice(0, -1) : line
     if (line.endsWith(escapeCharacter)) continue
-    const [name = '', ...words] = pending.text.replace(/["']/g, '').trim().split(/\s+/)
-    instructions.push({ name: name.toUpperCase(), words, line: pending.line })
-    heredocDelimiters = words.flatMap((word) => /^\d*<<-?([A-Za-z_][\w.-]*)$/.exec(word)?.[1] ?? [])
+    const [name = '', ...args] = pending.text.replace(/["']/g, '').trim().split(/\s+/)
+    instructions.push({ name: name.toUpperCase(), args, line: pending.line })
+    heredocDelimiters = args.flatMap((word) => /^\d*<<-?([A-Za-z_][\w.-]*)$/.exec(word)?.[1] ?? [])
     pending = undefined
   }
   return instructions

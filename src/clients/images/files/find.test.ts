@@ -8,9 +8,9 @@ import { findImages, MAX_FILE_BYTES } from './find.ts'
 const search = (path: string) => findImages([{ path, name: '.' }], (name) => name === 'ignored')
 
 function found(files: Parameters<typeof folderWith>[0]): string[] {
-  const { found, unread } = search(folderWith(files))
-  expect(unread).toEqual([])
-  return found.map(({ file, line, text, skip }) => `${file}:${line} ${text}${skip ? ' (skipped)' : ''}`)
+  const { found, readErrors } = search(folderWith(files))
+  expect(readErrors).toEqual([])
+  return found.map(({ file, line, text, skipReason }) => `${file}:${line} ${text}${skipReason ? ' (skipped)' : ''}`)
 }
 
 const pod = (image: string) => `apiVersion: v1\nkind: Pod\nspec: { containers: [{ image: ${image} }] }\n`
@@ -162,7 +162,7 @@ test('a file that is broken or too large is named, and the others are read', () 
   }
   expect(search(folderWith(files))).toMatchObject({
     found: [{ text: 'd' }],
-    unread: [
+    readErrors: [
       { place: 'a.yaml', why: 'Line 1 is not valid YAML.' },
       { place: 'b.yaml', why: 'The file is larger than 8 MiB.' },
       { place: 'c.yaml' },

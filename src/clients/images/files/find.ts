@@ -33,10 +33,10 @@ type ParsedFile = ImageSource & YamlImages
 export function findImages(
   sources: readonly ImageSource[],
   isIgnored: (name: string) => boolean,
-): { found: FoundImage[]; unread: LocatedProblem[] } {
+): { found: FoundImage[]; readErrors: LocatedProblem[] } {
   const files = new Map<string, ParsedFile>()
   const mentions = new Map<string, ImageMentions>()
-  const unread: LocatedProblem[] = []
+  const readErrors: LocatedProblem[] = []
   const roots = sources.flatMap(({ path }) => {
     if (!existsSync(path)) return []
     return realpathSync(statSync(path).isDirectory() ? path : dirname(path))
@@ -57,7 +57,7 @@ export function findImages(
         code === 'EFBIG'
           ? `The file is larger than ${MAX_FILE_BYTES / 1024 ** 2} MiB.`
           : `Could not read this path (${code}).`
-      unread.push({ place: name, why })
+      readErrors.push({ place: name, why })
     }
   }
   const search = ({ path, name }: ImageSource, isTemplate: boolean, isExplicitSource = false) =>
@@ -77,7 +77,7 @@ export function findImages(
           KUSTOMIZATION_FILE_PATTERN.test(base) ||
           isDockerfile(base))
       if (!isParsed && stats.size > MAX_FILE_BYTES) {
-        files.set(path, { path, name, uses: [{ text: base, line: 1, skip: 'is too large to search' }] })
+        files.set(path, { path, name, uses: [{ text: base, line: 1, skipReason: 'is too large to search' }] })
         return
       }
       const text = isParsed ? readTextFile(path) : readTextOrEmpty(path)
@@ -87,7 +87,7 @@ export function findImages(
         ? { ok: true as const, uses: findDockerfileImages(text) }
         : scanYamlFile(path, text, readWithinSources)
       if (parsed.ok) files.set(path, { ...parsed, path, name })
-      else unread.push({ place: name, why: parsed.sentence })
+      else readErrors.push({ place: name, why: parsed.sentence })
     })
   for (const { path, name } of sources) search({ path: resolve(path), name }, false, true)
   const projects = [...files].flatMap(([path, { compose }]) =>
@@ -105,7 +105,7 @@ export function findImages(
     if (file !== undefined) files.set(path, { ...file, uses: [...uses, ...file.uses] })
   }
   const found = markUncertain(applyKustomizations(files), files, mentions)
-  return { found: [...found, ...findUnparsedMentions(found, files, mentions)], unread }
+  return { found: [...found, ...findUnparsedMentions(found, files, mentions)], readErrors }
 }
 
 /** Marks an image reference as uncertain if another file may build the image, replace it or set its variables. */
@@ -121,8 +121,11 @@ function markUncertain(
       filesByVariable.set(name, [file, ...(filesByVariable.get(name) ?? []).slice(0, 1)])
     for (const name of providedImages) builderFiles.set(name, file)
   }
-  for (const { name: file, replaced = [] } of files.values()) for (const name of replaced) builderFiles.set(name, file)
-  const builtImages = new Set(found.filter(({ skip }) => skip === 'is built locally').map(({ text }) => text))
+  for (const { name: file, overriddenImages = [] } of files.values())
+    for (const name of overriddenImages) builderFiles.set(name, file)
+  const builtImages = new Set(
+    found.filter(({ skipReason }) => skipReason === 'is built locally').map(({ text }) => text),
+  )
   return found.map((use) => {
     const builderFile = builderFiles.get(splitReference(use.text).name)
     const uncertainties = [

@@ -3,7 +3,7 @@ export type ImageUse = {
   readonly text: string
   readonly line: number
   /** Why the reference is not checked. The text completes a sentence that starts with the reference. */
-  readonly skip?: string
+  readonly skipReason?: string
   /** Why a different image may be pulled instead. The reference is still checked, but is never reported as missing. */
   readonly uncertaintyReason?: string
   /** The variables whose default values were used to build the reference. */
@@ -41,12 +41,13 @@ const PLACEHOLDER_PATTERN =
   /^(?:[A-Z_-]+|auto)(?::|$)|^ko:\/\/|<.*>|__[A-Z_]+__|%\w+%|@\w+@|#\{|:(?:[A-Z]+_)*(?:TAG|VERSION)$|placeholder|(?:replace|change)[-_]?me/
 
 export function createImageUse(text: string, line: number, skip?: string): ImageUse {
-  if (text.includes('ENC[')) return { text: 'The image', line, skip: 'is encrypted by SOPS' }
+  if (text.includes('ENC[')) return { text: 'The image', line, skipReason: 'is encrypted by SOPS' }
   if (!/[${]/.test(text) && (PLACEHOLDER_PATTERN.test(text) || /PLACEHOLDER|REPLACE|CHANGE/.test(text)))
-    return { text, line, skip: skip ?? 'is a placeholder' }
+    return { text, line, skipReason: skip ?? 'is a placeholder' }
   return {
     text,
     line,
-    skip: skip ?? (/\$|\{[{%]/.test(text) ? 'uses a variable that is not defined in any of the files' : undefined),
+    skipReason:
+      skip ?? (/\$|\{[{%]/.test(text) ? 'uses a variable that is not defined in any of the files' : undefined),
   }
 }

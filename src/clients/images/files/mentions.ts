@@ -55,7 +55,7 @@ export function scanForImageMentions(text: string): ImageMentions {
         uses.push({
           text: word,
           line: index + 1,
-          skip: 'looks like an image, but appears in an unsupported file type or field',
+          skipReason: 'looks like an image, but appears in an unsupported file type or field',
         })
       if ((isBuildCommand && (isImage || /^(?:-t|--tag|image)$/.test(previousWord))) || (isSkaffold && followsImageKey))
         providedImages.push(splitReference(word).name)

@@ -55,7 +55,7 @@ export type YamlImages = {
   readonly kustomization?: Kustomization
   readonly compose?: ComposeFile
   /** Names of images that Flux or Argo CD replaces. */
-  readonly replaced?: readonly string[]
+  readonly overriddenImages?: readonly string[]
 }
 
 /**
@@ -66,7 +66,7 @@ export function findYamlImages(file: YamlFile): Result<YamlImages> {
   const parsed = parseYamlDocuments(file.text)
   if (!parsed.ok) {
     if (!/(?<!\$)\{[{%]/.test(file.text)) return parsed
-    return { ok: true, uses: [{ text: file.name, line: 1, skip: 'is a template' }] }
+    return { ok: true, uses: [{ text: file.name, line: 1, skipReason: 'is a template' }] }
   }
   const [first] = parsed.documents
   if (first !== undefined && KUSTOMIZATION_FILE_PATTERN.test(file.name))
@@ -80,11 +80,11 @@ export function findYamlImages(file: YamlFile): Result<YamlImages> {
     return findWorkflowImages(root)
   })
   const isCompose = first !== undefined && !first.at('kind').text && !/values/i.test(file.name)
-  const replaced = parsed.documents
+  const overriddenImages = parsed.documents
     .flatMap((root) => [root.at('spec'), root.at('spec').at('source').at('kustomize')])
     .flatMap((node) => node.at('images').values())
     .map((node) => splitReference(node.at('name').text || node.text.replace(/=.*/, '')).name)
-  return { ok: true, uses, replaced, compose: isCompose ? parseCompose(first) : undefined }
+  return { ok: true, uses, overriddenImages, compose: isCompose ? parseCompose(first) : undefined }
 }
 
 function parseCompose(root: YamlValue): ComposeFile {
@@ -216,29 +216,33 @@ function parseKustomization(root: YamlValue, text: string): Kustomization {
 }
 
 function parseYamlDocuments(text: string): Result<{ documents: YamlValue[] }> {
-  const lines = new LineCounter()
+  const lineCounter = new LineCounter()
   // The `failsafe` schema keeps the tag 1.10 from becoming 1.1. The check for duplicate keys is disabled because it
   // takes quadratic time.
   const documents = parseAllDocuments(text, {
     schema: 'failsafe',
     uniqueKeys: false,
     prettyErrors: false,
-    lineCounter: lines,
+    lineCounter,
   })
   const [error] = documents.flatMap(({ errors }) => errors)
   // The library's error message is not used, because it may quote secrets from the file.
-  if (error !== undefined) return { ok: false, sentence: `Line ${lines.linePos(error.pos[0]).line} is not valid YAML.` }
-  const [anchors, targets] = [new Map<string, unknown>(), new Map<unknown, unknown>()]
+  if (error !== undefined)
+    return { ok: false, sentence: `Line ${lineCounter.linePos(error.pos[0]).line} is not valid YAML.` }
+  const [anchors, aliasTargets] = [new Map<string, unknown>(), new Map<unknown, unknown>()]
   for (const document of documents) {
     visit(document, {
-      Alias: (_, alias) => void targets.set(alias, anchors.get(alias.source)),
+      Alias: (_, alias) => void aliasTargets.set(alias, anchors.get(alias.source)),
       Value: (_, node) => void (node.anchor && anchors.set(node.anchor, node)),
     })
   }
-  return { ok: true, documents: documents.map(({ contents }) => new YamlValue(contents, { lines, targets })) }
+  return {
+    ok: true,
+    documents: documents.map(({ contents }) => new YamlValue(contents, { lineCounter, aliasTargets })),
+  }
 }
 
-type YamlParseContext = { readonly lines: LineCounter; readonly targets: ReadonlyMap<unknown, unknown> }
+type YamlParseContext = { readonly lineCounter: LineCounter; readonly aliasTargets: ReadonlyMap<unknown, unknown> }
 
 /** A YAML value of any type, with its line number. A missing value behaves like an empty one. */
 class YamlValue {
@@ -248,7 +252,7 @@ class YamlValue {
 
   constructor(node: unknown, context: YamlParseContext) {
     this.isAlias = isAlias(node)
-    this.#node = this.isAlias ? context.targets.get(node) : node
+    this.#node = this.isAlias ? context.aliasTargets.get(node) : node
     this.#parseContext = context
   }
 
@@ -266,7 +270,7 @@ class YamlValue {
   }
 
   get line(): number {
-    return this.#parseContext.lines.linePos((isNode(this.#node) && this.#node.range?.[0]) || 0).line
+    return this.#parseContext.lineCounter.linePos((isNode(this.#node) && this.#node.range?.[0]) || 0).line
   }
 
   /** Returns the entries of a map, or the items of a list with empty keys. */

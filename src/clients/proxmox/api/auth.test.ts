@@ -51,7 +51,7 @@ describe('the token', () => {
     const { code, sentence, server } = await failing(() => ({ data: [] }), { auth })
     expect(code).toBe('secret-missing')
     expect(sentence).toContain('NO_SUCH_VARIABLE_HERE')
-    expect(server.asked).toEqual([])
+    expect(server.receivedRequests).toEqual([])
   })
 
   test('a call fails if the token secret is not valid in a header', async () => {
@@ -123,10 +123,10 @@ describe('the ticket', () => {
     const server = await serving(script)
     const endpoint = endpointAt(server.url, { auth: TICKET, clock })
     await endpoint.call(STATUS, FOR)
-    await clock.pass(3_599_999)
+    await clock.advance(3_599_999)
     await endpoint.call(STATUS, FOR)
     expect(script.logins).toBe(1)
-    await clock.pass(1)
+    await clock.advance(1)
     await endpoint.call(STATUS, FOR)
     expect(script.logins).toBe(2)
   })

@@ -19,7 +19,7 @@ type LoginContext = {
 export interface Authenticator {
   headers(method: 'GET' | 'POST' | 'PUT' | 'DELETE', login: LoginContext): Promise<HeadersOutcome>
   /** Handles a 401 response to these headers, and reports whether a retry may succeed. */
-  refused(headers: Headers): boolean
+  handleUnauthorized(headers: Headers): boolean
   /** Redacts secrets from a server's text, because a server may echo what it received. */
   redact(text: string): string
 }
@@ -67,7 +67,7 @@ export class TokenAuthenticator implements Authenticator {
     return { ok: true, headers: { authorization: `PVEAPIToken=${id}=${value}` } }
   }
 
-  refused(_headers: Headers): boolean {
+  handleUnauthorized(_headers: Headers): boolean {
     return false
   }
 
@@ -104,7 +104,7 @@ export class TicketSession implements Authenticator {
     return { ok: true, headers }
   }
 
-  refused(headers: Headers): boolean {
+  handleUnauthorized(headers: Headers): boolean {
     // Another call may have fetched a new ticket in the meantime.
     if (this.#ticket?.cookie === headers.cookie) this.#ticket = undefined
     return true

@@ -85,7 +85,7 @@ export class Connection {
     const reuseConnection = exchange.method === 'GET'
     const first = await this.#sendOnce(exchange, reuseConnection)
     // If the server had already closed the reused connection, the request is retried once on a new one.
-    const result = !first.ok && first.stale ? await this.#sendOnce(exchange, false) : first
+    const result = !first.ok && first.isStaleConnection ? await this.#sendOnce(exchange, false) : first
     if (result.ok) return toRawResponse(result)
     const exchangeFailure = toExchangeFailure(result, exchange.limit, this.#tls)
     // The trusted certificate is reloaded for the next request, because the CA file may have been replaced.
@@ -141,8 +141,8 @@ function createAgent(): Agent {
 }
 
 function toExchangeFailure(error: ExchangeError, limit: BodyLimit, tls: TlsSettings | undefined): ExchangeFailure {
-  const { cause, detail, sent, wireBytes } = error
-  if (cause === 'aborted') return failure('aborted', 'did not respond before the request was cancelled', sent)
+  const { cause, detail, wasSent, wireBytes } = error
+  if (cause === 'aborted') return failure('aborted', 'did not respond before the request was cancelled', wasSent)
   if (cause === 'invalid')
     return failure('rejected', `was not contacted because the request is not valid HTTP (${detail})`, false)
   if (cause === 'truncated')
@@ -168,7 +168,7 @@ function toExchangeFailure(error: ExchangeError, limit: BodyLimit, tls: TlsSetti
   }
   if (detail.startsWith('HPE_'))
     return failure('malformed-answer', `returned an invalid HTTP response (${detail})`, true)
-  return failure('unreachable', `cannot be reached (${detail})`, sent)
+  return failure('unreachable', `cannot be reached (${detail})`, wasSent)
 }
 
 function failure(code: ApiFailure, sentence: string, mayHaveArrived: boolean): ExchangeFailure {

@@ -57,7 +57,9 @@ describe('a call', () => {
     }))
     const outcome = await endpointAt(server.url).call(STATUS, FOR)
     expect(outcome).toMatchObject({ ok: true, value: { data: [1], clockS: 1_795_200_448.5 } })
-    expect(server.asked[0]?.headers).toMatchObject({ authorization: `PVEAPIToken=watchdog@pve!eyes=${SECRET}` })
+    expect(server.receivedRequests[0]?.headers).toMatchObject({
+      authorization: `PVEAPIToken=watchdog@pve!eyes=${SECRET}`,
+    })
     expect(server.violations).toEqual([])
   })
 
@@ -65,7 +67,7 @@ describe('a call', () => {
     const server = await serving(() => ({ data: [] }))
     const auth: ProxmoxAuth = { ...TOKEN, secret: new InMemorySecret(`watchdog@pve!eyes=${SECRET}`) }
     await endpointAt(server.url, { auth }).call(STATUS, FOR)
-    expect(server.asked[0]?.headers.authorization).toBe(`PVEAPIToken=watchdog@pve!eyes=${SECRET}`)
+    expect(server.receivedRequests[0]?.headers.authorization).toBe(`PVEAPIToken=watchdog@pve!eyes=${SECRET}`)
   })
 
   test('a call reuses the connection of the previous call', async () => {
@@ -106,8 +108,8 @@ describe('a call', () => {
     const upid = 'UPID:pve1:000000B5:0004ADF7:6B009470:vzdump:10/1:watchdog@pve!admin:'
     const path = '/nodes/{node}/tasks/{upid}/status'
     await endpoint.call({ method: 'GET', path, params: { node: 'pve1', upid } }, FOR)
-    expect(server.asked[0]?.params).toEqual({ startcursor })
-    expect(decodeURIComponent(server.asked[1]?.path ?? '')).toBe(`/nodes/pve1/tasks/${upid}/status`)
+    expect(server.receivedRequests[0]?.params).toEqual({ startcursor })
+    expect(decodeURIComponent(server.receivedRequests[1]?.path ?? '')).toBe(`/nodes/pve1/tasks/${upid}/status`)
     expect(server.violations).toEqual([])
   })
 
@@ -153,14 +155,14 @@ describe('certificate verification', () => {
     const { code, sentence, server } = await failing(() => ({ data: [] }), { tls: { fingerprint: wrong } })
     expect(code).toBe('fingerprint-mismatch')
     expect(sentence).toContain(fingerprint)
-    expect(server.asked).toEqual([])
+    expect(server.receivedRequests).toEqual([])
   })
 
   test('a self-signed certificate is rejected unless it is pinned', async () => {
     const { code, sentence, server } = await failing(() => ({ data: [] }), { tls: 'usual' })
     expect(code).toBe('tls')
     expect(sentence).toMatch(/pin its CA or fingerprint/)
-    expect(server.asked).toEqual([])
+    expect(server.receivedRequests).toEqual([])
   })
 
   test('a call fails if the CA file does not exist', async () => {
@@ -282,11 +284,11 @@ describe('failed calls', () => {
 
   test('a late response is reported as a timeout', async () => {
     const clock = new ManualClock()
-    const server = await serving(() => ({ data: [], after: new Promise(() => {}) }))
+    const server = await serving(() => ({ data: [], delayUntil: new Promise(() => {}) }))
     const pending = endpointAt(server.url, { clock }).call(STATUS, FOR)
-    while (server.asked.length === 0) await clock.settle()
-    await clock.pass(9_999)
-    await clock.pass(1)
+    while (server.receivedRequests.length === 0) await clock.settle()
+    await clock.advance(9_999)
+    await clock.advance(1)
     expect(await pending).toMatchObject({
       ok: false,
       code: 'timeout',
@@ -297,21 +299,21 @@ describe('failed calls', () => {
 
   test('the timeout of a call includes the time that it waits for a slot', async () => {
     const clock = new ManualClock()
-    const server = await serving(() => ({ data: [], after: new Promise(() => {}) }))
+    const server = await serving(() => ({ data: [], delayUntil: new Promise(() => {}) }))
     const endpoint = endpointAt(server.url, { clock })
     const pending = Array.from({ length: 6 }, () => endpoint.call(STATUS, FOR))
-    while (server.asked.length < 4) await clock.settle()
-    await clock.pass(10_000)
+    while (server.receivedRequests.length < 4) await clock.settle()
+    await clock.advance(10_000)
     const outcomes = await Promise.all(pending)
     expect(outcomes.map((outcome) => !outcome.ok && outcome.code)).toEqual(Array(6).fill('timeout'))
   })
 
   test('a call is aborted when the caller cancels it or the endpoint is closed', async () => {
-    const server = await serving(() => ({ data: [], after: new Promise(() => {}) }))
+    const server = await serving(() => ({ data: [], delayUntil: new Promise(() => {}) }))
     const endpoint = endpointAt(server.url)
     const gone = new AbortController()
     const pending = [endpoint.call(STATUS, { ...FOR, signal: gone.signal }), endpoint.call(STATUS, FOR)]
-    while (server.asked.length < 2) await new ManualClock().settle()
+    while (server.receivedRequests.length < 2) await new ManualClock().settle()
     gone.abort()
     expect(await pending[0]).toMatchObject({ ok: false, code: 'aborted' })
     endpoint.close()

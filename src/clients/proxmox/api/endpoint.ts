@@ -114,9 +114,9 @@ export class Endpoint {
       options.signal,
     ])
     try {
-      if (!(await this.#callSemaphore.take(deadline.signal))) return this.#ended(request, deadline, false)
+      if (!(await this.#callSemaphore.acquire(deadline.signal))) return this.#ended(request, deadline, false)
       try {
-        if (!(await clusterSemaphore.take(deadline.signal))) return this.#ended(request, deadline, false)
+        if (!(await clusterSemaphore.acquire(deadline.signal))) return this.#ended(request, deadline, false)
         try {
           return await this.#sendAuthenticated(request, options, onOverflow, deadline)
         } finally {
@@ -152,15 +152,20 @@ export class Endpoint {
         response.ok && response.status !== 200
           ? classifyErrorResponse(response, request.method, this.#redact)
           : undefined
-      const code = response.ok ? apiError?.code : deadline.passed ? 'timeout' : response.code
-      this.#stats.count(options.section, at.monoMs - sentAt.monoMs, response.ok ? response.wireBytes : 0, code)
+      const code = response.ok ? apiError?.code : deadline.hasExpired ? 'timeout' : response.code
+      this.#stats.recordCall(options.section, at.monoMs - sentAt.monoMs, response.ok ? response.wireBytes : 0, code)
       if (!response.ok) {
         if (deadline.signal.aborted) return this.#ended(request, deadline, response.mayHaveArrived)
         return this.#callFailure(request, response.code, response.sentence, response.mayHaveArrived)
       }
       if (apiError === undefined) return { ok: true, value: withTimestamps(response, sentAt, at) }
       // The client logs in again once, because the ticket may have expired or the cluster may have changed its key.
-      if (apiError.code === 'unauthorized' && attempt === 1 && this.#authenticator.refused(authResult.headers)) continue
+      if (
+        apiError.code === 'unauthorized' &&
+        attempt === 1 &&
+        this.#authenticator.handleUnauthorized(authResult.headers)
+      )
+        continue
       return this.#callFailure(
         request,
         apiError.code,
@@ -178,7 +183,12 @@ export class Endpoint {
     const response = await this.#exchange(request, {}, { maxBytes: 65_536, onOverflow: 'fail' }, deadline)
     const apiError =
       response.ok && response.status !== 200 ? classifyErrorResponse(response, 'POST', this.#redact) : undefined
-    this.#stats.count('login', 0, response.ok ? response.wireBytes : 0, response.ok ? apiError?.code : response.code)
+    this.#stats.recordCall(
+      'login',
+      0,
+      response.ok ? response.wireBytes : 0,
+      response.ok ? apiError?.code : response.code,
+    )
     if (!response.ok) return response
     if (apiError !== undefined) return { ok: false, ...apiError }
     try {
@@ -210,7 +220,7 @@ export class Endpoint {
   }
 
   #ended(request: ApiRequest, deadline: Deadline, mayHaveArrived: boolean): CallFailure {
-    if (!deadline.passed)
+    if (!deadline.hasExpired)
       return this.#callFailure(request, 'aborted', 'did not respond before the request was cancelled', mayHaveArrived)
     const sentence = `did not send a complete response within ${formatDurationText(deadline.ms)}`
     return this.#callFailure(request, 'timeout', sentence, mayHaveArrived)
@@ -292,7 +302,7 @@ class Deadline {
   }
 
   /** Reports whether the signal aborted because of the timeout. */
-  get passed(): boolean {
+  get hasExpired(): boolean {
     return this.#timedOut
   }
 
@@ -320,7 +330,7 @@ class CallStats {
     this.#endpoint = endpoint
   }
 
-  count(section: string, durationMs: number, bytes: number, error: ApiFailure | undefined): void {
+  recordCall(section: string, durationMs: number, bytes: number, error: ApiFailure | undefined): void {
     let counters = this.#bySection.get(section)
     if (counters === undefined) {
       counters = { calls: 0, bytes: 0, errors: {}, lastDurationMs: 0 }

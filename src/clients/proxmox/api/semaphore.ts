@@ -9,7 +9,7 @@ export class Semaphore {
   }
 
   /** Waits for a free slot. Returns false if `signal` aborts first. */
-  async take(signal: AbortSignal): Promise<boolean> {
+  async acquire(signal: AbortSignal): Promise<boolean> {
     if (signal.aborted) return false
     if (this.#slotsInUse < this.#max) {
       this.#slotsInUse += 1

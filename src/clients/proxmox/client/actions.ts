@@ -144,7 +144,9 @@ export async function sendWriteRequest(
   request: ApiRequest,
   signal?: AbortSignal,
 ): Promise<ApiOutcome<unknown>> {
-  const outcome = await cluster.ask('write', node, (endpoint) => endpoint.call(request, { section: 'action', signal }))
+  const outcome = await cluster.request('write', node, (endpoint) =>
+    endpoint.call(request, { section: 'action', signal }),
+  )
   return outcome.ok ? { ok: true, value: outcome.value.data } : outcome
 }
 
@@ -178,7 +180,7 @@ export async function waitForTask(
   const startedAt = cluster.clock.now()
   let lastErrorSuffix = ''
   for (let pauseMs = TASK_POLL_MS; ; pauseMs = Math.min(MAX_TASK_POLL_MS, pauseMs * 1.5)) {
-    const outcome = await cluster.ask('read', node, (endpoint) =>
+    const outcome = await cluster.request('read', node, (endpoint) =>
       endpoint.call({ method: 'GET', path: TASK_PATH, params: { node, upid } }, { section: 'task-status', signal }),
     )
     if (signal?.aborted === true) return failure('aborted', `Stopped waiting for task ${upid}.`)

@@ -58,7 +58,7 @@ async function whilePassing<T>(clock: ManualClock, pending: Promise<T>, stepMs =
     done = true
   })
   while (!done) {
-    await clock.pass(stepMs)
+    await clock.advance(stepMs)
     for (let turn = 0; turn < 10; turn += 1) await clock.settle()
   }
   return pending
@@ -157,7 +157,7 @@ describe('history', () => {
     expect(await watch.history({ ...hour, target: 'node/pve1' })).toEqual(point)
     expect(await watch.history({ ...hour, target: 'qemu/101' })).toEqual(point)
     expect(await watch.history({ ...hour, target: 'storage/pve2/local' })).toEqual(point)
-    const rrd = (server: PveServer) => server.asked.filter(({ path }) => /rrddata/.test(path))
+    const rrd = (server: PveServer) => server.receivedRequests.filter(({ path }) => /rrddata/.test(path))
     expect(rrd(first).map(({ path, params }) => [path, params])).toEqual([['/nodes/pve1/rrddata', hour]])
     expect(rrd(second).map(({ path }) => path)).toEqual([
       '/nodes/pve2/qemu/101/rrddata',
@@ -205,7 +205,7 @@ describe('starting a guest', () => {
   ])('starting a guest finishes when its task ends with %s', async (exitStatus, ok) => {
     const { watch, clock, first } = await cluster(start([running, running, stopped(exitStatus)]))
     expect(await whilePassing(clock, begin(watch))).toEqual({ ok: true, value: { upid: UPID, exitStatus, ok } })
-    const posts = first.asked.filter(({ method }) => method === 'POST')
+    const posts = first.receivedRequests.filter(({ method }) => method === 'POST')
     expect(posts.map(({ path, params }) => [path, params])).toEqual([['/nodes/pve1/qemu/100/status/start', {}]])
   })
 
@@ -219,8 +219,8 @@ describe('starting a guest', () => {
     const { watch, clock, first } = await cluster(start([running]))
     const pending = begin(watch)
     // The start request completes in real time, so the fake clock must not advance until then.
-    while (!first.asked.some(({ path }) => path.includes('qmstart'))) {
-      await clock.pass(50)
+    while (!first.receivedRequests.some(({ path }) => path.includes('qmstart'))) {
+      await clock.advance(50)
       await setTimeout(10)
     }
     const outcome = await whilePassing(clock, pending, 20_000)
@@ -230,7 +230,9 @@ describe('starting a guest', () => {
   test('a start request that may have arrived is not retried on another endpoint', async () => {
     const { watch, first, second } = await cluster(start([running], { disconnect: true }))
     expect(await begin(watch)).toMatchObject({ ok: false, code: 'unreachable' })
-    const posts = [first, second].flatMap(({ asked }) => asked.filter(({ method }) => method === 'POST'))
+    const posts = [first, second].flatMap(({ receivedRequests }) =>
+      receivedRequests.filter(({ method }) => method === 'POST'),
+    )
     expect(posts).toHaveLength(1)
   })
 
@@ -244,11 +246,11 @@ describe('starting a guest', () => {
 
   test('starting a guest with an invalid ID fails without a request', async () => {
     const { watch, first } = await cluster()
-    expect(await watch.act({ do: 'start-guest', guest: '100/../101', node: 'pve1' })).toMatchObject({
+    expect(await watch.runAction({ do: 'start-guest', guest: '100/../101', node: 'pve1' })).toMatchObject({
       ok: false,
       code: 'not-found',
     })
-    expect(first.asked.filter(({ method }) => method === 'POST')).toEqual([])
+    expect(first.receivedRequests.filter(({ method }) => method === 'POST')).toEqual([])
   })
 
   test('starting a guest fails if the response is not a task ID', async () => {
@@ -259,8 +261,8 @@ describe('starting a guest', () => {
   test('waiting for a start task ends when the caller cancels it', async () => {
     const { watch, clock } = await cluster(start([running]))
     const gone = new AbortController()
-    const pending = watch.act({ do: 'start-guest', guest: 'qemu/100', node: 'pve1' }, gone.signal)
-    await clock.pass(1_500)
+    const pending = watch.runAction({ do: 'start-guest', guest: 'qemu/100', node: 'pve1' }, gone.signal)
+    await clock.advance(1_500)
     gone.abort()
     expect(await whilePassing(clock, pending)).toMatchObject({ ok: false, code: 'aborted' })
   })
@@ -268,9 +270,11 @@ describe('starting a guest', () => {
 
 test('HA is disarmed and armed with requests that match the API schema', async () => {
   const { watch, first, second } = await cluster((_, { method }) => (method === 'POST' ? { data: null } : undefined))
-  expect(await watch.act({ do: 'quiet-ha', method: 'disarm' })).toEqual({ ok: true, value: undefined })
-  expect(await watch.act({ do: 'arm-ha', method: 'disarm' })).toEqual({ ok: true, value: undefined })
-  const posts = [first, second].flatMap(({ asked }) => asked.filter(({ method }) => method === 'POST'))
+  expect(await watch.runAction({ do: 'quiet-ha', method: 'disarm' })).toEqual({ ok: true, value: undefined })
+  expect(await watch.runAction({ do: 'arm-ha', method: 'disarm' })).toEqual({ ok: true, value: undefined })
+  const posts = [first, second].flatMap(({ receivedRequests }) =>
+    receivedRequests.filter(({ method }) => method === 'POST'),
+  )
   expect(posts.map(({ path, params }) => [path, params])).toEqual([
     ['/cluster/ha/status/disarm-ha', { 'resource-mode': 'ignore' }],
     ['/cluster/ha/status/arm-ha', {}],
@@ -285,8 +289,8 @@ test('a forced stop of a guest uses the parameters that the Proxmox version supp
     return path.includes('/tasks/') ? { data: { status: 'stopped', exitstatus: 'OK', upid } } : undefined
   })
   const action = { do: 'stop-guest', node: 'pve1', guest: 'qemu/100', timeoutMs: 60_000, force: true } as const
-  expect(await whilePassing(clock, watch.act(action))).toMatchObject({ ok: true, value: { ok: true } })
-  const posts = first.asked.filter(({ method }) => method === 'POST')
+  expect(await whilePassing(clock, watch.runAction(action))).toMatchObject({ ok: true, value: { ok: true } })
+  const posts = first.receivedRequests.filter(({ method }) => method === 'POST')
   expect(posts.map(({ path, params }) => [path, params])).toEqual([
     ['/nodes/pve1/qemu/100/status/stop', { 'overrule-shutdown': '1' }],
     ['/nodes/pve1/qemu/100/status/stop', {}],
@@ -311,7 +315,7 @@ describe('an action', () => {
       writes.push(`${node}: ${method} ${decodeURIComponent(path)} ${new URLSearchParams(params)}`.trim())
       return answer
     })
-    return { ok: (await watch.act(action)).ok, writes }
+    return { ok: (await watch.runAction(action)).ok, writes }
   }
 
   test.each<[ClusterAction, string[]]>([

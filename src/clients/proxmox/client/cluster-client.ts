@@ -9,7 +9,7 @@ export type ClusterClient = {
   /**
    * Sends a call to the endpoint of `node` if there is one, and falls back to the others, preferring those with quorum.
    */
-  readonly ask: <T>(
+  readonly request: <T>(
     kind: 'read' | 'write',
     node: string | undefined,
     call: (endpoint: Endpoint) => Promise<CallOutcome<T>>,

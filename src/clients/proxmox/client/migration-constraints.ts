@@ -21,7 +21,7 @@ export async function fetchMigrationConstraints(
 ): Promise<ApiOutcome<MigrationConstraints>> {
   const [type = '', vmid] = guest.split('/')
   const get: ApiGetter = (path, params) =>
-    cluster.ask('read', node, (endpoint) =>
+    cluster.request('read', node, (endpoint) =>
       endpoint.call({ method: 'GET', path, params }, { section: 'action', signal }),
     )
   const params = { node, vmid: Number(vmid) }

@@ -61,10 +61,10 @@ function cluster(script: ResponseScript) {
   const endpoint = fakeEndpoint('pve1', clock, script)
   const ask: ClusterClient = {
     clock,
-    ask: (_kind, _node, call) => call(endpoint),
+    request: (_kind, _node, call) => call(endpoint),
     views: () => ({ cluster: 'home', views: {}, unreached: {} }),
   }
-  return { ask, asked: endpoint.asked }
+  return { ask, asked: endpoint.receivedRequests }
 }
 
 async function statusOf(exitstatus: string, log: readonly string[] | undefined) {

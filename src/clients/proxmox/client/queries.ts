@@ -41,7 +41,7 @@ export async function fetchJournal(
   }
   const maxBytes = Math.min(query.maxBytes ?? DEFAULT_JOURNAL_BYTES, MAX_JOURNAL_BYTES)
   const options = { section: 'journal', maxBytes, timeoutFactor: JOURNAL_TIMEOUT_FACTOR, signal }
-  const outcome = await cluster.ask('read', node, (endpoint) =>
+  const outcome = await cluster.request('read', node, (endpoint) =>
     endpoint.callText({ method: 'GET', path: JOURNAL_PATH, params }, options, 'keep-end'),
   )
   if (!outcome.ok) return outcome
@@ -77,7 +77,7 @@ export async function fetchHistory(
     return failure('not-found', `${query.target} was not found on any node. Specify the target as ${forms}.`)
   }
   const params = { ...location.params, timeframe: query.timeframe, cf: query.cf }
-  const outcome = await cluster.ask('read', location.node, (endpoint) =>
+  const outcome = await cluster.request('read', location.node, (endpoint) =>
     endpoint.call({ method: 'GET', path: location.path, params }, { section: 'history', signal }),
   )
   if (!outcome.ok) return outcome
@@ -142,7 +142,7 @@ export async function fetchGuestConfigAndTasks(
   const [type, vmid] = guest.split('/')
   const options = { section: 'action', signal }
   const get = (path: string, params: NonNullable<ApiRequest['params']>) =>
-    cluster.ask('read', node, (endpoint) => endpoint.call({ method: 'GET', path, params }, options))
+    cluster.request('read', node, (endpoint) => endpoint.call({ method: 'GET', path, params }, options))
   const settings = await get(`/nodes/{node}/${type}/{vmid}/config`, { node, vmid: Number(vmid) })
   if (!settings.ok) return settings
   const config = readGuestConfig(settings.value.data)
@@ -158,7 +158,7 @@ export async function fetchPermissions(
   signal?: AbortSignal,
 ): Promise<ApiOutcome<Readonly<Record<string, readonly string[]>>>> {
   const options = { section: 'permissions', signal }
-  const outcome = await cluster.ask('read', undefined, (endpoint) =>
+  const outcome = await cluster.request('read', undefined, (endpoint) =>
     endpoint.call({ method: 'GET', path: '/access/permissions' }, options),
   )
   if (!outcome.ok) return outcome
@@ -179,7 +179,7 @@ export async function fetchWakeAddress(
   signal?: AbortSignal,
 ): Promise<ApiOutcome<string | undefined>> {
   const options = { section: 'config', signal }
-  const outcome = await cluster.ask('read', node, (endpoint) =>
+  const outcome = await cluster.request('read', node, (endpoint) =>
     endpoint.call({ method: 'GET', path: '/nodes/{node}/config', params: { node } }, options),
   )
   if (!outcome.ok) return outcome
@@ -199,7 +199,7 @@ export async function fetchStorages(
   node: string,
   signal?: AbortSignal,
 ): Promise<ApiOutcome<readonly StorageStatus[]>> {
-  const outcome = await cluster.ask('read', node, (endpoint) =>
+  const outcome = await cluster.request('read', node, (endpoint) =>
     endpoint.call({ method: 'GET', path: '/nodes/{node}/storage', params: { node } }, { section: 'storage', signal }),
   )
   if (!outcome.ok) return outcome
@@ -225,7 +225,7 @@ export async function explainTask(
   let previous: readonly string[] = []
   for (let page = 0; page < MAX_LOG_PAGES; page += 1) {
     const params = { node, upid, start: page * LOG_PAGE_LINES, limit: LOG_PAGE_LINES }
-    const outcome = await cluster.ask('read', node, (endpoint) =>
+    const outcome = await cluster.request('read', node, (endpoint) =>
       endpoint.call({ method: 'GET', path: '/nodes/{node}/tasks/{upid}/log', params }, { section: 'action', signal }),
     )
     const lines = outcome.ok ? parseTaskLogLines(outcome.value.data) : undefined

@@ -23,7 +23,7 @@ export function createRestorePointApi(
 ): WritableRestorePoints {
   const basePath = `/nodes/{node}/${type}/{vmid}/snapshot`
   const list = async (path: string, params: ApiRequest['params']): Promise<ApiOutcome<readonly Row[]>> => {
-    const outcome = await cluster.ask('read', node, (endpoint) =>
+    const outcome = await cluster.request('read', node, (endpoint) =>
       endpoint.call(
         { method: 'GET', path, params: { node, ...params } },
         { section: 'action', timeoutFactor: LIST_TIMEOUT_FACTOR, signal },
@@ -47,7 +47,7 @@ export function createRestorePointApi(
       : startResult
   }
   return {
-    take: (snapname, description) => runTask('POST', basePath, { snapname, description }),
+    createSnapshot: (snapname, description) => runTask('POST', basePath, { snapname, description }),
     remove: (snapname) => runTask('DELETE', `${basePath}/{snapname}`, { snapname }),
     rollBack: (snapname) => runTask('POST', `${basePath}/{snapname}/rollback`, { snapname, start: true }),
     async snapshots() {

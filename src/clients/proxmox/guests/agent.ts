@@ -36,7 +36,7 @@ export class GuestAgent {
     const options = { section: 'agent', signal: this.#signal, maxBytes: MAX_RESPONSE_BYTES }
     // The call is sent as a write so that it is not retried, because an unresponsive agent blocks a pvedaemon worker
     // for 3 s each time.
-    const outcome = await this.#cluster.ask('write', node, (endpoint) => endpoint.call(request, options))
+    const outcome = await this.#cluster.request('write', node, (endpoint) => endpoint.call(request, options))
     if (outcome.ok) return { ok: true, value: asRow(outcome.value.data) ?? {} }
     // Proxmox returns status 500 for all of these errors, so only the text distinguishes them.
     const { sentence } = outcome

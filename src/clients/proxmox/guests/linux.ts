@@ -28,10 +28,10 @@ export async function readGuestBootInfo(agent: GuestAgent, previousBoot?: GuestB
   if (!timer.ok) return timer
   if (timer.value === undefined) return { ok: true, value: { id } }
   const state = await agent.read(`${WATCHDOG_SYSFS_DIR}/${timer.value.name}/state`)
-  return state.ok ? { ok: true, value: { id, timer: { ...timer.value, active: state.value === 'active' } } } : state
+  return state.ok ? { ok: true, value: { id, timer: { ...timer.value, isActive: state.value === 'active' } } } : state
 }
 
-type WatchdogDeviceInfo = Omit<NonNullable<GuestBoot['timer']>, 'active'>
+type WatchdogDeviceInfo = Omit<NonNullable<GuestBoot['timer']>, 'isActive'>
 
 async function findWatchdogDevice(agent: GuestAgent): Promise<VmOutcome<WatchdogDeviceInfo | undefined>> {
   for (const name of WATCHDOG_DEVICE_NAMES) {

@@ -16,7 +16,9 @@ const TASK_TIMEOUT_MS = 60_000
 export function createVmApi(cluster: ClusterClient, signal: AbortSignal): WritableVmApi {
   // Calls are sent as writes so that they are not retried, because every endpoint would forward them to the same node.
   const send = async (node: string, request: ApiRequest): Promise<VmOutcome> => {
-    const outcome = await cluster.ask('write', node, (endpoint) => endpoint.call(request, { section: 'vms', signal }))
+    const outcome = await cluster.request('write', node, (endpoint) =>
+      endpoint.call(request, { section: 'vms', signal }),
+    )
     return outcome.ok ? { ok: true, value: outcome.value.data } : outcome
   }
   const call = (method: ApiRequest['method'], { node, vmid }: Vm, path: string, extraParams?: ApiRequest['params']) =>
@@ -45,10 +47,10 @@ export function createVmApi(cluster: ClusterClient, signal: AbortSignal): Writab
     resume: (vm) => runTask(vm, 'status/resume'),
     ping: (vm) => agent(vm).call('POST', 'ping'),
     getOsId: (vm) => parseOutcome(agent(vm).call('GET', 'get-osinfo'), ({ result }) => asText(asRow(result)?.id)),
-    boot: (vm, previousBoot) => readGuestBootInfo(agent(vm), previousBoot),
+    readBootInfo: (vm, previousBoot) => readGuestBootInfo(agent(vm), previousBoot),
     inspect: (vm) => parseOutcome(agent(vm).run(INSPECT_SCRIPT), parseGuestInspection),
     setUpWatchdogFeeder: (vm) => agent(vm).run(`set -e\n${WATCHDOG_FEED_SCRIPT}`),
-    hang: (vm, fallbackS) => agent(vm).run(buildKernelPanicScript(fallbackS)),
+    triggerKernelPanic: (vm, fallbackS) => agent(vm).run(buildKernelPanicScript(fallbackS)),
   }
 }
 

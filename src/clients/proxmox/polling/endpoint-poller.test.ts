@@ -9,62 +9,64 @@ import { findSchemaViolations } from '../testing/schema.ts'
 import { EndpointPoller } from './endpoint-poller.ts'
 
 const POLL_MS = 15_000
-const HANGS: ScriptedResponse = { after: new Promise(() => {}) }
+const HANGS: ScriptedResponse = { delayUntil: new Promise(() => {}) }
 
 function polling(script: ResponseScript, options: { readonly once?: boolean; readonly node?: string } = {}) {
   const clock = new ManualClock()
   const endpoint = fakeEndpoint('https://10.99.0.1:8006', clock, script)
-  const wanted = { all: true, once: options.once ?? true }
+  const wanted = { includesNodeData: true, pollsClusterData: options.once ?? true }
   let changes = 0
   const poller = new EndpointPoller(endpoint, {
     clock,
     random: () => 0.5,
     pollMs: POLL_MS,
-    wanted: () => wanted,
-    changed: () => {
+    getPollScope: () => wanted,
+    onChange: () => {
       changes += 1
     },
     ...(options.node === undefined ? {} : { configuredNode: options.node }),
   })
   poller.start()
-  const calls = (path: string) => endpoint.asked.filter((each) => each.path === path).length
+  const calls = (path: string) => endpoint.receivedRequests.filter((each) => each.path === path).length
   return { clock, endpoint, poller, calls, wanted, changes: () => changes }
 }
 
 const ageMs = (poller: EndpointPoller, clock: ManualClock, section: Section) =>
-  clock.now().monoMs - (poller.reads[section]?.at.monoMs ?? Number.NEGATIVE_INFINITY)
+  clock.now().monoMs - (poller.readings[section]?.at.monoMs ?? Number.NEGATIVE_INFINITY)
 
 describe('a responding node', () => {
   test('all sections of a node are read within a minute, and an unsupported or forbidden section fails alone', async () => {
     const { clock, poller } = polling(pveNodeScript('pve1'))
-    await clock.pass(61_000)
-    expect(Object.keys(poller.reads).sort()).toEqual(SECTIONS.filter((section) => section !== 'ceph').sort())
+    await clock.advance(61_000)
+    expect(Object.keys(poller.readings).sort()).toEqual(SECTIONS.filter((section) => section !== 'ceph').sort())
     expect(Object.entries(poller.errors).map(([section, { code }]) => [section, code])).toEqual([
       ['ceph', 'not-supported'],
       ['updates', 'forbidden'],
     ])
     expect(poller.errors.updates?.sentence).toContain('Sys.Modify')
-    expect(poller.reads.updates?.value).toMatchObject({ pending: [], pendingUnknown: true })
-    expect(poller.reads.node?.value).toMatchObject({
+    expect(poller.readings.updates?.value).toMatchObject({ pending: [], pendingUnknown: true })
+    expect(poller.readings.node?.value).toMatchObject({
       bootId: '571ed45b8fdd4c1e8ffb25745dce631b',
       clockS: expect.any(Number),
     })
-    expect(Object.keys(poller.reads.guests?.value ?? {})).toEqual(['qemu/100', 'qemu/102'])
+    expect(Object.keys(poller.readings.guests?.value ?? {})).toEqual(['qemu/100', 'qemu/102'])
     await poller.close()
   })
 
   test('the poller sends only requests that match the API schema', async () => {
     const { clock, endpoint, poller } = polling(pveNodeScript('pve1'))
-    await clock.pass(120_000)
-    const wrong = endpoint.asked.flatMap(({ method, path, params }) => findSchemaViolations(method, path, params))
+    await clock.advance(120_000)
+    const wrong = endpoint.receivedRequests.flatMap(({ method, path, params }) =>
+      findSchemaViolations(method, path, params),
+    )
     expect(wrong).toEqual([])
-    expect(new Set(endpoint.asked.map(({ path }) => path)).size).toBeGreaterThan(18)
+    expect(new Set(endpoint.receivedRequests.map(({ path }) => path)).size).toBeGreaterThan(18)
     await poller.close()
   })
 
   test('the poller makes the expected number of requests per hour, and no unneeded ones', async () => {
     const { clock, poller, calls, endpoint } = polling(pveNodeScript('pve1'))
-    await clock.pass(3_600_000)
+    await clock.advance(3_600_000)
     // Each interval is a random 0.9 to 1 times the poll interval, and 0.95 in this test.
     expect(calls('/cluster/status')).toBeCloseTo(3600 / 14.25, -1)
     expect(calls('/cluster/tasks')).toBeCloseTo(3600 / 28.5, -1)
@@ -74,15 +76,15 @@ describe('a responding node', () => {
     expect(calls('/cluster/ceph/status')).toBeLessThanOrEqual(7)
     expect(calls('/nodes/pve1/journal')).toBe(1)
     expect(calls('/nodes/pve1/qemu/100/config')).toBeLessThanOrEqual(2)
-    expect(endpoint.asked.length / 240).toBeLessThan(9)
+    expect(endpoint.receivedRequests.length / 240).toBeLessThan(9)
     await poller.close()
   })
 
   test('the view of a responding node is never older than two polls', async () => {
     const { clock, poller } = polling(pveNodeScript('pve1'))
-    await clock.pass(20_000)
+    await clock.advance(20_000)
     for (let second = 0; second < 300; second += 1) {
-      await clock.pass(1_000)
+      await clock.advance(1_000)
       for (const section of ['status', 'resources', 'ha'] as const) {
         expect(ageMs(poller, clock, section)).toBeLessThanOrEqual(POLL_MS)
       }
@@ -92,19 +94,19 @@ describe('a responding node', () => {
 
   test('cluster-wide sections are polled only on the chosen endpoint', async () => {
     const { clock, poller, calls, wanted } = polling(pveNodeScript('pve1'), { once: false })
-    await clock.pass(120_000)
+    await clock.advance(120_000)
     expect(calls('/cluster/config/nodes') + calls('/cluster/backup') + calls('/cluster/ceph/status')).toBe(0)
-    wanted.once = true
-    await clock.pass(POLL_MS)
+    wanted.pollsClusterData = true
+    await clock.advance(POLL_MS)
     expect(calls('/cluster/config/nodes')).toBe(1)
-    expect(poller.reads.votes?.value).toHaveLength(3)
+    expect(poller.readings.votes?.value).toHaveLength(3)
     await poller.close()
   })
 
   test('a section that hangs does not delay the quick sections', async () => {
     const slow = (asked: ReceivedRequest) => (/storage|replication|services/.test(asked.path) ? HANGS : undefined)
     const { clock, poller } = polling(pveNodeScript('pve1', slow))
-    await clock.pass(120_000)
+    await clock.advance(120_000)
     expect(poller.errors.storage?.code).toBe('timeout')
     expect(ageMs(poller, clock, 'ha')).toBeLessThanOrEqual(POLL_MS)
     expect(ageMs(poller, clock, 'node')).toBeLessThanOrEqual(4 * POLL_MS)
@@ -115,29 +117,29 @@ describe('a responding node', () => {
 describe('a node that dies', () => {
   test('a dead node gets one request at a time, at least every two polls, and its last data is kept with its age', async () => {
     const { clock, endpoint, poller, calls } = polling(pveNodeScript('pve1'))
-    await clock.pass(60_000)
+    await clock.advance(60_000)
     endpoint.script = () => HANGS
-    await clock.pass(60_000)
+    await clock.advance(60_000)
     expect(poller.up).toBe(false)
-    const before = endpoint.asked.length
+    const before = endpoint.receivedRequests.length
     const asked = calls('/cluster/status')
-    await clock.pass(600_000)
-    expect(endpoint.asked.length - before).toBe(calls('/cluster/status') - asked)
+    await clock.advance(600_000)
+    expect(endpoint.receivedRequests.length - before).toBe(calls('/cluster/status') - asked)
     expect(calls('/cluster/status') - asked).toBeGreaterThanOrEqual(600_000 / (2 * POLL_MS))
     expect(calls('/cluster/status') - asked).toBeLessThan(600_000 / POLL_MS)
     expect(poller.errors.resources).toMatchObject({ code: 'timeout' })
-    expect(poller.reads.resources?.value.guests).toHaveLength(4)
+    expect(poller.readings.resources?.value.guests).toHaveLength(4)
     expect(ageMs(poller, clock, 'resources')).toBeGreaterThan(600_000)
     await poller.close()
   })
 
   test('a node that comes back is polled immediately for all due sections', async () => {
     const { clock, endpoint, poller } = polling(pveNodeScript('pve1'))
-    await clock.pass(60_000)
+    await clock.advance(60_000)
     endpoint.script = () => ({ disconnect: true })
-    await clock.pass(600_000)
+    await clock.advance(600_000)
     endpoint.script = pveNodeScript('pve1')
-    await clock.pass(2 * POLL_MS)
+    await clock.advance(2 * POLL_MS)
     expect(poller.up).toBe(true)
     expect(ageMs(poller, clock, 'services')).toBeLessThanOrEqual(2 * POLL_MS)
     expect(Object.values(poller.errors).filter(({ code }) => code === 'unreachable')).toEqual([])
@@ -146,9 +148,9 @@ describe('a node that dies', () => {
 
   test('a node that never responded has an error for every section', async () => {
     const { clock, poller, endpoint } = polling(() => ({ disconnect: true }))
-    await clock.pass(60_000)
+    await clock.advance(60_000)
     expect(Object.keys(poller.errors)).toHaveLength(SECTIONS.length)
-    expect(new Set(endpoint.asked.map(({ path }) => path))).toEqual(new Set(['/cluster/status']))
+    expect(new Set(endpoint.receivedRequests.map(({ path }) => path))).toEqual(new Set(['/cluster/status']))
     expect(poller.node).toBeUndefined()
     await poller.close()
   })
@@ -160,16 +162,16 @@ describe('without permission to read the cluster status', () => {
 
   test('if the cluster status is forbidden, a node with a configured name still reports the other sections', async () => {
     const { clock, poller } = polling(pveNodeScript('pve1', forbidden), { node: 'pve1' })
-    await clock.pass(61_000)
+    await clock.advance(61_000)
     expect(poller.errors.status?.code).toBe('forbidden')
-    expect(poller.reads.resources?.value.guests).toHaveLength(4)
-    expect(poller.reads.node?.value.uptimeS).toBe(3397)
+    expect(poller.readings.resources?.value.guests).toHaveLength(4)
+    expect(poller.readings.node?.value.uptimeS).toBe(3397)
     await poller.close()
   })
 
   test('if the cluster status is forbidden, a node without a configured name reports only that error', async () => {
     const { clock, poller } = polling(pveNodeScript('pve1', forbidden))
-    await clock.pass(61_000)
+    await clock.advance(61_000)
     expect(poller.errors.resources).toMatchObject({ code: 'forbidden', sentence: expect.stringMatching(/Sys\.Audit/) })
     await poller.close()
   })
@@ -177,17 +179,17 @@ describe('without permission to read the cluster status', () => {
 
 test('the data of a node is discarded when a different node responds at its address', async () => {
   const { clock, endpoint, poller } = polling(pveNodeScript('pve1'))
-  await clock.pass(61_000)
+  await clock.advance(61_000)
   endpoint.script = (asked) => (asked.path === '/cluster/status' ? pveNodeScript('pve2')(asked) : { disconnect: true })
-  await clock.pass(POLL_MS)
+  await clock.advance(POLL_MS)
   expect(poller.node).toBe('pve2')
-  expect(Object.keys(poller.reads)).toEqual(['status'])
+  expect(Object.keys(poller.readings)).toEqual(['status'])
   await poller.close()
 })
 
 test('a refresh polls the given sections immediately', async () => {
   const { clock, poller, calls } = polling(pveNodeScript('pve1'))
-  await clock.pass(61_000)
+  await clock.advance(61_000)
   const before = calls('/cluster/resources')
   await poller.refresh(['resources', 'ha'])
   expect(calls('/cluster/resources')).toBe(before + 1)
@@ -197,12 +199,12 @@ test('a refresh polls the given sections immediately', async () => {
 
 test('the response to an older request does not replace that of a newer one', async () => {
   const { clock, endpoint, poller } = polling(pveNodeScript('pve1'))
-  await clock.pass(61_000)
+  await clock.advance(61_000)
   endpoint.script = pveNodeScript('pve1', ({ path }) => (path === '/cluster/resources' ? HANGS : undefined))
   const late = poller.refresh(['resources'])
   endpoint.script = pveNodeScript('pve1')
   await poller.refresh(['resources'])
-  await clock.pass(10_000)
+  await clock.advance(10_000)
   await late
   expect(poller.errors.resources).toBeUndefined()
   await poller.close()
@@ -212,10 +214,10 @@ test('closing the poller ends all sleeps and calls', async () => {
   const { clock, endpoint, poller, changes } = polling(
     pveNodeScript('pve1', ({ path }) => (/ha/.test(path) ? HANGS : undefined)),
   )
-  await clock.pass(1_000)
+  await clock.advance(1_000)
   await poller.close()
-  const [asked, notified] = [endpoint.asked.length, changes()]
-  await clock.pass(3_600_000)
-  expect([endpoint.asked.length, changes()]).toEqual([asked, notified])
+  const [asked, notified] = [endpoint.receivedRequests.length, changes()]
+  await clock.advance(3_600_000)
+  expect([endpoint.receivedRequests.length, changes()]).toEqual([asked, notified])
   expect(endpoint.closed).toBe(true)
 })

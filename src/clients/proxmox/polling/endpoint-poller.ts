@@ -48,14 +48,17 @@ export type PollerDeps = {
   readonly guests?: Map<string, GuestRow>
   readonly configuredNode?: string
   /**
-   * Reports whether this endpoint should poll the node's own data (`all`) and the cluster-wide data (`once`) in
+   * Reports whether this endpoint should poll the node's own data (`all`) and the cluster-wide data (`pollsClusterData`) in
    * addition to the cluster status.
    */
-  readonly wanted: (poller: EndpointPoller) => { readonly all: boolean; readonly once: boolean }
-  readonly changed: () => void
+  readonly getPollScope: (poller: EndpointPoller) => {
+    readonly includesNodeData: boolean
+    readonly pollsClusterData: boolean
+  }
+  readonly onChange: () => void
 }
 
-type PollTask = { readonly reader: SectionReader; dueMs: number; begun: number; applied: number }
+type PollTask = { readonly reader: SectionReader; dueMs: number; startedSequence: number; appliedSequence: number }
 
 /**
  * Polls each section (a kind of data, such as storage status) of one endpoint at its own interval, independently of all
@@ -83,14 +86,14 @@ export class EndpointPoller {
       (reader): PollTask => ({
         reader,
         dueMs: nowMs + initialDelayMs(reader.section, deps.random()),
-        begun: 0,
-        applied: 0,
+        startedSequence: 0,
+        appliedSequence: 0,
       }),
     )
     this.#tasks = new Map(tasks.map((task) => [task.reader.section, task]))
   }
 
-  get reads(): SectionReadings {
+  get readings(): SectionReadings {
     return this.#readings
   }
 
@@ -125,12 +128,14 @@ export class EndpointPoller {
 
   /** Polls these sections immediately, regardless of their schedule. */
   async refresh(sections: readonly Section[]): Promise<void> {
-    const scope = this.#deps.wanted(this)
+    const scope = this.#deps.getPollScope(this)
     const sectionsToPoll = sections.filter(
-      (section) => section === 'status' || (this.#isReachable && scope.all && (scope.once || !isClusterWide(section))),
+      (section) =>
+        section === 'status' ||
+        (this.#isReachable && scope.includesNodeData && (scope.pollsClusterData || !isClusterWide(section))),
     )
     await Promise.all(sectionsToPoll.map((section) => this.#poll(this.#getTask(section))))
-    if (sectionsToPoll.length > 0) this.#deps.changed()
+    if (sectionsToPoll.length > 0) this.#deps.onChange()
   }
 
   async #runPollLoop(lane: PollLane): Promise<void> {
@@ -147,10 +152,10 @@ export class EndpointPoller {
       let changed = false
       for (const task of this.#dueTasks(tasks)) {
         changed = (await this.#pollIfInScope(task, jitterFactor)) || changed
-        if (changed && task.reader.section === 'status') this.#deps.changed()
+        if (changed && task.reader.section === 'status') this.#deps.onChange()
         if (this.#closed) return
       }
-      if (changed) this.#deps.changed()
+      if (changed) this.#deps.onChange()
     }
   }
 
@@ -177,8 +182,8 @@ export class EndpointPoller {
     const { pollMs, clock } = this.#deps
     const startedMs = clock.now().monoMs
     if (section !== 'status') {
-      const scope = this.#deps.wanted(this)
-      if (!scope.all || (isClusterWide(section) && !scope.once)) {
+      const scope = this.#deps.getPollScope(this)
+      if (!scope.includesNodeData || (isClusterWide(section) && !scope.pollsClusterData)) {
         task.dueMs = startedMs + pollMs
         // This endpoint no longer polls this kind of data, so the last error for that data is cleared.
         return this.#clearError(section)
@@ -195,18 +200,18 @@ export class EndpointPoller {
 
   async #poll(task: PollTask): Promise<ApiFailure | undefined> {
     const { section } = task.reader
-    task.begun += 1
-    const sequence = task.begun
+    task.startedSequence += 1
+    const sequence = task.startedSequence
     const outcome = await task.reader.read({
       node: this.node ?? '',
-      ask: (request) => this.endpoint.call(request, { section }),
+      request: (request) => this.endpoint.call(request, { section }),
       now: () => this.#deps.clock.now(),
       resources: this.#readings.resources?.value,
     })
     const failure = outcome.ok ? undefined : outcome.code
     // The result is discarded if a newer request has already completed or the poll was cancelled.
-    if (sequence < task.applied || this.#closed || failure === 'aborted') return failure
-    task.applied = sequence
+    if (sequence < task.appliedSequence || this.#closed || failure === 'aborted') return failure
+    task.appliedSequence = sequence
     if (section === 'status') this.#updateReachability(outcome as SectionOutcome<ClusterStatus>)
     this.#applyOutcome(section, outcome)
     return failure ?? (outcome.ok && 'partialFailure' in outcome ? outcome.partialFailure?.code : undefined)

@@ -23,12 +23,13 @@ function section(
   const endpoint = fakeEndpoint('x', clock, script)
   const reader = new GuestsSection(() => 0.5)
   const read = async (rows: readonly GuestRow[], node = 'pve1') => {
-    const before = endpoint.asked.length
+    const before = endpoint.receivedRequests.length
     const resources: Resources = { guests: rows, nodes: [], storages: [] }
-    const ask: Parameters<GuestsSection['read']>[0]['ask'] = (request) => endpoint.call(request, { section: 'guests' })
-    const outcome = await reader.read({ node, ask, now: () => clock.now(), resources })
+    const request: Parameters<GuestsSection['read']>[0]['request'] = (request) =>
+      endpoint.call(request, { section: 'guests' })
+    const outcome = await reader.read({ node, request, now: () => clock.now(), resources })
     const value = outcome.ok && 'value' in outcome ? outcome.value : undefined
-    const asked = endpoint.asked.slice(before)
+    const asked = endpoint.receivedRequests.slice(before)
     return { outcome, value, asked, configs: asked.filter(({ path }) => path.endsWith('/config')).length }
   }
   return { clock, endpoint, read }
@@ -42,10 +43,10 @@ test('the settings of 500 guests are read within twenty polls, and then rarely f
   expect(each).toEqual(Array(20).fill(25))
   for (let i = 0; i < 200; i += 1) {
     expect((await read(rows)).configs).toBe(0)
-    await clock.pass(15_000)
+    await clock.advance(15_000)
   }
   expect(Object.keys((await read(rows)).value ?? {})).toHaveLength(500)
-  await clock.pass(3_600_000)
+  await clock.advance(3_600_000)
   expect((await read(rows)).configs).toBe(25)
 })
 
@@ -53,7 +54,7 @@ test('a guest whose resource row changed is read before those whose data has exp
   const { clock, read } = section()
   await read(guests(10))
   expect((await read(guests(10))).configs).toBe(0)
-  await clock.pass(3_600_000)
+  await clock.advance(3_600_000)
   const { asked } = await read(guests(10, ({ vmid }) => (vmid === 107 ? { lock: 'backup' } : {})))
   expect(asked[0]?.path).toBe('/nodes/pve1/qemu/107/config')
 })
@@ -69,8 +70,8 @@ test('guests on other nodes are not read, and a guest that moved away is dropped
 test('no guest is read or reported before the resources are known', async () => {
   const reader = new GuestsSection(() => 0)
   const clock = new ManualClock()
-  const ask = () => Promise.reject(new Error('nothing is asked'))
-  expect(await reader.read({ node: 'pve1', ask, now: () => clock.now() })).toMatchObject({ unchanged: true })
+  const request = () => Promise.reject(new Error('nothing is asked'))
+  expect(await reader.read({ node: 'pve1', request, now: () => clock.now() })).toMatchObject({ unchanged: true })
 })
 
 describe('addresses', () => {
@@ -99,7 +100,7 @@ describe('addresses', () => {
     const first = await read(guests(3))
     expect(first.outcome).toMatchObject({ ok: true })
     expect(first.asked.filter(({ path }) => /agent/.test(path))).toHaveLength(1)
-    await clock.pass(3_600_000)
+    await clock.advance(3_600_000)
     expect((await read(guests(3))).asked.filter(({ path }) => /agent/.test(path))).toHaveLength(1)
   })
 })

@@ -14,8 +14,8 @@ const PER_GUEST_ERRORS = new Set(['not-found', 'server-error', 'rejected', 'malf
 type CachedGuest = {
   readonly config: GuestConfig | undefined
   readonly key: string
-  readonly at: Instant
-  readonly keepMs: number
+  readonly cachedAt: Instant
+  readonly ttlMs: number
 }
 
 /**
@@ -50,7 +50,7 @@ export class GuestsSection implements SectionReader<'guests'> {
     const dueGuests = guests.flatMap((guest) => {
       const cached = this.#cachedGuests.get(guest.id)
       if (cached === undefined) return [{ guest, urgency: Number.POSITIVE_INFINITY }]
-      const overdueMs = elapsedMs(cached.at, now) - cached.keepMs
+      const overdueMs = elapsedMs(cached.cachedAt, now) - cached.ttlMs
       if (cached.key !== guestCacheKey(guest)) return [{ guest, urgency: HOUR_MS + overdueMs }]
       return overdueMs >= 0 ? [{ guest, urgency: overdueMs }] : []
     })
@@ -64,7 +64,7 @@ export class GuestsSection implements SectionReader<'guests'> {
   async #readGuest(guest: GuestRow, context: PollContext): Promise<CallFailure | undefined> {
     const path = `/nodes/{node}/${guest.type}/{vmid}/config`
     const params = { node: context.node, vmid: guest.vmid }
-    const response = await context.ask({ method: 'GET', path, params })
+    const response = await context.request({ method: 'GET', path, params })
     if (!response.ok && !PER_GUEST_ERRORS.has(response.code)) return response
     const config = response.ok ? readGuestConfig(response.value.data) : undefined
     if (response.ok && config === undefined) return unexpectedFormatFailure(response.value.at, path)
@@ -72,9 +72,9 @@ export class GuestsSection implements SectionReader<'guests'> {
     this.#cachedGuests.set(guest.id, {
       config: config && { ...config, addresses: [...new Set([...config.addresses, ...reportedAddresses])] },
       key: guestCacheKey(guest),
-      at: context.now(),
+      cachedAt: context.now(),
       // The jitter keeps guests that were read together from expiring together.
-      keepMs: HOUR_MS * (0.75 + this.#random() / 4),
+      ttlMs: HOUR_MS * (0.75 + this.#random() / 4),
     })
     return undefined
   }
@@ -90,13 +90,13 @@ export class GuestsSection implements SectionReader<'guests'> {
     if (guest.status !== 'running') return []
     const params = { node: context.node, vmid: guest.vmid }
     if (guest.type === 'lxc') {
-      const response = await context.ask({ method: 'GET', path: '/nodes/{node}/lxc/{vmid}/interfaces', params })
+      const response = await context.request({ method: 'GET', path: '/nodes/{node}/lxc/{vmid}/interfaces', params })
       return response.ok ? readContainerAddresses(response.value.data) : []
     }
     const forbiddenAt = this.#agentForbiddenAt
     if (!config.agent || (forbiddenAt !== undefined && elapsedMs(forbiddenAt, context.now()) < HOUR_MS)) return []
     const path = '/nodes/{node}/qemu/{vmid}/agent/network-get-interfaces'
-    const response = await context.ask({ method: 'GET', path, params })
+    const response = await context.request({ method: 'GET', path, params })
     this.#agentForbiddenAt = !response.ok && response.code === 'forbidden' ? context.now() : undefined
     return response.ok ? readAgentAddresses(response.value.data) : []
   }

@@ -24,16 +24,16 @@ function node() {
   const read = async () => {
     const outcome = await section.read({
       node: 'pve1',
-      ask: (request) => endpoint.call(request, { section: 'node' }),
+      request: (request) => endpoint.call(request, { section: 'node' }),
       now: () => clock.now(),
     })
     return outcome.ok && 'value' in outcome ? outcome.value : undefined
   }
   const pass = async (seconds: number) => {
-    await clock.pass(seconds * 1000)
+    await clock.advance(seconds * 1000)
     reported.uptimeS += seconds
   }
-  const journals = () => endpoint.asked.filter(({ path }) => path === JOURNAL)
+  const journals = () => endpoint.receivedRequests.filter(({ path }) => path === JOURNAL)
   return { clock, reported, read, pass, journals }
 }
 
@@ -57,7 +57,7 @@ test('the boot ID is read again after a reboot, even one that was not observed',
   expect((await read())?.bootId).toBe('bb')
   reported.journal = cursor('cc')
   // The node is unreachable for an hour, and then has a higher uptime than before.
-  await clock.pass(3_600_000)
+  await clock.advance(3_600_000)
   reported.uptimeS = 3_000
   expect((await read())?.bootId).toBe('cc')
   await pass(30)

@@ -15,9 +15,9 @@ const BOOT_ID_RETRY_MS = 600_000
 /** The last known boot of a node, with its uptime at the time of a response. */
 type LastKnownBoot = {
   readonly uptimeS: number
-  readonly answer: ApiResponse
+  readonly lastResponse: ApiResponse
   readonly bootId?: string
-  readonly asked: ApiResponse
+  readonly responseAtBootIdLookup: ApiResponse
 }
 
 /** Reads the status of a node. The boot ID is requested only if the uptime indicates a new boot. */
@@ -26,7 +26,7 @@ export class NodeSection implements SectionReader<'node'> {
   #lastKnownBoot: LastKnownBoot | undefined
 
   async read(context: PollContext): Promise<SectionOutcome<NodeStatus>> {
-    const response = await context.ask({ method: 'GET', path: NODE_STATUS_PATH, params: { node: context.node } })
+    const response = await context.request({ method: 'GET', path: NODE_STATUS_PATH, params: { node: context.node } })
     if (!response.ok) return response
     const status = readNodeStatus(response.value.data)
     if (status === undefined) return unexpectedFormatFailure(response.value.at, NODE_STATUS_PATH)
@@ -39,23 +39,29 @@ export class NodeSection implements SectionReader<'node'> {
   async #resolveBootId(context: PollContext, uptimeS: number, response: ApiResponse): Promise<string | undefined> {
     const lastBoot = this.#lastKnownBoot
     if (lastBoot !== undefined && isSameBoot(lastBoot, uptimeS, response)) {
-      const isCacheValid = lastBoot.bootId !== undefined || elapsedMs(lastBoot.asked.at, response.at) < BOOT_ID_RETRY_MS
+      const isCacheValid =
+        lastBoot.bootId !== undefined || elapsedMs(lastBoot.responseAtBootIdLookup.at, response.at) < BOOT_ID_RETRY_MS
       if (isCacheValid) {
-        this.#lastKnownBoot = { ...lastBoot, uptimeS, answer: response }
+        this.#lastKnownBoot = { ...lastBoot, uptimeS, lastResponse: response }
         return lastBoot.bootId
       }
     }
     // One journal entry is enough to obtain a cursor, which contains the boot ID. pvedaemon would treat a limit of 0 as
     // unlimited and send the whole journal.
     const params = { node: context.node, lastentries: 1 }
-    const journal = await context.ask({ method: 'GET', path: '/nodes/{node}/journal', params })
+    const journal = await context.request({ method: 'GET', path: '/nodes/{node}/journal', params })
     const excerpt = journal.ok ? readJournal(JSON.stringify({ data: journal.value.data }), 0) : undefined
-    this.#lastKnownBoot = { uptimeS, answer: response, asked: response, ...optional('bootId', excerpt?.bootId) }
+    this.#lastKnownBoot = {
+      uptimeS,
+      lastResponse: response,
+      responseAtBootIdLookup: response,
+      ...optional('bootId', excerpt?.bootId),
+    }
     return excerpt?.bootId
   }
 }
 
 function isSameBoot(lastBoot: LastKnownBoot, uptimeS: number, response: ApiResponse): boolean {
-  const elapsedS = elapsedMs(lastBoot.answer.at, response.at) / 1000
+  const elapsedS = elapsedMs(lastBoot.lastResponse.at, response.at) / 1000
   return Math.abs(uptimeS - lastBoot.uptimeS - elapsedS) <= BOOT_TIME_TOLERANCE_S && uptimeS >= lastBoot.uptimeS
 }

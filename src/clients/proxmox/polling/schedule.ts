@@ -17,7 +17,7 @@ export function getSectionLane(section: Section): PollLane {
 }
 
 export function isClusterWide(section: Section): boolean {
-  return SECTION_TABLE[section].once === true
+  return SECTION_TABLE[section].isPolledOnOneNode === true
 }
 
 /** Returns the delay before the first poll of a section. `random` is between 0 and 1. */
@@ -27,8 +27,8 @@ export function initialDelayMs(section: Section, random: number): number {
 
 /** Returns the milliseconds until the next poll of a section. */
 export function sectionIntervalMs(section: Section, pollMs: number, failure?: ApiFailure): number {
-  const { every } = SECTION_TABLE[section]
-  const normalMs = 'polls' in every ? every.polls * pollMs : Math.max(every.minutes * 60_000, pollMs)
+  const { interval } = SECTION_TABLE[section]
+  const normalMs = 'polls' in interval ? interval.polls * pollMs : Math.max(interval.minutes * 60_000, pollMs)
   if (failure === undefined) return normalMs
   // The cluster status is still polled at the normal interval, because that is how restored access is detected.
   if (SLOW_RETRY_CODES.has(failure)) return section === 'status' ? normalMs : Math.max(normalMs, SLOW_RETRY_MS)

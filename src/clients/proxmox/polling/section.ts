@@ -7,7 +7,7 @@ import type { ApiRequest } from '../api/request.ts'
 export type PollContext = {
   /** The name of the polled node, which is empty until its first response. */
   readonly node: string
-  readonly ask: (request: ApiRequest) => Promise<CallOutcome<ApiResponse>>
+  readonly request: (request: ApiRequest) => Promise<CallOutcome<ApiResponse>>
   readonly now: () => Instant
   /** The resources that the same node last reported. */
   readonly resources?: Resources
@@ -38,8 +38,8 @@ export function createSingleCallReader<S extends Section>(
 ): SectionReader<S> {
   return {
     section,
-    read: async ({ node, ask }) => {
-      const response = await ask({ method: 'GET', path, params: path.includes('{node}') ? { node } : {} })
+    read: async ({ node, request }) => {
+      const response = await request({ method: 'GET', path, params: path.includes('{node}') ? { node } : {} })
       return response.ok ? toSectionOutcome(response.value, path, read(response.value.data)) : response
     },
   }

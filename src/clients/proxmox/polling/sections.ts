@@ -60,10 +60,10 @@ const HA_STATUS_PATH = '/cluster/ha/status/current'
  */
 const haSection: SectionReader<'ha'> = {
   section: 'ha',
-  read: async ({ ask }) => {
-    const current = await ask({ method: 'GET', path: HA_STATUS_PATH })
+  read: async ({ request }) => {
+    const current = await request({ method: 'GET', path: HA_STATUS_PATH })
     if (!current.ok) return current
-    const manager = await ask({ method: 'GET', path: '/cluster/ha/status/manager_status' })
+    const manager = await request({ method: 'GET', path: '/cluster/ha/status/manager_status' })
     const value = readHa(current.value.data, manager.ok ? manager.value.data : undefined)
     return toSectionOutcome(current.value, HA_STATUS_PATH, value)
   },
@@ -73,16 +73,16 @@ const NOT_BACKED_UP_PATH = '/cluster/backup-info/not-backed-up'
 
 const backupsSection: SectionReader<'backups'> = {
   section: 'backups',
-  read: async ({ ask, resources }) => {
-    const jobs = await ask({ method: 'GET', path: '/cluster/backup' })
+  read: async ({ request, resources }) => {
+    const jobs = await request({ method: 'GET', path: '/cluster/backup' })
     if (!jobs.ok) return jobs
-    const notBackedUp = await ask({ method: 'GET', path: NOT_BACKED_UP_PATH })
+    const notBackedUp = await request({ method: 'GET', path: NOT_BACKED_UP_PATH })
     if (!notBackedUp.ok) return notBackedUp
     const backups = readBackups(jobs.value.data, notBackedUp.value.data)
     if (backups === undefined || resources?.storages.every(({ pluginType }) => pluginType !== 'pbs') === true) {
       return toSectionOutcome(notBackedUp.value, NOT_BACKED_UP_PATH, backups && { ...backups, serverStorages: [] })
     }
-    const storageList = resources && (await ask({ method: 'GET', path: '/storage', params: { type: 'pbs' } }))
+    const storageList = resources && (await request({ method: 'GET', path: '/storage', params: { type: 'pbs' } }))
     const serverStorages = storageList?.ok === true ? readServerStorages(storageList.value.data) : undefined
     return { ok: true, at: notBackedUp.value.at, value: { ...backups, serverStorages } }
   },
@@ -97,12 +97,12 @@ const APT_UPDATES_PATH = '/nodes/{node}/apt/update'
  */
 const updatesSection: SectionReader<'updates'> = {
   section: 'updates',
-  read: async ({ node, ask }) => {
-    const versions = await ask({ method: 'GET', path: APT_VERSIONS_PATH, params: { node } })
+  read: async ({ node, request }) => {
+    const versions = await request({ method: 'GET', path: APT_VERSIONS_PATH, params: { node } })
     if (!versions.ok) return versions
     const kernels = readKernels(versions.value.data)
     if (kernels === undefined) return unexpectedFormatFailure(versions.value.at, APT_VERSIONS_PATH)
-    const updateList = await ask({ method: 'GET', path: APT_UPDATES_PATH, params: { node } })
+    const updateList = await request({ method: 'GET', path: APT_UPDATES_PATH, params: { node } })
     const pending = updateList.ok ? readPendingUpdates(updateList.value.data) : undefined
     if (updateList.ok && pending === undefined) return unexpectedFormatFailure(updateList.value.at, APT_UPDATES_PATH)
     if (pending !== undefined) return { ok: true, at: versions.value.at, value: { ...kernels, pending } }

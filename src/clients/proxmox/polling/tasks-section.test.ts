@@ -29,11 +29,11 @@ function cluster(log: (upid: string, start: number) => readonly string[] | Scrip
   })
   const sections = [new TasksSection(logs), new TasksSection(logs)]
   const inspect = async (which = 0): Promise<readonly Task[]> => {
-    const ask = (request: Parameters<typeof endpoint.call>[0]) => endpoint.call(request, { section: 'tasks' })
-    const outcome = await sections[which]?.read({ node: 'pve1', ask, now: () => clock.now() })
+    const request = (request: Parameters<typeof endpoint.call>[0]) => endpoint.call(request, { section: 'tasks' })
+    const outcome = await sections[which]?.read({ node: 'pve1', request, now: () => clock.now() })
     return outcome?.ok === true && 'value' in outcome ? outcome.value : []
   }
-  const asked = () => endpoint.asked.filter(({ path }) => path.endsWith('/log'))
+  const asked = () => endpoint.receivedRequests.filter(({ path }) => path.endsWith('/log'))
   const dump = (number: number, more: object = {}): Row => {
     const row = { upid: `UPID:pve1:${number}:vzdump::root@pam:`, node: 'pve1', type: 'vzdump', id: '' }
     return { ...row, starttime: nowS - 100 + number, endtime: nowS, status: 'OK', ...more }
@@ -56,7 +56,9 @@ test('a task log is read once across all endpoints, and only for a finished back
   for (const own of [single, failed]) expect(own?.log).toBeTypeOf('object')
   for (let i = 0; i < 10; i += 1) expect((await inspect(i % 2))[0]?.log).toEqual(job?.log)
   expect(asked()).toHaveLength(3)
-  expect(endpoint.asked.flatMap(({ method, path, params }) => findSchemaViolations(method, path, params))).toEqual([])
+  expect(
+    endpoint.receivedRequests.flatMap(({ method, path, params }) => findSchemaViolations(method, path, params)),
+  ).toEqual([])
 })
 
 test('many task logs are read a few at a time, newest first, and the rest are marked as unread', async () => {
@@ -94,7 +96,7 @@ test('an unreadable task log is abandoned, and the log of an unreachable node is
   away.state.rows = [away.dump(1), away.dump(2)]
   for (let i = 0; i < 19; i += 1) {
     expect((await away.inspect())[0]?.log).toBe('unread')
-    await away.clock.pass(15_000)
+    await away.clock.advance(15_000)
   }
   expect(away.asked()).toHaveLength(1)
 })

@@ -92,7 +92,7 @@ export class TaskLogs {
   async #readLogPage(tracked: TrackedTask, context: PollContext): Promise<boolean> {
     const { node, upid } = tracked.task
     const params = { node, upid, start: tracked.read, limit: PAGE_LINES }
-    const response = await context.ask({ method: 'GET', path: TASK_LOG_PATH, params })
+    const response = await context.request({ method: 'GET', path: TASK_LOG_PATH, params })
     const lines = response.ok ? parseTaskLogLines(response.value.data) : undefined
     if (lines === undefined) {
       tracked.tries += 1
@@ -156,7 +156,7 @@ export class TasksSection implements SectionReader<'tasks'> {
   }
 
   async read(context: PollContext): Promise<SectionOutcome<readonly Task[]>> {
-    const response = await context.ask({ method: 'GET', path: TASK_LIST_PATH })
+    const response = await context.request({ method: 'GET', path: TASK_LIST_PATH })
     if (!response.ok) return response
     const listedTasks = parseTaskList(response.value.data)
     if (listedTasks === undefined) return unexpectedFormatFailure(response.value.at, TASK_LIST_PATH)

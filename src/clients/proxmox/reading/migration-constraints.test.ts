@@ -22,7 +22,7 @@ test('a local CD, a host disk and a mapped device prevent a VM from migrating, b
     },
   )
   expect(mobility).toEqual({
-    ties: ['local device usb0', 'local CD local:iso/debian.iso', 'host disk /dev/sdb'],
+    localResources: ['local device usb0', 'local CD local:iso/debian.iso', 'host disk /dev/sdb'],
     storages: ['nas', 'local', 'local-lvm', 'tank'],
     exclusionReasons: { pve3: 'lacks storage tank', pve4: 'runs vm:101, which an HA rule keeps on a separate node' },
   })
@@ -31,7 +31,7 @@ test('a local CD, a host disk and a mapped device prevent a VM from migrating, b
 test('devices and bind mounts prevent a container from migrating, unless every node has them', () => {
   const lxc = [['lxc.mount.entry', '/dev/dri dev/dri none bind']]
   const config = { dev0: '/dev/ttyUSB0', dev1: 'path=/dev/net/tun', mp0: '/a,mp=/a', mp1: '/b,mp=/b,shared=1', lxc }
-  expect(readMigrationConstraints(config, {})?.ties).toEqual([
+  expect(readMigrationConstraints(config, {})?.localResources).toEqual([
     'local device dev0',
     'bind mount mp0',
     'a mount from its host (lxc.mount.entry)',

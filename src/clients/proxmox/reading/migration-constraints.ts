@@ -17,7 +17,7 @@ export function readMigrationConstraints(config: unknown, precheck: unknown): Mi
   // `not_allowed_nodes` also contains the allowed nodes, each with an empty object as its value.
   const disallowedNodes = Object.entries(asRow(check.not_allowed_nodes ?? check['not-allowed-nodes']) ?? {})
   return {
-    ties: [
+    localResources: [
       ...listDeviceBlockers(check),
       ...disks.flatMap(listDiskBlockers),
       ...listContainerNodeDependencies(rawConfig),

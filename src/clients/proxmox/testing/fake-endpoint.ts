@@ -4,7 +4,11 @@ import { classifyErrorResponse } from '../api/errors.ts'
 import { type ApiRequest, encodeRequest } from '../api/request.ts'
 import type { ReceivedRequest, ResponseScript } from './pve-server.ts'
 
-export type FakeEndpoint = Endpoint & { script: ResponseScript; readonly asked: ReceivedRequest[]; closed: boolean }
+export type FakeEndpoint = Endpoint & {
+  script: ResponseScript
+  readonly receivedRequests: ReceivedRequest[]
+  closed: boolean
+}
 
 /**
  * Creates a fake endpoint that uses virtual time and no sockets. A call returns immediately, or times out if the
@@ -29,7 +33,7 @@ export function fakeEndpoint(name: string, clock: Clock, script: ResponseScript,
       const received: ReceivedRequest = { method: request.method, path, params, headers: {}, connection: 0 }
       fake.asked.push(received)
       const response = fake.script(received) ?? { status: 501, reason: 'Unknown method' }
-      if (response.after !== undefined) {
+      if (response.delayUntil !== undefined) {
         await clock.sleep(timeoutMs, closeController.signal)
         return callFailure(clock, closeController.signal.aborted ? 'aborted' : 'timeout', 'sent no complete reply')
       }

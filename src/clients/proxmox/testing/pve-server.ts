@@ -25,7 +25,7 @@ export type ScriptedResponse = {
   /** Closes the connection after this many bytes of the body. */
   readonly closeAfterBytes?: number
   /** Delays the response until this promise resolves. */
-  readonly after?: Promise<unknown>
+  readonly delayUntil?: Promise<unknown>
   /** Closes the connection without responding. */
   readonly disconnect?: boolean
 }
@@ -35,7 +35,7 @@ export type ResponseScript = (received: ReceivedRequest) => ScriptedResponse | u
 
 /** A scripted Proxmox API server that records every request that violates the API schema. */
 export class PveServer {
-  readonly asked: ReceivedRequest[] = []
+  readonly receivedRequests: ReceivedRequest[] = []
   readonly violations: string[] = []
   script: ResponseScript
   #server: Server
@@ -68,7 +68,7 @@ export class PveServer {
 
   /** Returns the requests that were made for a path. */
   getRequestsForPath(path: string): readonly ReceivedRequest[] {
-    return this.asked.filter((request) => request.path === path)
+    return this.receivedRequests.filter((request) => request.path === path)
   }
 
   start(port = 0): Promise<this> {
@@ -101,14 +101,14 @@ export class PveServer {
       headers: request.headers,
       connection: (request.socket as unknown as { readonly number: number }).number,
     }
-    this.asked.push(received)
+    this.receivedRequests.push(received)
     this.violations.push(...findSchemaViolations(received.method, received.path, received.params))
     await reply(response, this.script(received) ?? { status: 501, reason: 'Unknown method', data: null })
   }
 }
 
 async function reply(response: ServerResponse, scripted: ScriptedResponse): Promise<void> {
-  await scripted.after
+  await scripted.delayUntil
   if (response.destroyed) return
   if (scripted.disconnect === true) {
     response.socket?.destroy()

@@ -13,9 +13,9 @@ export type InstalledPackage = {
   readonly state: string
   readonly version?: string
   /** The major version of Proxmox VE. */
-  readonly pve?: number
+  readonly pveMajorVersion?: number
   /** The watchdog's address as the node sees it. */
-  readonly client: string
+  readonly clientAddress: string
   /** The MD5 sums of the installed files, keyed by path. */
   readonly checksums: ReadonlyMap<string, string>
   /** The content of the settings file, which is empty if the file does not exist. */
@@ -70,21 +70,21 @@ export class RemotePackage {
       ok: true,
       state: getValues('state')[0] ?? 'not-installed',
       version: getValues('version')[0] || undefined,
-      pve: Number(getValues('pve')[0]) || undefined,
-      client: getValues('client')[0] ?? '',
+      pveMajorVersion: Number(getValues('pve')[0]) || undefined,
+      clientAddress: getValues('client')[0] ?? '',
       checksums: new Map(getValues('sum').map((line) => [line.slice(34), line.slice(0, 32)])),
       settings: Buffer.from(getValues('settings')[0] ?? '', 'base64'),
     }
   }
 
-  async status(): Promise<Result<{ parts: readonly ComponentStatus[] }, ShellFailure>> {
+  async status(): Promise<Result<{ components: readonly ComponentStatus[] }, ShellFailure>> {
     const result = await this.#run(`${NODE_PACKAGE_NAME} status 2>&1 || true`, INSPECT_TIMEOUT_MS)
     if (!result.ok) return result
-    const parts = result.lines.map((line) => {
+    const components = result.lines.map((line) => {
       const [, level = 'warning', part = 'package', text = line] = /^(ok|off|warning) +(\S+) +(.*)$/.exec(line) ?? []
       return { level: level as ComponentStatus['level'], part, text }
     })
-    return { ok: true, parts }
+    return { ok: true, components }
   }
 
   /**

@@ -24,16 +24,16 @@ export class FakeNode {
       mkdirSync(join(this.root, folder), { recursive: true })
     }
     const { root } = this
-    this.program(
+    this.installProgram(
       'ssh',
       `printf '%s\\n' "$@" >${root}/arguments
        tee ${root}/script | sed -e 's#/run/watchdog#${root}/run/watchdog#g' -e 's#/sys/#${root}/sys/#g' \\
          -e 's#/proc/#${root}/proc/#g' -e 's#/dev/watchdog#${root}/dev/watchdog#g' -e 's#/etc/#${root}/etc/#g' |
        PATH=${root}/bin:$PATH sh -s`,
     )
-    this.program('id', 'echo 0')
-    this.program('dpkg-query', 'echo "manager 5.1.3"')
-    this.program(
+    this.installProgram('id', 'echo 0')
+    this.installProgram('dpkg-query', 'echo "manager 5.1.3"')
+    this.installProgram(
       'systemctl',
       `case "$1" in
          is-enabled) cat ${root}/enabled-$2 2>/dev/null || echo enabled ;;
@@ -48,13 +48,13 @@ export class FakeNode {
             esac ;;
        esac`,
     )
-    this.program(
+    this.installProgram(
       'modprobe',
       `echo "modprobe $*" >>${root}/commands; rm -rf ${root}/sys/module/softdog ${root}/sys/class/watchdog/* ${root}/dev/*`,
     )
   }
 
-  program(name: string, script: string): void {
+  installProgram(name: string, script: string): void {
     const file = join(this.root, 'bin', name)
     writeFileSync(file, `#!/bin/sh\n${script}\n`)
     chmodSync(file, 0o755)
@@ -66,7 +66,7 @@ export class FakeNode {
   }
 
   /** Sets up the state of a newly installed Proxmox node, on which watchdog-mux holds softdog and has no clients. */
-  fresh(pid = 77): this {
+  setUpFreshInstall(pid = 77): this {
     this.put('mux-pid', `${pid}\n`)
     this.put(`proc/${pid}/comm`, 'watchdog-mux\n')
     mkdirSync(join(this.root, `proc/${pid}/fd`))
@@ -83,7 +83,7 @@ export class FakeNode {
     return this
   }
 
-  clients(connected: boolean): void {
+  setClientsConnected(connected: boolean): void {
     if (connected) mkdirSync(join(this.root, 'run/watchdog-mux.active'))
     else rmSync(join(this.root, 'run/watchdog-mux.active'), { recursive: true, force: true })
   }

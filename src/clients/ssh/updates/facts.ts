@@ -13,10 +13,10 @@ const UPGRADE_STAGE_LABELS = new Map([
 
 /** Parses the output of `inspect`. Returns undefined if it is incomplete. */
 export function parseHostFacts(node: string, report: ScriptReport): HostFacts | undefined {
-  const [bootId, runningKernel, nextKernel] = ['boot-id', 'running', 'next'].map((key) => report.one(key))
+  const [bootId, runningKernel, nextKernel] = ['boot-id', 'running', 'next'].map((key) => report.get(key))
   if (!bootId || !runningKernel || !nextKernel) return undefined
   const [loader, oneShotUnsupportedReason, fallbackKernel] = ['loader', 'no-one-shot', 'fallback'].map((key) =>
-    report.one(key),
+    report.get(key),
   )
   return {
     bootId,
@@ -82,7 +82,7 @@ function listDownServices(report: ScriptReport): string[] {
 }
 
 function parseUpgradeStatus(node: string, report: ScriptReport): UpgradeUnit {
-  const state = report.one('upgrade')
+  const state = report.get('upgrade')
   switch (state) {
     case 'missing':
       return { state }
@@ -90,7 +90,7 @@ function parseUpgradeStatus(node: string, report: ScriptReport): UpgradeUnit {
       const step = report.all('log').findLast((line) => /^(?:Unpacking|Setting up|Processing)/.test(line))
       return {
         state,
-        sentence: `${step?.replace(/ \(.*/, '') ?? UPGRADE_STAGE_LABELS.get(report.one('stage') ?? '') ?? 'Preparing'}.`,
+        sentence: `${step?.replace(/ \(.*/, '') ?? UPGRADE_STAGE_LABELS.get(report.get('stage') ?? '') ?? 'Preparing'}.`,
       }
     }
     case 'done': {
@@ -99,7 +99,7 @@ function parseUpgradeStatus(node: string, report: ScriptReport): UpgradeUnit {
       return files.length === 0 ? { state } : { state, sentence }
     }
     case 'failed': {
-      const log = report.has('log-file') ? ` See the log at ${report.one('log-file')}.` : ''
+      const log = report.has('log-file') ? ` See the log at ${report.get('log-file')}.` : ''
       return { state, sentence: explainUnsafeUpgrade(node, report) ?? explainAptFailure(node, report.all('log')) + log }
     }
     default: {

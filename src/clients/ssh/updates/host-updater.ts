@@ -80,7 +80,7 @@ export function createHostUpdater(cluster: string, settings: SshSettings, deps: 
         mayHaveRun: false,
       }
     },
-    async act(node, action, signal) {
+    async runAction(node, action, signal) {
       const names = Object.values(action).filter((value) => typeof value === 'string')
       const response = validateNames(names) ?? (await call(node, buildActionCommand(action), ACTION_TIMEOUT_MS, signal))
       return response.ok ? { ok: true } : response

@@ -18,7 +18,7 @@ export function readPendingUpgrade(node: string, report: ScriptReport): PendingU
     return name && to ? [{ name, ...(from && { from }), to }] : []
   })
   const kernels = packages.flatMap(({ name }) => KERNEL_PACKAGE.exec(name)?.[1] ?? [])
-  const next = report.one('next') ?? ''
+  const next = report.get('next') ?? ''
   const bootKernel = report.has('pinned') ? next : kernels.reduce(newerKernelRelease, next)
   const neededMb = {
     '/var/cache/apt': parseSizeMb(report, /Need to get ([\d.]+) (\w+)/),
@@ -55,7 +55,7 @@ function findPackageRemovalProblems(node: string, report: ScriptReport): HostPro
 
 function findInterfaceRenameProblems(node: string, report: ScriptReport, kernel: string): HostProblem[] {
   const series = (release = '') => release.split('.', 2).join('.')
-  if (!report.has('unpinned') || series(kernel) === series(report.one('running'))) return []
+  if (!report.has('unpinned') || series(kernel) === series(report.get('running'))) return []
   const sentence = `Kernel ${series(kernel)} may rename ${formatShortNameList(report.all('unpinned'))} and leave ${node} without a network. Pin the names first, with pve-network-interface-pinning or a systemd .link file.`
   return [{ code: 'interface-names', blocks: 'nothing', sentence }]
 }

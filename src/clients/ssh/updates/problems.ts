@@ -67,7 +67,7 @@ const HOST_PROBLEM_RULES: readonly HostProblemRule[] = [
     blocks: 'reboot',
     explain: (node, report) =>
       report.has('no-initrd') &&
-      `Kernel ${report.one('next')} on ${node} has no initramfs. Run 'update-initramfs -c -k ${report.one('next')}' there.`,
+      `Kernel ${report.get('next')} on ${node} has no initramfs. Run 'update-initramfs -c -k ${report.get('next')}' there.`,
   },
   { code: 'dkms', blocks: 'reboot', explain: explainDkmsProblem },
   { code: 'networking', blocks: 'reboot', explain: explainNetworkingProblem },
@@ -93,7 +93,7 @@ function hasUnattendedUpgrades(report: ScriptReport): boolean {
  */
 function explainDkmsProblem(node: string, report: ScriptReport): string | false {
   const lines = report.all('dkms')
-  const next = report.one('next')
+  const next = report.get('next')
   if (lines.some((line) => line.startsWith('Error!'))) {
     return `'dkms status' fails on ${node}, so kernel ${next} may lack drivers. Run it there and fix what it reports.`
   }
@@ -101,7 +101,7 @@ function explainDkmsProblem(node: string, report: ScriptReport): string | false 
     lines
       .filter((line) => line.includes(`, ${kernel}, `) && line.includes(': installed'))
       .map((line) => line.replace(/[/,].*/, ''))
-  const missing = listInstalledModules(report.one('running')).filter(
+  const missing = listInstalledModules(report.get('running')).filter(
     (name) => !listInstalledModules(next).includes(name),
   )
   return (

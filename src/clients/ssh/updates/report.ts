@@ -19,7 +19,7 @@ export class ScriptReport {
     return this.#values.get(key) ?? []
   }
 
-  one(key: string): string | undefined {
+  get(key: string): string | undefined {
     return this.all(key).at(-1)
   }
 

@@ -17,11 +17,11 @@ const incident = (id: number, more: Partial<Incident> = {}): Incident => ({
 })
 const line = (kind: TimelineKind, sentence: string, atMs = 5) => ({ incident: 1, atMs, kind, sentence })
 const shown = (of: Incident, event: AlertEventKind = 'firing'): NotifiedIncident => {
-  return { incident: of, event, story: [], folded: 0 }
+  return { incident: of, event, timeline: [], inhibitedCount: 0 }
 }
 const delivery = { id: 12, createdMs: 1_700_000_000_000, digest: false }
 const message = (...alerts: NotifiedIncident[]) =>
-  composeAlertMessage(delivery, alerts, { thread: 't', late: undefined }, { sender: 'watchdog' })
+  composeAlertMessage(delivery, alerts, { thread: 't', delayNotice: undefined }, { sender: 'watchdog' })
 
 describe('message composition', () => {
   test('a message links each alert to its page, and an alert that could not be stored to the overview', () => {
@@ -29,7 +29,7 @@ describe('message composition', () => {
     const { alerts } = composeAlertMessage(
       delivery,
       [shown(incident(7)), shown(incident(0))],
-      { thread: 't', late: undefined },
+      { thread: 't', delayNotice: undefined },
       speaker,
     )
     expect(alerts.map(({ pageUrl }) => pageUrl)).toEqual([
@@ -72,7 +72,8 @@ describe('message composition', () => {
     const links = (runbook: string) => {
       const alert = shown(incident(1, { annotations: { runbook_url: runbook } }))
       const speaker = { sender: 'watchdog', runbookUrl: 'https://docs.example/runbook' }
-      return composeAlertMessage(delivery, [alert], { thread: 't', late: undefined }, speaker).alerts[0]?.runbookUrl
+      return composeAlertMessage(delivery, [alert], { thread: 't', delayNotice: undefined }, speaker).alerts[0]
+        ?.runbookUrl
     }
     expect(links('docs/runbook.md#proxmoxhostdown')).toBe('https://docs.example/runbook#proxmoxhostdown')
     expect(links('https://example.org/run')).toBe('https://example.org/run')
@@ -98,7 +99,7 @@ describe('message composition', () => {
   })
 
   test('a message shows the latest timeline entries that matter to the reader', () => {
-    const story = [
+    const timeline = [
       line('fired', 'pve1 is down'),
       line('sent', 'Delivered by chat.'),
       line('note', 'one'),
@@ -109,7 +110,7 @@ describe('message composition', () => {
       line('acknowledged', 'five'),
       line('note', 'six', 9),
     ]
-    const [alert] = message({ ...shown(incident(1)), story, folded: 3 }).alerts
+    const [alert] = message({ ...shown(incident(1)), timeline, inhibitedCount: 3 }).alerts
     expect(alert?.timeline.map(({ sentence }) => sentence)).toEqual(['two', 'three', 'four', 'five', 'six'])
     expect(alert?.timeline.at(-1)).toEqual({ atMs: 9, sentence: 'six' })
     expect(alert?.folded).toBe(3)
@@ -131,15 +132,15 @@ describe('message composition', () => {
   })
 
   test('a message can be a digest, be marked as late, and have a time zone', () => {
-    const late = 'Delivered 3 h late: it was full.'
+    const delayNotice = 'Delivered 3 h late: it was full.'
     expect(
       composeAlertMessage(
         { ...delivery, digest: true },
         [shown(incident(1))],
-        { thread: 't', late },
+        { thread: 't', delayNotice },
         { sender: 'w', timeZone: 'Europe/Berlin' },
       ),
-    ).toMatchObject({ kind: 'digest', late, timeZone: 'Europe/Berlin' })
+    ).toMatchObject({ kind: 'digest', late: delayNotice, timeZone: 'Europe/Berlin' })
   })
 
   test('the key and thread of a message contain only letters, digits and dashes', () => {

@@ -8,8 +8,8 @@ export type NotifiedIncident = {
   readonly incident: Incident
   readonly event: AlertEventKind
   /** The most recent timeline entries, oldest first. */
-  readonly story: readonly TimelineEntry[]
-  readonly folded: number
+  readonly timeline: readonly TimelineEntry[]
+  readonly inhibitedCount: number
   /**
    * How to present the alert to channels that track alert state, such as Alertmanager. Undefined for other channels.
    */
@@ -35,7 +35,7 @@ const MAX_ALERTS_IN_TITLE = 2
 export function composeAlertMessage(
   delivery: Pick<Delivery, 'id' | 'createdMs' | 'digest'>,
   incidents: readonly NotifiedIncident[],
-  { thread, late }: { readonly thread: string; readonly late: string | undefined },
+  { thread, delayNotice }: { readonly thread: string; readonly delayNotice: string | undefined },
   { sender, timeZone, runbookUrl, pageUrl }: SenderInfo,
 ): Message {
   const runbook = runbookUrl ?? (pageUrl === undefined ? undefined : `${pageUrl}/runbook`)
@@ -52,7 +52,7 @@ export function composeAlertMessage(
     severity: highestSeverity((firing.length > 0 ? firing : alerts).map(({ severity }) => severity)),
     title: formatMessageTitle(alerts),
     alerts,
-    late,
+    late: delayNotice,
     createdMs: delivery.createdMs,
     sender,
     timeZone,
@@ -75,12 +75,12 @@ export type ProblemContent = Pick<MessageAlert, 'status' | 'severity' | 'startsM
 export function composeProblemMessage(
   delivery: Pick<Delivery, 'id' | 'createdMs'>,
   leadIncident: Incident,
-  { title, lines, thread, late, isReminder, nowMs, ...content }: ProblemContent,
+  { title, lines, thread, late: delayNotice, isReminder, nowMs, ...content }: ProblemContent,
   sender: SenderInfo,
 ): Message {
   const { status, severity, planned, startsMs, endsMs, acknowledgedBy } = content
-  const entry = { incident: leadIncident, event: 'firing', story: [], folded: 0 } as const
-  const message = composeAlertMessage({ ...delivery, digest: false }, [entry], { thread, late }, sender)
+  const entry = { incident: leadIncident, event: 'firing', timeline: [], inhibitedCount: 0 } as const
+  const message = composeAlertMessage({ ...delivery, digest: false }, [entry], { thread, delayNotice }, sender)
   const alerts = message.alerts.map(
     (alert): MessageAlert => ({
       ...alert,
@@ -111,7 +111,7 @@ function alertPageUrl({ id }: Incident, baseUrl: string | undefined): string | u
 export const BUILT_IN_RUNBOOK_PATH = 'docs/runbook.md'
 
 function toMessageAlert(
-  { incident, event, story, folded, state, problem }: NotifiedIncident,
+  { incident, event, timeline, inhibitedCount, state, problem }: NotifiedIncident,
   baseUrl: string | undefined,
 ): MessageAlert {
   const { labels, annotations, link, acknowledged, endsMs } = incident
@@ -133,11 +133,11 @@ function toMessageAlert(
     runbookUrl,
     link,
     acknowledgedBy: acknowledged?.by,
-    timeline: story
+    timeline: timeline
       .filter(({ kind }) => SHOWN_TIMELINE_KINDS.includes(kind))
       .slice(-MAX_TIMELINE_LINES)
       .map(({ atMs, sentence }) => ({ atMs, sentence })),
-    folded,
+    folded: inhibitedCount,
     state,
     problem,
   }

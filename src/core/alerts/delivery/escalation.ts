@@ -65,13 +65,13 @@ export type EscalationContext = {
    */
   readonly loopsBack: (channel: string) => boolean
   /** True if a channel of the chain already received these events through another receiver's notification. */
-  readonly elsewhere: boolean
+  readonly isDeliveredElsewhere: boolean
   /**
    * True if escalation continues until a person acknowledges the alerts, and a firing alert is still unacknowledged.
    */
   readonly awaitsAcknowledgement: boolean
   /** True if every alert in the notification has been acknowledged. */
-  readonly acknowledged: boolean
+  readonly isAcknowledged: boolean
   readonly nowMs: number
 }
 
@@ -81,8 +81,9 @@ export type EscalationAction = 'wait' | 'confirmed' | 'next-step' | 'exhausted'
 export function nextEscalationAction(context: EscalationContext): EscalationAction {
   const { notification, deliveries, nextStep, loopsBack, nowMs } = context
   const isDelivered =
-    context.elsewhere || deliveries.some((delivery) => countsAsDelivered(delivery) && !loopsBack(delivery.channel))
-  if (context.acknowledged || (isDelivered && !context.awaitsAcknowledgement)) return 'confirmed'
+    context.isDeliveredElsewhere ||
+    deliveries.some((delivery) => countsAsDelivered(delivery) && !loopsBack(delivery.channel))
+  if (context.isAcknowledged || (isDelivered && !context.awaitsAcknowledgement)) return 'confirmed'
   if (nextStep === undefined) return isDelivered || deliveries.some(isDeliveryPending) ? 'wait' : 'exhausted'
   if (notification.nextStepMs !== undefined && notification.nextStepMs <= nowMs) return 'next-step'
   const current = deliveries.filter(({ step }) => step === notification.step)

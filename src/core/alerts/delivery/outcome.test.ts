@@ -29,7 +29,7 @@ const failed = (more: Partial<Extract<AttemptResult, { ok: false }>> = {}): Atte
   ...more,
 })
 const afterOne = (tried: AttemptResult, of = delivery(), failures = 0) =>
-  applyAttempt(of, tried, { nowMs: NOW, failures, random: 0.5, sent: 'as it was' })
+  applyAttempt(of, tried, { nowMs: NOW, failures, random: 0.5, messageText: 'as it was' })
 
 describe('delivery attempts', () => {
   test("a successful attempt marks the delivery as delivered and resets the channel's failures", () => {
@@ -41,17 +41,17 @@ describe('delivery attempts', () => {
   })
 
   test('a failed delivery waits as long as its channel backs off', () => {
-    const { delivery: next, failures, pauseMs, asked } = afterOne(failed())
+    const { delivery: next, failures, pauseMs, isPauseRequested } = afterOne(failed())
     expect(next).toMatchObject({ state: 'queued', dueMs: NOW + 5_000 })
     expect(next.lastError).toEqual({ code: 'server-error', sentence: 'it answered 500' })
-    expect({ failures, pauseMs, asked }).toEqual({ failures: 1, pauseMs: 5_000, asked: false })
+    expect({ failures, pauseMs, asked: isPauseRequested }).toEqual({ failures: 1, pauseMs: 5_000, asked: false })
     expect(afterOne(failed(), delivery(), 3)).toMatchObject({ failures: 4, pauseMs: 40_000 })
   })
 
   test('a failed delivery waits as long as the service requests', () => {
     expect(afterOne(failed({ code: 'rate-limited', retryAfterMs: 1_500 }))).toMatchObject({
       pauseMs: 1_625,
-      asked: true,
+      isPauseRequested: true,
     })
   })
 
@@ -79,7 +79,7 @@ describe('delivery attempts', () => {
       delivery: expect.not.objectContaining({ progress: '1' }),
       failures: 1,
       pauseMs: 0,
-      asked: false,
+      isPauseRequested: false,
     })
     expect(afterOne(anew, delivery(), 1).pauseMs).toBe(5_000 * 1)
   })
@@ -93,14 +93,14 @@ describe('delivery attempts', () => {
       nowMs: NOW,
       failures: 1,
       random: 0,
-      sent: 'other',
+      messageText: 'other',
     })
     expect(more.delivery).toMatchObject({ progress: '2', frozen: 'as it was' })
     const stuck = applyAttempt(more.delivery, failed({ progress: '2' }), {
       nowMs: NOW,
       failures: 1,
       random: 0,
-      sent: '',
+      messageText: '',
     })
     expect(stuck.failures).toBe(2)
   })

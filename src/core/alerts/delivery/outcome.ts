@@ -3,7 +3,7 @@ import type { Failure, Result } from '../../result.ts'
 
 /** The result of a delivery attempt. A notifier's `SendOutcome` is compatible with this type. */
 export type AttemptResult = Result<
-  { rest?: string },
+  { remainingRecipients?: string },
   Failure<{
     code: string
     retryAdvice: 'later' | 'plain' | 'anew' | 'never'
@@ -19,7 +19,7 @@ export type AttemptOutcome = {
   /** How long to wait before the channel is used again. */
   readonly pauseMs: number
   /** True if the notification service requested the pause, as with a Retry-After header. */
-  readonly asked: boolean
+  readonly isPauseRequested: boolean
 }
 
 export type AttemptContext = {
@@ -28,7 +28,7 @@ export type AttemptContext = {
   readonly failures: number
   readonly random: number
   /** The text of the message. It is stored for the retry if only some parts of the message were delivered. */
-  readonly sent: string
+  readonly messageText: string
 }
 
 /**
@@ -42,31 +42,40 @@ const YIELD_DELAY_MS = 15_000
 export function applyAttempt(delivery: Delivery, result: AttemptResult, context: AttemptContext): AttemptOutcome {
   const { nowMs } = context
   if (result.ok) {
-    if (isPartialRetry(delivery) && result.rest !== undefined)
-      return { ...retryRemainingRecipients(delivery, result.rest, context), failures: 0 }
-    return { delivery: { ...delivery, state: 'delivered', deliveredMs: nowMs }, failures: 0, pauseMs: 0, asked: false }
+    if (isPartialRetry(delivery) && result.remainingRecipients !== undefined)
+      return { ...retryRemainingRecipients(delivery, result.remainingRecipients, context), failures: 0 }
+    return {
+      delivery: { ...delivery, state: 'delivered', deliveredMs: nowMs },
+      failures: 0,
+      pauseMs: 0,
+      isPauseRequested: false,
+    }
   }
   const { code, sentence, retryAdvice } = result
   const lastError = { code, sentence }
   if (retryAdvice === 'never' || (retryAdvice === 'plain' && delivery.plain)) {
-    return { delivery: { ...delivery, state: 'dead', lastError }, failures: 0, pauseMs: 0, asked: false }
+    return { delivery: { ...delivery, state: 'dead', lastError }, failures: 0, pauseMs: 0, isPauseRequested: false }
   }
-  const queued = withProgress({ ...delivery, state: 'queued', dueMs: nowMs, lastError }, result.progress, context.sent)
+  const queued = withProgress(
+    { ...delivery, state: 'queued', dueMs: nowMs, lastError },
+    result.progress,
+    context.messageText,
+  )
   if (retryAdvice === 'plain') {
-    return { delivery: { ...queued, plain: true }, failures: 0, pauseMs: 0, asked: false }
+    return { delivery: { ...queued, plain: true }, failures: 0, pauseMs: 0, isPauseRequested: false }
   }
   // If more parts of the message were delivered, the channel works, so its failure count starts over.
   const madeProgress = result.progress !== undefined && result.progress !== delivery.progress
   const failures = madeProgress ? 1 : context.failures + 1
   if (retryAdvice === 'anew')
-    return { delivery: withoutProgress(queued), failures, pauseMs: resendDelayMs(context), asked: false }
+    return { delivery: withoutProgress(queued), failures, pauseMs: resendDelayMs(context), isPauseRequested: false }
   const pauseMs = retryBackoffMs(failures, context.random, result.retryAfterMs)
   const yieldMs = delivery.attempts % YIELD_EVERY_ATTEMPTS === 0 ? YIELD_DELAY_MS : 0
   return {
     delivery: { ...queued, dueMs: nowMs + pauseMs + yieldMs },
     failures,
     pauseMs,
-    asked: result.retryAfterMs !== undefined,
+    isPauseRequested: result.retryAfterMs !== undefined,
   }
 }
 
@@ -83,9 +92,9 @@ function retryRemainingRecipients(
   delivery: Delivery,
   progress: string,
   { nowMs, random }: AttemptContext,
-): Pick<AttemptOutcome, 'delivery' | 'pauseMs' | 'asked'> {
+): Pick<AttemptOutcome, 'delivery' | 'pauseMs' | 'isPauseRequested'> {
   const dueMs = nowMs + retryBackoffMs(delivery.attempts, random)
-  return { delivery: { ...delivery, state: 'queued', progress, dueMs }, pauseMs: 0, asked: false }
+  return { delivery: { ...delivery, state: 'queued', progress, dueMs }, pauseMs: 0, isPauseRequested: false }
 }
 
 /** Returns the delay before a message is resent from the start: none the first time, then the usual backoff. */

@@ -7,23 +7,23 @@ const DAY = 86_400_000
 
 const HEALTHY: HealthFacts = {
   startedMs: NOW - DAY,
-  rounds: { intervalMs: 30_000, lastFinishedMs: NOW - 20_000, lost: 0 },
+  rounds: { intervalMs: 30_000, lastFinishedMs: NOW - 20_000, skippedRounds: 0 },
   storeWritable: true,
   outbox: {},
   devices: [{ name: 'strip' }],
-  drill: { everyMs: DAY, expectedSinceMs: NOW - 30 * DAY, last: { atMs: NOW - DAY, ok: true, failed: [] } },
+  drill: { intervalMs: DAY, expectedSinceMs: NOW - 30 * DAY, last: { atMs: NOW - DAY, ok: true, failed: [] } },
   hasChannels: true,
 }
 const prove = (facts: Partial<HealthFacts>, counts?: readonly HealthCheckName[]) =>
   evaluateHealth({ ...HEALTHY, ...facts }, NOW, counts)
 
 test('the watchdog is healthy if all checks pass', () => {
-  expect(prove({})).toEqual({ well: true, isStartingUp: false, reasons: [] })
+  expect(prove({})).toEqual({ isHealthy: true, isStartingUp: false, reasons: [] })
 })
 
 test('a pure dead man’s switch is healthy, because features that are not configured are not checked', () => {
   const { rounds: _, drill: __, ...rest } = HEALTHY
-  expect(evaluateHealth({ ...rest, devices: [] }, NOW)).toEqual({ well: true, isStartingUp: false, reasons: [] })
+  expect(evaluateHealth({ ...rest, devices: [] }, NOW)).toEqual({ isHealthy: true, isStartingUp: false, reasons: [] })
 })
 
 describe('failing health checks', () => {
@@ -31,17 +31,17 @@ describe('failing health checks', () => {
     [
       'rounds',
       'No probe round has finished for 1 min 31 s; one is due every 30 s.',
-      { rounds: { intervalMs: 30_000, lastFinishedMs: NOW - 91_000, lost: 0 } },
+      { rounds: { intervalMs: 30_000, lastFinishedMs: NOW - 91_000, skippedRounds: 0 } },
     ],
     [
       'rounds',
       'No probe round has finished since startup; one is due every 30 s.',
-      { startedMs: NOW - 91_000, rounds: { intervalMs: 30_000, lost: 0 } },
+      { startedMs: NOW - 91_000, rounds: { intervalMs: 30_000, skippedRounds: 0 } },
     ],
     [
       'rounds',
       '2 consecutive probe rounds were skipped because a probe is stuck.',
-      { rounds: { intervalMs: 30_000, lastFinishedMs: NOW - 80_000, lost: 2 } },
+      { rounds: { intervalMs: 30_000, lastFinishedMs: NOW - 80_000, skippedRounds: 2 } },
     ],
     [
       'store',
@@ -79,7 +79,7 @@ describe('failing health checks', () => {
       'The last alert delivery drill, 1 h ago, failed on mail and ntfy.',
       {
         drill: {
-          everyMs: DAY,
+          intervalMs: DAY,
           expectedSinceMs: NOW - DAY,
           last: { atMs: NOW - 60 * MINUTE, ok: false, failed: ['mail', 'ntfy'] },
         },
@@ -88,19 +88,19 @@ describe('failing health checks', () => {
     [
       'drill',
       'No alert delivery drill has succeeded for 2 d 1 h; one is due every 24 h.',
-      { drill: { everyMs: DAY, expectedSinceMs: 0, last: { atMs: NOW - 49 * 60 * MINUTE, ok: true, failed: [] } } },
+      { drill: { intervalMs: DAY, expectedSinceMs: 0, last: { atMs: NOW - 49 * 60 * MINUTE, ok: true, failed: [] } } },
     ],
     [
       'drill',
       'No alert delivery drill has succeeded for 3 d 0 h; one is due every 24 h.',
-      { drill: { everyMs: DAY, expectedSinceMs: NOW - 3 * DAY } },
+      { drill: { intervalMs: DAY, expectedSinceMs: NOW - 3 * DAY } },
     ],
     ['receivers', 'Alerts cannot be sent: no notification channel is configured.', { hasChannels: false }],
   ])('the %s check makes the watchdog unhealthy: %s', (part, sentence, facts) => {
-    expect(prove(facts)).toEqual({ well: false, isStartingUp: false, reasons: [sentence] })
+    expect(prove(facts)).toEqual({ isHealthy: false, isStartingUp: false, reasons: [sentence] })
     const others = HEALTH_CHECK_NAMES.filter((each) => each !== part)
     expect(prove(facts, [part]).reasons).toEqual([sentence])
-    expect(prove(facts, others)).toMatchObject({ well: true, reasons: [] })
+    expect(prove(facts, others)).toMatchObject({ isHealthy: true, reasons: [] })
   })
 
   test('all reasons are reported if several health checks fail', () => {
@@ -110,42 +110,45 @@ describe('failing health checks', () => {
 
 describe('passing health checks', () => {
   test.each<[string, Partial<HealthFacts>]>([
-    ['a round is late by one', { rounds: { intervalMs: 30_000, lastFinishedMs: NOW - 90_000, lost: 1 } }],
+    ['a round is late by one', { rounds: { intervalMs: 30_000, lastFinishedMs: NOW - 90_000, skippedRounds: 1 } }],
     ['a critical alert is on its way', { outbox: { oldestCriticalMs: NOW - 10 * MINUTE } }],
     ['the inbox is being worked at', { outbox: { oldestInboxMs: NOW - 2 * MINUTE } }],
     ['a device is away for a moment', { devices: [{ name: 'strip', unreachableSinceMs: NOW - 10 * MINUTE }] }],
-    ['no drill is due yet', { drill: { everyMs: DAY, expectedSinceMs: NOW - DAY } }],
+    ['no drill is due yet', { drill: { intervalMs: DAY, expectedSinceMs: NOW - DAY } }],
     [
       'the clock was set back',
       {
-        rounds: { intervalMs: 30_000, lastFinishedMs: NOW + DAY, lost: 0 },
+        rounds: { intervalMs: 30_000, lastFinishedMs: NOW + DAY, skippedRounds: 0 },
         outbox: { oldestCriticalMs: NOW + DAY, oldestInboxMs: NOW + DAY },
         devices: [{ name: 'strip', unreachableSinceMs: NOW + DAY }],
       },
     ],
   ])('the watchdog is still healthy if %s', (_, facts) => {
-    expect(prove(facts).well).toBe(true)
+    expect(prove(facts).isHealthy).toBe(true)
   })
 })
 
 describe('right after the start', () => {
-  const fresh = { startedMs: NOW - 20_000, rounds: { intervalMs: 30_000, lost: 0 } }
+  const fresh = { startedMs: NOW - 20_000, rounds: { intervalMs: 30_000, skippedRounds: 0 } }
 
   test('right after startup the watchdog is neither healthy nor unhealthy', () => {
     expect(prove(fresh)).toEqual({
-      well: false,
+      isHealthy: false,
       isStartingUp: true,
       reasons: ['The first probe round since startup has not finished yet.'],
     })
-    expect(prove(fresh, ['store'])).toMatchObject({ well: true, isStartingUp: false })
+    expect(prove(fresh, ['store'])).toMatchObject({ isHealthy: true, isStartingUp: false })
   })
 
   test('after a suspension, an earlier probe round does not count as proof of health', () => {
-    const resumed = { startedMs: NOW - 5_000, rounds: { intervalMs: 30_000, lastFinishedMs: NOW - 3_600_000, lost: 0 } }
-    expect(prove(resumed)).toMatchObject({ well: false, isStartingUp: true })
+    const resumed = {
+      startedMs: NOW - 5_000,
+      rounds: { intervalMs: 30_000, lastFinishedMs: NOW - 3_600_000, skippedRounds: 0 },
+    }
+    expect(prove(resumed)).toMatchObject({ isHealthy: false, isStartingUp: true })
   })
 
   test('a failing check is reported even right after startup', () => {
-    expect(prove({ ...fresh, storeWritable: false })).toMatchObject({ well: false, isStartingUp: false })
+    expect(prove({ ...fresh, storeWritable: false })).toMatchObject({ isHealthy: false, isStartingUp: false })
   })
 })

@@ -11,8 +11,8 @@ export type HealthCheckName = (typeof HEALTH_CHECK_NAMES)[number]
 export type HealthFacts = {
   /** The time when this process started or resumed monitoring. Older observations are ignored. */
   readonly startedMs: number
-  /** `lastFinishedMs` is when the last probe round finished. `lost` counts consecutive rounds that could not start. */
-  readonly rounds?: { readonly intervalMs: number; readonly lastFinishedMs?: number; readonly lost: number }
+  /** `lastFinishedMs` is when the last probe round finished. `skippedRounds` counts consecutive rounds that could not start. */
+  readonly rounds?: { readonly intervalMs: number; readonly lastFinishedMs?: number; readonly skippedRounds: number }
   readonly storeWritable: boolean
   readonly outbox: {
     /** The creation time of the oldest critical message that no channel has accepted yet. */
@@ -22,7 +22,7 @@ export type HealthFacts = {
   }
   readonly devices: readonly { readonly name: string; readonly unreachableSinceMs?: number }[]
   readonly drill?: {
-    readonly everyMs: number
+    readonly intervalMs: number
     /** The time when drills were first configured. It is used until the first drill has run. */
     readonly expectedSinceMs: number
     readonly last?: { readonly atMs: number; readonly ok: boolean; readonly failed: readonly string[] }
@@ -32,11 +32,11 @@ export type HealthFacts = {
 }
 
 /**
- * The result of the health checks. `well` means that all of them passed. `isStartingUp` means that none failed, but some have
+ * The result of the health checks. `isHealthy` means that all of them passed. `isStartingUp` means that none failed, but some have
  * not run since startup. `reasons` are sentences for users and contain no secrets.
  */
 export type HealthResult = {
-  readonly well: boolean
+  readonly isHealthy: boolean
   readonly isStartingUp: boolean
   readonly reasons: readonly string[]
 }
@@ -58,12 +58,12 @@ export function evaluateHealth(
   enabledChecks: readonly HealthCheckName[] = HEALTH_CHECK_NAMES,
 ): HealthResult {
   const reasons = enabledChecks.flatMap((name) => CHECKS[name](facts, nowMs))
-  if (reasons.length > 0) return { well: false, isStartingUp: false, reasons }
+  if (reasons.length > 0) return { isHealthy: false, isStartingUp: false, reasons }
   const isStartingUp =
     enabledChecks.includes('rounds') && facts.rounds !== undefined && lastRoundMs(facts) === undefined
   return isStartingUp
-    ? { well: false, isStartingUp, reasons: ['The first probe round since startup has not finished yet.'] }
-    : { well: true, isStartingUp, reasons }
+    ? { isHealthy: false, isStartingUp, reasons: ['The first probe round since startup has not finished yet.'] }
+    : { isHealthy: true, isStartingUp, reasons }
 }
 
 function lastRoundMs({ rounds, startedMs }: HealthFacts): number | undefined {
@@ -82,7 +82,9 @@ const CHECKS: Readonly<Record<HealthCheckName, (facts: HealthFacts, nowMs: numbe
       return [`No probe round has finished ${since}; one is due every ${formatDurationText(rounds.intervalMs)}.`]
     }
     // One skipped probe round is harmless, but two in a row mean that a probe is stuck.
-    return rounds.lost > 1 ? [`${rounds.lost} consecutive probe rounds were skipped because a probe is stuck.`] : []
+    return rounds.skippedRounds > 1
+      ? [`${rounds.skippedRounds} consecutive probe rounds were skipped because a probe is stuck.`]
+      : []
   },
   store: ({ storeWritable }) =>
     storeWritable
@@ -113,15 +115,15 @@ const CHECKS: Readonly<Record<HealthCheckName, (facts: HealthFacts, nowMs: numbe
   },
   drill: ({ drill }, nowMs) => {
     if (drill === undefined) return []
-    const { last, everyMs, expectedSinceMs } = drill
+    const { last, intervalMs, expectedSinceMs } = drill
     if (last?.ok === false) {
       const channelSuffix = last.failed.length === 0 ? '' : ` on ${formatList(last.failed)}`
       return [`The last alert delivery drill, ${formatDurationText(nowMs - last.atMs)} ago, failed${channelSuffix}.`]
     }
     const ageMs = nowMs - (last?.atMs ?? expectedSinceMs)
-    if (ageMs <= MAX_DRILL_AGE_INTERVALS * everyMs) return []
+    if (ageMs <= MAX_DRILL_AGE_INTERVALS * intervalMs) return []
     return [
-      `No alert delivery drill has succeeded for ${formatDurationText(ageMs)}; one is due every ${formatDurationText(everyMs)}.`,
+      `No alert delivery drill has succeeded for ${formatDurationText(ageMs)}; one is due every ${formatDurationText(intervalMs)}.`,
     ]
   },
   receivers: ({ hasChannels }) =>

@@ -18,7 +18,7 @@ import { buildSenderStatus } from './status.ts'
 import type { ExpectedSender, ReceivedHeartbeat, SenderRecord } from './types.ts'
 
 const START: Instant = { wallMs: 1.7e12, bootId: 'boot', monoMs: 5_000_000 }
-const HEALTHY: ReceivedHeartbeat = { well: true, reasons: [] }
+const HEALTHY: ReceivedHeartbeat = { isHealthy: true, reasons: [] }
 const MINUTE = 60_000
 const past = (ms: number) => addMs(START, ms)
 
@@ -86,10 +86,10 @@ describe('a sender whose heartbeats stop', () => {
   })
 
   test('a configured period and grace time override the learned ones', () => {
-    expect(heartbeatTimeoutMs({ ...SITE, everyMs: 10_000 }, run(SITE, [0], 0))).toBe(100_000)
-    expect(heartbeatTimeoutMs({ ...SITE, everyMs: MINUTE, graceMs: 5_000 }, run(SITE, [0], 0))).toBe(65_000)
+    expect(heartbeatTimeoutMs({ ...SITE, intervalMs: 10_000 }, run(SITE, [0], 0))).toBe(100_000)
+    expect(heartbeatTimeoutMs({ ...SITE, intervalMs: MINUTE, graceMs: 5_000 }, run(SITE, [0], 0))).toBe(65_000)
     expect(heartbeatTimeoutMs({ ...SITE, graceMs: 0 }, run(SITE, every(MINUTE, 4), 3 * MINUTE))).toBe(MINUTE)
-    expect(heartbeatTimeoutMs({ ...SITE, everyMs: 3_600_000 }, newSenderRecord('site', START))).toBe(3 * 3_600_000)
+    expect(heartbeatTimeoutMs({ ...SITE, intervalMs: 3_600_000 }, newSenderRecord('site', START))).toBe(3 * 3_600_000)
   })
 })
 
@@ -117,7 +117,7 @@ describe('a sender that never sent a heartbeat', () => {
 })
 
 describe('an unhealthy sender', () => {
-  const ill = (...reasons: string[]): ReceivedHeartbeat => ({ well: false, reasons, sender: 'pve-watch-1' })
+  const ill = (...reasons: string[]): ReceivedHeartbeat => ({ isHealthy: false, reasons, sender: 'pve-watch-1' })
 
   test('an unhealthy sender is reported with its reasons, updated when they change, and resolved when it recovers', () => {
     let watched = recordHeartbeat(
@@ -156,7 +156,7 @@ describe('an unhealthy sender', () => {
     const watched = recordHeartbeat(
       SITE,
       newSenderRecord('site', START),
-      { well: false, reasons: ['a\nb\u202e\u0000c', '💥'.repeat(10_000), ...many], sender: 'x\r\ny' },
+      { isHealthy: false, reasons: ['a\nb\u202e\u0000c', '💥'.repeat(10_000), ...many], sender: 'x\r\ny' },
       past(0),
     )
     const text = watched.ill?.annotations.description ?? ''
@@ -164,7 +164,7 @@ describe('an unhealthy sender', () => {
     expect(text).toMatch(/reason 7 And 492 more\.$/)
     expect(text.isWellFormed()).toBe(true)
     expect(text.length).toBeLessThan(1_000)
-    const none = recordHeartbeat(SITE, newSenderRecord('site', START), { well: false, reasons: [' \n'] }, past(0))
+    const none = recordHeartbeat(SITE, newSenderRecord('site', START), { isHealthy: false, reasons: [' \n'] }, past(0))
     expect(none.ill?.annotations.description).toBe('site reports: No reason was given.')
   })
 })
@@ -244,7 +244,7 @@ describe('a period that changes', () => {
 
 describe('stored records', () => {
   test('alerts resolve when a sender is no longer expected, and submitted updates leave the record', () => {
-    let watched = recordHeartbeat(SITE, newSenderRecord('site', START), { well: false, reasons: [] }, past(0))
+    let watched = recordHeartbeat(SITE, newSenderRecord('site', START), { isHealthy: false, reasons: [] }, past(0))
     watched = markMissingIfOverdue(SITE, watched, START, past(UNKNOWN_PERIOD_TIMEOUT_MS))
     const ended = resolveSenderAlerts(watched, past(UNKNOWN_PERIOD_TIMEOUT_MS).wallMs)
     expect(alertsOf(ended).slice(-2)).toEqual(['resolved HeartbeatMissing', 'resolved HeartbeatIll'])
@@ -268,7 +268,7 @@ describe('stored records', () => {
     expect(sentence(usual)).toBe(
       'site is healthy; it sends a heartbeat every 1 min (learned). It will be reported as missing unless a heartbeat arrives within 2 min.',
     )
-    expect(sentence(usual, { name: 'site', everyMs: 120_000 })).toContain('every 2 min (configured)')
+    expect(sentence(usual, { name: 'site', intervalMs: 120_000 })).toContain('every 2 min (configured)')
     expect(sentence(run(SITE, [0], 0))).toContain('its interval is being learned')
     expect(buildSenderStatus(SITE, usual, START, at)).toMatchObject({
       state: 'well',

@@ -19,8 +19,8 @@ export function newSenderRecord(name: string, now: Instant): SenderRecord {
 }
 
 /** Returns the configured or learned interval in milliseconds, or undefined while it is still being learned. */
-export function getSenderPeriodMs({ everyMs }: ExpectedSender, { intervalsMs }: SenderRecord): number | undefined {
-  return everyMs ?? estimatePeriodMs(intervalsMs)
+export function getSenderPeriodMs({ intervalMs }: ExpectedSender, { intervalsMs }: SenderRecord): number | undefined {
+  return intervalMs ?? estimatePeriodMs(intervalsMs)
 }
 
 /**
@@ -86,7 +86,7 @@ export function recordHeartbeat(
   const { sender = record.sender } = heartbeat
   let next: SenderRecord = { ...record, last, ...updateIntervals(record, at), sender }
   if (next.missing !== undefined) next = withoutAlert(next, 'missing', at.wallMs)
-  if (heartbeat.well) return next.ill === undefined ? next : withoutAlert(next, 'ill', at.wallMs)
+  if (heartbeat.isHealthy) return next.ill === undefined ? next : withoutAlert(next, 'ill', at.wallMs)
   const ill = buildUnhealthySenderAlert(expectation, next, heartbeat.reasons, next.ill?.startsMs ?? at.wallMs)
   if (next.ill !== undefined && hasSameReasons(next.ill, ill)) return next
   return withPendingUpdate({ ...next, ill }, ill)

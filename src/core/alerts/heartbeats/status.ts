@@ -52,6 +52,6 @@ function describeSenderStatus(
   if (state === 'waiting') return `${name} has not sent a heartbeat yet. ${deadlineText}`
   const period = getSenderPeriodMs(expectation, record)
   if (period === undefined) return `${name} is healthy; its interval is being learned. ${deadlineText}`
-  const periodSource = expectation.everyMs === undefined ? 'learned' : 'configured'
+  const periodSource = expectation.intervalMs === undefined ? 'learned' : 'configured'
   return `${name} is healthy; it sends a heartbeat every ${formatDurationText(period)} (${periodSource}). ${deadlineText}`
 }

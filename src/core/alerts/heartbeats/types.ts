@@ -5,7 +5,7 @@ import type { Instant } from '../../time.ts'
 export type ExpectedSender = {
   readonly name: string
   /** The interval between heartbeats. It is learned if not set. */
-  readonly everyMs?: number
+  readonly intervalMs?: number
   /** How late a heartbeat may be. The default is twice the interval, and at least 90 s. */
   readonly graceMs?: number
   /**
@@ -19,7 +19,7 @@ export type ExpectedSender = {
 
 /** A heartbeat, with the health that the sender reports. */
 export type ReceivedHeartbeat = {
-  readonly well: boolean
+  readonly isHealthy: boolean
   readonly reasons: readonly string[]
   readonly sender?: string
 }

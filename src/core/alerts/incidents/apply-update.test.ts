@@ -34,7 +34,7 @@ type Known = {
 
 /** Summarizes the result of an update: the incident ID or `new`, its status, its events and its timeline entries. */
 function taken(what: AlertUpdate, { firing, last = firing, story = [], wasNotified = false }: Known = {}) {
-  return applyAlertUpdate(what, { firing, last, story: () => story, wasNotified: () => wasNotified }, NOW).map(
+  return applyAlertUpdate(what, { firing, last, loadTimeline: () => story, wasNotified: () => wasNotified }, NOW).map(
     (step) => ({
       of: isStoredIncident(step.incident) ? step.incident.id : 'new',
       status: step.incident.status,

@@ -20,7 +20,7 @@ export type StoredIncidents = {
   /** True if alerts are forwarded to an Alertmanager, which may send them back. */
   readonly canLoopBack?: boolean
   /** Loads the latest timeline entries of an incident. It is called only when they are needed. */
-  readonly story: (incident: number) => readonly TimelineEntry[]
+  readonly loadTimeline: (incident: number) => readonly TimelineEntry[]
 }
 
 /**
@@ -35,7 +35,7 @@ export function applyAlertUpdate(
   const { firing, last } = stored
   const existing = firing ?? last
   if (isLoopedBackAlert(update, existing, stored.canLoopBack))
-    return [applyLoopedBackAlert(update, existing, stored.story(existing.id))]
+    return [applyLoopedBackAlert(update, existing, stored.loadTimeline(existing.id))]
   switch (update.status) {
     case 'firing':
       return applyFiringUpdate(update, firing, last, nowMs)

@@ -86,7 +86,7 @@ test('the highest of several severities is selected, with info as the default', 
 })
 
 describe('muting', () => {
-  const cause = { by: 'silence' as const, silence }
+  const cause = { kind: 'silence' as const, silence }
 
   test('muting an incident is recorded once, with the author and reason', () => {
     const step = reevaluateMuting(incident(), cause, NOW)
@@ -97,7 +97,7 @@ describe('muting', () => {
   })
 
   test('an inhibited incident names the alert that inhibits it', () => {
-    expect(describeMuteCause({ by: 'inhibition', source: incident() })).toBe(
+    expect(describeMuteCause({ kind: 'inhibition', source: incident() })).toBe(
       'It is inhibited by another alert: HostDown (pve1).',
     )
   })

@@ -19,13 +19,13 @@ export type Condition = {
    * Reports whether any state that could resolve the alert has changed. If not, a firing alert is not evaluated again.
    */
   hasInputChanged(before: State, after: State, subject: string): boolean
-  judge(context: AlertContext, subject: string, record: AlertRecord | undefined): ConditionResult
+  evaluate(context: AlertContext, subject: string, record: AlertRecord | undefined): ConditionResult
   /** Returns the one-line summary, which stays the same until the alert resolves. */
   summary(context: AlertContext, subject: string, record: AlertRecord): string
   /** Describes why the alert fires and what is being done about it. */
-  why(context: AlertContext, subject: string, record: AlertRecord): string
+  describe(context: AlertContext, subject: string, record: AlertRecord): string
   /** Describes how the alert ended. */
-  end(context: AlertContext, subject: string, record: AlertRecord): string
+  describeResolution(context: AlertContext, subject: string, record: AlertRecord): string
 }
 
 /**
@@ -54,13 +54,13 @@ const ALERT_NAME_BY_VERDICT = { down: 'ProxmoxHostDown', wedged: 'ProxmoxHostWed
 /** The context in which alerts are evaluated: the state before and after a decision. */
 export class AlertContext {
   readonly draft: Draft
-  readonly before: State
+  readonly previousState: State
   /** True after a start or a configuration reload, when all alerts must be evaluated again. */
   readonly needsFullEvaluation: boolean
 
   constructor(draft: Draft, before: State, isFreshStart: boolean) {
     this.draft = draft
-    this.before = before
+    this.previousState = before
     this.needsFullEvaluation = isFreshStart
   }
 
@@ -72,7 +72,7 @@ export class AlertContext {
     return this.draft.now
   }
 
-  sinceMs(at: Instant): number {
+  elapsedMs(at: Instant): number {
     return elapsedSinceMs(this.draft.state, at, this.draft.now)
   }
 
@@ -102,7 +102,7 @@ export class AlertContext {
   wasStoppedCleanly(host: HostPolicy): boolean {
     const stop = getClusterFeeds(this.state).peers[host.cluster]?.cleanStops[host.name]
     if (stop === undefined) return false
-    return this.sinceMs(stop.at) < (stop.kind === 'rebooting' ? host.bootGraceMs : CLEAN_SHUTDOWN_GRACE_MS)
+    return this.elapsedMs(stop.at) < (stop.kind === 'rebooting' ? host.bootGraceMs : CLEAN_SHUTDOWN_GRACE_MS)
   }
 
   #isBooting(host: HostPolicy): boolean {

@@ -25,7 +25,7 @@ const outletTrippedCondition = outletFaultCondition(['outlet-tripped'], 'has tri
 export const deviceConditions: Record<DeviceAlertName, Condition> = {
   PowerDeviceUnreachable: {
     hasInputChanged: devicesChanged,
-    judge: createDeviceEvaluator((liveState) => {
+    evaluate: createDeviceEvaluator((liveState) => {
       if (liveState.reachable !== false) return liveState.reachable === true ? 'over' : 'unsure'
       // A device that rejects the credentials or the protocol is still reachable, and separate alerts report those
       // errors.
@@ -34,9 +34,9 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
       return liveState.troubleTold ? 'holds' : 'unsure'
     }),
     summary: (_context, device) => `The power device ${device} is not responding`,
-    why: (context, device) =>
+    describe: (context, device) =>
       `${lastDeviceErrorMessage(context, device)} Its hosts cannot be power-cycled until this is fixed.`,
-    end(context, device) {
+    describeResolution(context, device) {
       const liveState = context.state.devicesNow[device]
       if (liveState?.reachable === true) return `${device} is responding again.`
       return liveState?.lastError?.code === PROTOCOL_UNSUPPORTED
@@ -46,37 +46,37 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
   },
   PowerDeviceCredentialsRefused: {
     hasInputChanged: devicesChanged,
-    judge: createDeviceEvaluator((liveState) => {
+    evaluate: createDeviceEvaluator((liveState) => {
       if (liveState.reachable !== false) return liveState.reachable === true ? 'over' : 'unsure'
       // If the device does not respond at all, it is unknown whether the credentials are valid.
       return liveState.lastError?.code === CREDENTIALS_REFUSED ? 'holds' : 'unsure'
     }),
     summary: (_context, device) => `The power device ${device} rejected the watchdog’s credentials`,
-    why: (context, device) =>
+    describe: (context, device) =>
       `${lastDeviceErrorMessage(context, device)} Its hosts cannot be power-cycled until this is fixed.`,
-    end: (_context, device) => `${device} accepts the watchdog’s credentials again.`,
+    describeResolution: (_context, device) => `${device} accepts the watchdog’s credentials again.`,
   },
   PowerDeviceProtocolUnsupported: {
     hasInputChanged: devicesChanged,
-    judge: createDeviceEvaluator((liveState) => {
+    evaluate: createDeviceEvaluator((liveState) => {
       if (liveState.reachable === true || liveState.lastError?.code === CREDENTIALS_REFUSED) return 'over'
       // Do not fire on the first failure, because a device that is starting up may send invalid responses.
       return liveState.troubleTold && liveState.lastError?.code === PROTOCOL_UNSUPPORTED ? 'holds' : 'unsure'
     }),
     summary: (_context, device) => `The power device ${device} uses an unsupported protocol`,
-    why: (context, device) =>
+    describe: (context, device) =>
       `${lastDeviceErrorMessage(context, device)} Its hosts cannot be power-cycled until this is fixed.`,
-    end: (_context, device) => `${device} uses a supported protocol again.`,
+    describeResolution: (_context, device) => `${device} uses a supported protocol again.`,
   },
   PowerDeviceIdentityMismatch: {
     hasInputChanged: devicesChanged,
-    judge: createDeviceEvaluator(({ identityOk }) =>
+    evaluate: createDeviceEvaluator(({ identityOk }) =>
       identityOk === undefined ? 'unsure' : identityOk ? 'over' : 'holds',
     ),
     summary: (_context, device) => `The identity of the power device ${device} has changed`,
-    why: (context, device) =>
+    describe: (context, device) =>
       `It does not identify itself as ${context.state.pins[device]?.deviceId ?? 'the expected device'}, so its outlets will not be switched. If it was replaced, run proxmox-watchdog devices accept ${device}.`,
-    end: (_context, device) => `${device} has the expected identity.`,
+    describeResolution: (_context, device) => `${device} has the expected identity.`,
   },
   OutletCannotRecover: outletFaultCondition(
     ['outlet-unreadable', 'outlet-locked', 'outlet-auto-off'],
@@ -92,15 +92,15 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
     ...outletTrippedCondition,
     hasInputChanged: (before, after) => before.devicesNow !== after.devicesNow || before.outlets !== after.outlets,
     // The alert keeps firing while the outlet is off, even if the device has cooled down.
-    judge: (context, key, record) =>
-      isOffAfterTripping(context, key) ? 'holds' : outletTrippedCondition.judge(context, key, record),
-    why: (context, key, record) =>
-      outletTrippedCondition.why(context, key, record) ||
+    evaluate: (context, key, record) =>
+      isOffAfterTripping(context, key) ? 'holds' : outletTrippedCondition.evaluate(context, key, record),
+    describe: (context, key, record) =>
+      outletTrippedCondition.describe(context, key, record) ||
       `Outlet ${key} was turned off ${describeTurnOffCause(context.state.outlets[key])}. Check the device and its load before you turn it on.`,
   },
   KasaOutletHighPower: {
     hasInputChanged: devicesChanged,
-    judge(context, subject) {
+    evaluate(context, subject) {
       const { device, outlet } = splitOutletKey(subject)
       const maxWatts = context.device(device)?.outlets.find((entry) => entry.outlet === outlet)?.maxWatts
       if (maxWatts === undefined) return 'ended'
@@ -110,13 +110,13 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
       return watts === undefined || watts > maxWatts ? 'unsure' : 'over'
     },
     summary: (_context, subject) => `Outlet ${subject} is over its power limit`,
-    why(context, subject) {
+    describe(context, subject) {
       const { device, outlet } = splitOutletKey(subject)
       const maxWatts = context.device(device)?.outlets.find((entry) => entry.outlet === outlet)?.maxWatts
       const watts = context.state.devicesNow[device]?.readings[outlet]?.watts ?? 0
       return `It is drawing ${Math.round(watts)} W, but its limit is ${maxWatts ?? 0} W.`
     },
-    end: (_context, subject) => `Outlet ${subject} is within its limit again.`,
+    describeResolution: (_context, subject) => `Outlet ${subject} is within its limit again.`,
   },
 }
 
@@ -139,7 +139,7 @@ function outletFaultCondition(codes: readonly OutletFault['code'][], summary: st
   }
   return {
     hasInputChanged: devicesChanged,
-    judge(context, key) {
+    evaluate(context, key) {
       const ref = splitOutletKey(key)
       if (hostsOnOutlet(context.state, ref).length === 0) return 'ended'
       if (listFaults(context, key).length > 0) return 'holds'
@@ -149,11 +149,11 @@ function outletFaultCondition(codes: readonly OutletFault['code'][], summary: st
       return state === 'unknown' ? 'unsure' : 'over'
     },
     summary: (_context, key) => `Outlet ${key} ${summary}`,
-    why: (context, key) =>
+    describe: (context, key) =>
       listFaults(context, key)
         .map(({ sentence, remedy }) => `${sentence} ${remedy}`)
         .join(' '),
-    end: (_context, key) => `Outlet ${key} ${resolvedText}.`,
+    describeResolution: (_context, key) => `Outlet ${key} ${resolvedText}.`,
   }
 }
 

@@ -142,7 +142,7 @@ function openPowerPlanAlerts(context: AlertContext): void {
  */
 function openPowerOperationAlerts(context: AlertContext): void {
   for (const operation of listOperations(context.state.operations)) {
-    const isNew = context.needsFullEvaluation || context.before.operations[operation.id] !== operation
+    const isNew = context.needsFullEvaluation || context.previousState.operations[operation.id] !== operation
     if (isNew && isRealPowerCycle(operation) && hasCommittedPowerOff(operation))
       openAlert(context, 'ProxmoxPowerCycle', operation.target)
     if (isPowerOnOverdue(context, operation)) openAlert(context, 'ProxmoxOutletNotOn', operation.target)
@@ -158,7 +158,7 @@ function openDeadHostAlerts(context: AlertContext, host: string): void {
 
 /** Reports whether the host's health is unchanged and an alert for it is already pending or firing. */
 function hasActiveAlertForVerdict(context: AlertContext, host: string, current: LiveHostState): boolean {
-  const previous = context.before.hostsNow[host]
+  const previous = context.previousState.hostsNow[host]
   if (
     context.needsFullEvaluation ||
     previous === undefined ||
@@ -173,7 +173,7 @@ function hasActiveAlertForVerdict(context: AlertContext, host: string, current: 
 
 function openHostRecordAlerts(context: AlertContext, host: string): void {
   const { hosts, hostsNow } = context.state
-  if (!context.needsFullEvaluation && hosts[host] === context.before.hosts[host]) return
+  if (!context.needsFullEvaluation && hosts[host] === context.previousState.hosts[host]) return
   openMatchingAlerts(context, HOST_RECORD_CONDITIONS, host)
   if (hostsNow[host] !== undefined && hostsNow[host]?.verdict !== 'up')
     openMatchingAlerts(context, DEAD_HOST_CONDITIONS, host)
@@ -206,7 +206,7 @@ function openOutletNameAlerts(context: AlertContext, device: string): void {
 
 function openMatchingAlerts(context: AlertContext, alerts: readonly RegisteredCondition[], subject: string): void {
   for (const { name, condition } of alerts) {
-    if (condition.judge(context, subject, undefined) === 'holds') openAlert(context, name, subject)
+    if (condition.evaluate(context, subject, undefined) === 'holds') openAlert(context, name, subject)
   }
 }
 

@@ -47,17 +47,17 @@ const SEEN_ONLY_BY_PEERS_TEXT =
 export const hostConditions: Record<HostAlertName, Condition> = {
   ProxmoxHostDown: {
     hasInputChanged: healthChangedFrom('down'),
-    judge: unhealthyHostCheck((context, host, now) => {
+    evaluate: unhealthyHostCheck((context, host, now) => {
       if (now?.verdict === 'wedged') return 'over'
       if (now?.verdict !== 'down') return 'unsure'
       return context.isDownDueToPowerOperation(host) || context.wasStoppedCleanly(host) ? 'unsure' : 'holds'
     }),
     summary: (_context, host) => `${host} is down`,
-    why(context, host) {
+    describe(context, host) {
       const { now } = getHostState(context, host)
       return `No reply in ${formatCount(now?.failures ?? 0, 'round')} (${describeProbeResults(now)}). ${describeRecovery(context, host)}`.trim()
     },
-    end(context, host, record) {
+    describeResolution(context, host, record) {
       const { now } = getHostState(context, host)
       if (now?.verdict === 'wedged') {
         if (now.contradictedSince !== undefined)
@@ -69,13 +69,13 @@ export const hostConditions: Record<HostAlertName, Condition> = {
   },
   ProxmoxHostWedged: {
     hasInputChanged: healthChangedFrom('wedged'),
-    judge: unhealthyHostCheck((context, host, now) => {
+    evaluate: unhealthyHostCheck((context, host, now) => {
       if (now?.verdict === 'down') return 'over'
       if (now?.verdict !== 'wedged') return 'unsure'
       return context.isDownDueToPowerOperation(host) ? 'unsure' : 'holds'
     }),
     summary: (_context, host) => `${host} is wedged`,
-    why(context, host) {
+    describe(context, host) {
       const { now } = getHostState(context, host)
       const symptoms =
         now?.contradictedSince === undefined
@@ -83,7 +83,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
           : `It ${SEEN_ONLY_BY_PEERS_TEXT}`
       return `${symptoms} (${describeProbeResults(now)}). ${describeRecovery(context, host)}`.trim()
     },
-    end(context, host, record) {
+    describeResolution(context, host, record) {
       if (getHostState(context, host).now?.verdict === 'down')
         return `${host} is now down: its kernel has stopped responding too.`
       return `${host} is healthy again after ${formatDowntime(context, record)}${formatCycleCountSuffix(context.state, host)}.`
@@ -91,28 +91,28 @@ export const hostConditions: Record<HostAlertName, Condition> = {
   },
   ProxmoxHostUnknown: {
     hasInputChanged: healthChanged,
-    judge: unhealthyHostCheck((context, _host, now) => {
+    evaluate: unhealthyHostCheck((context, _host, now) => {
       if (now === undefined) return 'unsure'
       if (now.verdict !== 'unknown') return 'over'
       return now.unknownRounds >= context.state.policy.failureThreshold ? 'holds' : 'unsure'
     }),
     summary: (_context, host) => `The state of ${host} is unknown`,
-    why: (context, host) =>
+    describe: (context, host) =>
       `Its probes have been inconclusive for ${formatCount(getHostState(context, host).now?.unknownRounds ?? 0, 'round')} (${describeProbeResults(getHostState(context, host).now)}). It will not be power-cycled while its state is unknown.`,
-    end: (context, host) =>
+    describeResolution: (context, host) =>
       `Its probes are conclusive again: ${host} is ${getHostState(context, host).now?.verdict ?? 'being watched'}.`,
   },
   ProxmoxPowerCycleFailed: {
     hasInputChanged: (before, after, host) =>
       before.operations !== after.operations || healthChanged(before, after, host),
-    judge: unhealthyHostCheck((context, host, _now, record) => {
+    evaluate: unhealthyHostCheck((context, host, _now, record) => {
       if (!isRaised(record)) return 'over'
       const operation = context.findActiveOperation(host.name)
       return operation !== undefined && operation.phase !== 'checking' ? 'over' : 'holds'
     }),
     summary: (_context, host) => `The power cycle of ${host} failed`,
-    why: (_context, _host, record) => getRaisedDescription(record),
-    end: (context, host) =>
+    describe: (_context, _host, record) => getRaisedDescription(record),
+    describeResolution: (context, host) =>
       getHostState(context, host).now?.verdict === 'up'
         ? `${host} is responding again.`
         : `${host} is being power-cycled again.`,
@@ -122,17 +122,17 @@ export const hostConditions: Record<HostAlertName, Condition> = {
       hostRecordChanged(before, after, host) || powerControlChanged(before, after, host),
     // A single reply does not prove that the host is healthy, so the alert keeps firing until power cycles are allowed
     // for the host again.
-    judge: inServiceHostCheck((context, host) =>
+    evaluate: inServiceHostCheck((context, host) =>
       context.state.hosts[host.name]?.lockout === undefined ? 'over' : 'holds',
     ),
     summary: (_context, host) => `Power cycles did not recover ${host}, so the watchdog has stopped trying`,
-    why: (context, host) =>
+    describe: (context, host) =>
       `${getHostState(context, host).record?.lockout?.sentence ?? ''} When the host is fixed, run proxmox-watchdog lockout clear ${host}.`.trim(),
-    end: (_context, host) => `The lockout has been cleared, so ${host} can be power-cycled again.`,
+    describeResolution: (_context, host) => `The lockout has been cleared, so ${host} can be power-cycled again.`,
   },
   ProxmoxRecoveryHeld: {
     hasInputChanged: healthChanged,
-    judge: unhealthyHostCheck((_context, _host, now) => {
+    evaluate: unhealthyHostCheck((_context, _host, now) => {
       if (now === undefined || now.verdict === 'unknown') return 'unsure'
       if (now.refusedSince === undefined) return 'over'
       // Restarting the watchdog resets the timer that measures how long a recovery has been blocked, so leave the alert
@@ -140,13 +140,15 @@ export const hostConditions: Record<HostAlertName, Condition> = {
       return now.heldTold === true ? 'holds' : 'unsure'
     }),
     summary: (_context, host) => `${host} is dead, and its recovery is blocked`,
-    why(context, host) {
+    describe(context, host) {
       const { now } = getHostState(context, host)
       const since =
-        now?.refusedSince === undefined ? '' : `Blocked for ${formatDurationText(context.sinceMs(now.refusedSince))}: `
+        now?.refusedSince === undefined
+          ? ''
+          : `Blocked for ${formatDurationText(context.elapsedMs(now.refusedSince))}: `
       return `${since}${describeRefusals(now)}`
     },
-    end(context, host) {
+    describeResolution(context, host) {
       if (getHostState(context, host).now?.verdict === 'up') return `${host} is responding again.`
       if (context.findActiveOperation(host) !== undefined)
         return `The recovery of ${host} is no longer blocked: it is being power-cycled.`
@@ -156,30 +158,30 @@ export const hostConditions: Record<HostAlertName, Condition> = {
   ProxmoxWouldPowerCycle: {
     hasInputChanged: (before, after, host) =>
       before.meta !== after.meta || hostRecordChanged(before, after, host) || healthChanged(before, after, host),
-    judge: unhealthyHostCheck((context, host, now) => {
+    evaluate: unhealthyHostCheck((context, host, now) => {
       if (getEffectiveMode(context.state) === 'act') return 'over'
       const wouldCycles = context.state.hosts[host.name]?.outage?.wouldCycles ?? 0
       if (wouldCycles === 0) return 'over'
       return now === undefined || now.verdict === 'unknown' ? 'unsure' : 'holds'
     }),
     summary: (_context, host) => `DRY RUN: ${host} would be power-cycled`,
-    why: (context, host) =>
+    describe: (context, host) =>
       `${host} is ${getHostState(context, host).now?.verdict ?? 'down'}, and only dry-run mode prevents a power cycle. Nothing was switched.`,
-    end: (context, host) =>
+    describeResolution: (context, host) =>
       getHostState(context, host).now?.verdict === 'up'
         ? `${host} is responding again.`
         : `${host} has not recovered, but dry-run mode is no longer blocking a power cycle.`,
   },
   OutletMappingSuspect: {
     hasInputChanged: hostRecordChanged,
-    judge: (context, host) => {
+    evaluate: (context, host) => {
       if (context.host(host) === undefined) return 'ended'
       return context.state.hosts[host]?.mappingSuspect === undefined ? 'over' : 'holds'
     },
     summary: (_context, host) => `${host} may be mapped to the wrong outlet`,
-    why: (context, host) =>
+    describe: (context, host) =>
       `${getHostState(context, host).record?.mappingSuspect?.sentence ?? ''} ${host} will not be power-cycled until you run proxmox-watchdog outlets verify ${host}.`.trim(),
-    end: (_context, host) => `The outlet configured for ${host} is no longer flagged as possibly wrong.`,
+    describeResolution: (_context, host) => `The outlet configured for ${host} is no longer flagged as possibly wrong.`,
   },
   OutletNameMismatch: outletMismatchCondition(
     'outlet-name-mismatch',
@@ -207,13 +209,14 @@ function outletMismatchCondition(
   }
   return {
     hasInputChanged: (before, after, host) => before.pins !== after.pins || hostRecordChanged(before, after, host),
-    judge(context, host) {
+    evaluate(context, host) {
       if (context.host(host) === undefined) return 'ended'
       return findConflict(context, host) === undefined ? 'over' : 'holds'
     },
     summary: (_context, host) => summary(host),
-    why: (context, host) => `${findConflict(context, host)?.sentence ?? ''} ${getConflictRemedy(code, host)}`.trim(),
-    end: (_context, host) => resolution(host),
+    describe: (context, host) =>
+      `${findConflict(context, host)?.sentence ?? ''} ${getConflictRemedy(code, host)}`.trim(),
+    describeResolution: (_context, host) => resolution(host),
   }
 }
 

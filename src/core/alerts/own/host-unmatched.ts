@@ -8,7 +8,7 @@ const CLUSTER_REGISTRATION_TIMEOUT_MS = 60_000
 
 export const unmatchedHostCondition: Condition = {
   hasInputChanged: (before, after) => before.feeds !== after.feeds || getClusterFeeds(after).peersAsked === undefined,
-  judge(context, host) {
+  evaluate(context, host) {
     const { state, now } = context
     if (context.host(host) === undefined) return 'ended'
     if (getUnmatchedReason(state, host) !== undefined) return 'holds'
@@ -18,9 +18,9 @@ export const unmatchedHostCondition: Condition = {
     return isEarly || peersConfigured.some((cluster) => peers[cluster] === undefined) ? 'unsure' : 'over'
   },
   summary: (_context, host) => `${host} is not matched to a Proxmox node`,
-  why: ({ state }, host) =>
+  describe: ({ state }, host) =>
     `${getUnmatchedReason(state, host)} Until then, the host will not be power-cycled automatically.`,
-  end({ state }, host) {
+  describeResolution({ state }, host) {
     const isNode = Object.values(getClusterFeeds(state).peers).some(({ nodes }) => nodes?.includes(host))
     return isNode
       ? `${host} is now matched to its Proxmox node.`

@@ -76,7 +76,7 @@ export function advanceAlert(context: AlertContext, record: AlertRecord, transit
   if (canSkipEvaluation(context, registered, record)) return
   const result = isAlertDisabled(context, registered.name)
     ? 'ended'
-    : registered.condition.judge(context, record.subject, record)
+    : registered.condition.evaluate(context, record.subject, record)
   if (result === 'unsure') return
   if (record.state === 'pending') {
     if (result === 'holds')
@@ -97,14 +97,14 @@ export function advanceAlert(context: AlertContext, record: AlertRecord, transit
 
 /** Reports whether the alert is firing and nothing that could resolve it has changed in this decision. */
 function canSkipEvaluation(
-  { before, draft, needsFullEvaluation }: AlertContext,
+  { previousState, draft, needsFullEvaluation }: AlertContext,
   { condition }: RegisteredCondition,
   record: AlertRecord,
 ): boolean {
   if (record.state !== 'firing' || record.overSince !== undefined || needsFullEvaluation) return false
   const { state } = draft
-  const isUnchanged = state.alerts === before.alerts || before.alerts[record.key] === record
-  return isUnchanged && !condition.hasInputChanged(before, state, record.subject)
+  const isUnchanged = state.alerts === previousState.alerts || previousState.alerts[record.key] === record
+  return isUnchanged && !condition.hasInputChanged(previousState, state, record.subject)
 }
 
 /**
@@ -114,7 +114,7 @@ function canSkipEvaluation(
 function excludeGapFromPendingTime(context: AlertContext, record: AlertRecord): AlertRecord {
   const { overSince, ...rest } = record
   if (overSince === undefined) return record
-  return { ...rest, since: addMs(context.now, context.sinceMs(overSince) - context.sinceMs(record.since)) }
+  return { ...rest, since: addMs(context.now, context.elapsedMs(overSince) - context.elapsedMs(record.since)) }
 }
 
 /**
@@ -127,7 +127,7 @@ function dropPendingAlertWhenDue(
   record: AlertRecord,
   result: 'over' | 'ended',
 ): void {
-  const remainingMs = alert.keepFiringMs - (record.overSince === undefined ? 0 : context.sinceMs(record.overSince))
+  const remainingMs = alert.keepFiringMs - (record.overSince === undefined ? 0 : context.elapsedMs(record.overSince))
   if (alert.kind !== 'observed' || result === 'ended' || remainingMs <= 0) return dropPendingAlert(context, record)
   if (record.overSince === undefined) saveAlertRecord(context, { ...record, overSince: context.now })
   context.draft.scheduleWakeIn(remainingMs)
@@ -139,7 +139,7 @@ function fireAlertWhenDue(
   record: AlertRecord,
   transitions: AlertTransitions,
 ): void {
-  const remainingMs = registered.alert.forMs - context.sinceMs(record.since)
+  const remainingMs = registered.alert.forMs - context.elapsedMs(record.since)
   if (remainingMs > 0) {
     if (context.state.alerts[record.key] !== record) saveAlertRecord(context, record)
     return context.draft.scheduleWakeIn(remainingMs)
@@ -154,7 +154,7 @@ function fireAlertWhenDue(
     startsMs: computeStartTimeMs(context, record),
   }
   saveAlertRecord(context, { ...record, state: 'firing', fired, ...(flapping ? { flapping } : {}) })
-  const description = condition.why(context, record.subject, record)
+  const description = condition.describe(context, record.subject, record)
   transitions.fired.push(buildFiringUpdate(fired, flapping ? `${description} ${FLAPPING_NOTE}` : description))
   const { kind, severity } = registered.alert
   if (kind !== 'observed') return
@@ -164,7 +164,7 @@ function fireAlertWhenDue(
 const FLAPPING_NOTE = `It has flapped ${FLAP_THRESHOLD} times within an hour, so it will keep firing until it has been stable for ${formatDurationText(FLAP_COOLDOWN_MS)}.`
 
 function isAlertFlapping(context: AlertContext, { resolvedAt = [] }: AlertRecord): boolean {
-  return resolvedAt.filter((at) => context.sinceMs(at) < FLAP_WINDOW_MS).length >= FLAP_THRESHOLD
+  return resolvedAt.filter((at) => context.elapsedMs(at) < FLAP_WINDOW_MS).length >= FLAP_THRESHOLD
 }
 
 /** Returns the start time for a firing alert. It identifies the occurrence, so it must differ from the previous one. */
@@ -181,14 +181,14 @@ function resolveAlertWhenDue(
 ): void {
   const delayMs = record.flapping === true ? FLAP_COOLDOWN_MS : registered.alert.keepFiringMs
   const overSince = record.overSince ?? context.now
-  const remainingMs = delayMs - context.sinceMs(overSince)
+  const remainingMs = delayMs - context.elapsedMs(overSince)
   const clearedRecord = { ...record, overSince }
   if (remainingMs <= 0)
     return resolveAlert(
       context,
       registered,
       clearedRecord,
-      registered.condition.end(context, record.subject, clearedRecord),
+      registered.condition.describeResolution(context, record.subject, clearedRecord),
       transitions,
     )
   if (record.overSince === undefined) saveAlertRecord(context, clearedRecord)
@@ -236,7 +236,7 @@ function markRecentlyResolved(
 
 function deleteExpiredRecord(context: AlertContext, { key, resolvedAt }: AlertRecord): void {
   const last = resolvedAt?.at(-1)
-  if (last === undefined || context.sinceMs(last) >= FLAP_WINDOW_MS) context.draft.put('alerts', key, undefined)
+  if (last === undefined || context.elapsedMs(last) >= FLAP_WINDOW_MS) context.draft.put('alerts', key, undefined)
 }
 
 function saveAlertRecord(context: AlertContext, record: AlertRecord): void {

@@ -61,9 +61,9 @@ const NOTICE_BY_EVENT_CODE: Partial<Record<EventCode, NoticeName>> = {
 
 /** Returns the notices for the one-time events in this decision, including each power switch and its reason. */
 export function collectNotices(context: AlertContext): AlertUpdate[] | undefined {
-  const { before } = context
+  const { previousState } = context
   const { operations, outlets } = context.state
-  if (context.draft.events.length === 0 && operations === before.operations && outlets === before.outlets)
+  if (context.draft.events.length === 0 && operations === previousState.operations && outlets === previousState.outlets)
     return undefined
   const notices: AlertUpdate[] = []
   for (const event of context.draft.events) {
@@ -80,7 +80,7 @@ export function collectNotices(context: AlertContext): AlertUpdate[] | undefined
       )
   }
   for (const operation of listOperations(operations)) {
-    if (isCommittedPowerOff(operation) && !isCommittedPowerOff(before.operations[operation.id])) {
+    if (isCommittedPowerOff(operation) && !isCommittedPowerOff(previousState.operations[operation.id])) {
       addNotice(
         context,
         notices,
@@ -91,7 +91,7 @@ export function collectNotices(context: AlertContext): AlertUpdate[] | undefined
       )
     }
   }
-  if (outlets !== before.outlets) addManualSwitchNotices(context, notices)
+  if (outlets !== previousState.outlets) addManualSwitchNotices(context, notices)
   return notices
 }
 
@@ -102,7 +102,7 @@ export function collectNotices(context: AlertContext): AlertUpdate[] | undefined
 function needsNotice(context: AlertContext, { code, operation: id }: Event): boolean {
   if (code === 'watchdog-late' || code === 'watchdog-suspended') return passesRateLimit(context, code)
   if (code !== 'switched-on' && code !== 'cycle-done') return true
-  const operation = id === undefined ? undefined : context.before.operations[id]
+  const operation = id === undefined ? undefined : context.previousState.operations[id]
   return operation?.kind !== 'cycle' || operation.request.id.startsWith('breadcrumb:')
 }
 
@@ -110,7 +110,7 @@ function needsNotice(context: AlertContext, { code, operation: id }: Event): boo
 function passesRateLimit(context: AlertContext, code: EventCode): boolean {
   const key = `WatchdogLate/${code}`
   const last = context.state.alerts[key]?.resolvedAt?.at(-1)
-  if (last !== undefined && context.sinceMs(last) < BUILT_IN_ALERTS.WatchdogLate.keepFiringMs) return false
+  if (last !== undefined && context.elapsedMs(last) < BUILT_IN_ALERTS.WatchdogLate.keepFiringMs) return false
   const { now } = context
   const row = { key, name: 'WatchdogLate', subject: code, state: 'quiet', since: now, resolvedAt: [now] } as const
   context.draft.put('alerts', key, row)
@@ -128,8 +128,8 @@ function getNoticeSubject({ code, host, device, outlet, guest }: Event): string 
 }
 
 /** Returns the event's message, and appends the reason of the power operation if the message lacks it. */
-function formatNoticeMessage({ before }: AlertContext, { code, operation: id, sentence }: Event): string {
-  const operation = code === 'switched-on' && id !== undefined ? before.operations[id] : undefined
+function formatNoticeMessage({ previousState }: AlertContext, { code, operation: id, sentence }: Event): string {
+  const operation = code === 'switched-on' && id !== undefined ? previousState.operations[id] : undefined
   return operation === undefined ? sentence : `${sentence} Reason: ${operation.reason}.`
 }
 
@@ -144,9 +144,9 @@ function describePowerOff({ state }: AlertContext, operation: PowerOperation): s
 
 /** Adds notices for outlets that were turned off manually. Outlets that are not configured are ignored. */
 function addManualSwitchNotices(context: AlertContext, notices: AlertUpdate[]): void {
-  const { before } = context
+  const { previousState } = context
   for (const { collection, key } of context.draft.changes) {
-    if (collection !== 'outlets' || before.outlets[key]?.manuallyOffSince !== undefined) continue
+    if (collection !== 'outlets' || previousState.outlets[key]?.manuallyOffSince !== undefined) continue
     if (context.state.outlets[key]?.manuallyOffSince === undefined) continue
     const host = hostsOnOutlet(context.state, splitOutletKey(key))[0]?.name
     if (host === undefined && findOutletPolicy(context.state, splitOutletKey(key)) === undefined) continue

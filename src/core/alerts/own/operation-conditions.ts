@@ -29,7 +29,7 @@ type OperationAlertName = Extract<ConditionAlertName, 'ProxmoxPowerCycle' | 'Pro
 export const operationConditions: Record<OperationAlertName, Condition> = {
   ProxmoxPowerCycle: {
     hasInputChanged: (before, after) => before.operations !== after.operations,
-    judge: (context, target) => {
+    evaluate: (context, target) => {
       const operation = context.findActiveOperation(target)
       // The power cut in a recovery test is planned work on a drained host, so it must not page anyone.
       if (operation === undefined || isRecoveryTestCut(operation)) return 'over'
@@ -37,7 +37,7 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
     },
     // The summary has no verb, because it is shown both while the alert fires and after it resolves.
     summary: (_context, target) => `Power cycle of ${targetDisplayName(target)}`,
-    why(context, target) {
+    describe(context, target) {
       const operation = context.findActiveOperation(target)
       if (operation === undefined) return ''
       const { state } = context
@@ -45,9 +45,9 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
       const count = cycles === undefined ? '' : ` (cycle ${cycles} of ${state.policy.maxCyclesPerOutage})`
       return `${formatOutletSubject(operation)} being turned off for ${formatDurationText(operation.holdMs)}${count}${describeRequester(context, operation)}: ${operation.reason}.`
     },
-    end(context, target) {
+    describeResolution(context, target) {
       const message = operationEndMessage(context, target) ?? `The power cycle of ${targetDisplayName(target)} is over.`
-      const abortReason = Object.values(context.before.operations).find(
+      const abortReason = Object.values(context.previousState.operations).find(
         (operation) => operation.target === target,
       )?.aborted
       return abortReason === undefined ? message : `${message} It was cut short: ${abortReason.sentence}`
@@ -56,7 +56,7 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
   ProxmoxOutletNotOn: {
     hasInputChanged: (before, after) =>
       before.operations !== after.operations || before.devicesNow !== after.devicesNow,
-    judge(context, subject, record) {
+    evaluate(context, subject, record) {
       if (subject.startsWith(ORPHANED_OUTLET_PREFIX))
         return isRaised(record) && !isOrphanedOutletOn(context, subject) ? 'holds' : 'over'
       const operation = context.findActiveOperation(subject)
@@ -70,7 +70,7 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
         ? 'An outlet that the watchdog turned off may still be off: check it'
         : `Outlet ${key} must be turned on by hand`
     },
-    why(context, subject, record) {
+    describe(context, subject, record) {
       if (subject.startsWith(ORPHANED_OUTLET_PREFIX)) return getRaisedDescription(record)
       const operation = context.findActiveOperation(subject)
       if (operation === undefined) return ''
@@ -81,10 +81,10 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
       const since =
         operation.turningOnSince === undefined
           ? ''
-          : ` for ${formatDurationText(context.sinceMs(operation.turningOnSince))}`
+          : ` for ${formatDurationText(context.elapsedMs(operation.turningOnSince))}`
       return `The watchdog turned off ${formatOutletList(pendingOutlets)} and has been trying to restore power${since}: ${errorMessage} The watchdog keeps trying. Turn it on by hand.`
     },
-    end(context, subject) {
+    describeResolution(context, subject) {
       if (subject.startsWith(ORPHANED_OUTLET_PREFIX)) return 'No outlet is waiting to be turned on any more.'
       const operation = context.findActiveOperation(subject)
       if (operation?.kind === 'off')
@@ -117,7 +117,7 @@ export function isPowerOnOverdue(context: AlertContext, operation: PowerOperatio
   if (operation.mustBeOnBy === undefined || operation.turningOnSince === undefined || !hasCommittedPowerOff(operation))
     return false
   if (!isReached(operation.mustBeOnBy, context.now)) return false
-  const remainingMs = POWER_ON_RETRY_GRACE_MS - context.sinceMs(operation.turningOnSince)
+  const remainingMs = POWER_ON_RETRY_GRACE_MS - context.elapsedMs(operation.turningOnSince)
   if (remainingMs > 0) context.draft.scheduleWakeIn(remainingMs)
   return remainingMs <= 0
 }

@@ -25,7 +25,7 @@ const roundChanged: Condition['hasInputChanged'] = (before, after) => before.rou
 export const siteConditions: Record<SiteAlertName, Condition> = {
   ProxmoxStorm: {
     hasInputChanged: roundChanged,
-    judge({ state, now }, cluster) {
+    evaluate({ state, now }, cluster) {
       const round = getRoundState(state)
       if (round.storms[cluster] !== undefined) return 'holds'
       if (!getPolicyIndex(state.policy).clusters.has(cluster)) return 'ended'
@@ -33,53 +33,55 @@ export const siteConditions: Record<SiteAlertName, Condition> = {
       return elapsedMs(round.graceFrom, now) < state.policy.startupGraceMs ? 'unsure' : 'over'
     },
     summary: (_context, cluster) => `Too many hosts in ${cluster} are not responding`,
-    why({ state }, cluster) {
+    describe({ state }, cluster) {
       const names = unresponsiveHostNames(state, cluster)
       return `${names.length} hosts are not responding (${formatList(names.slice(0, 6))}), and the limit is ${stormLimit(state, cluster)}. This suggests a common cause such as a network failure, so power cycles are suspended. If the reference targets stay reachable, one host will be power-cycled as a test after ${formatDurationText(state.policy.stormCanaryAfterMs)}.`
     },
-    end: (_context, cluster) => `Enough hosts in ${cluster} are responding again, so power cycles can resume.`,
+    describeResolution: (_context, cluster) =>
+      `Enough hosts in ${cluster} are responding again, so power cycles can resume.`,
   },
   WatchdogSelfIsolated: {
     hasInputChanged: roundChanged,
-    judge({ state }) {
+    evaluate({ state }) {
       const { isolatedSince, referencesAnswer } = getRoundState(state)
       if (isolatedSince !== undefined) return 'holds'
       return referencesAnswer === true ? 'over' : 'unsure'
     },
     summary: () => 'The watchdog is isolated: none of its reference targets is reachable',
-    why: () => 'The problem may be the watchdog’s own network, so no host will be power-cycled until it is resolved.',
-    end: () => 'The reference targets are reachable again.',
+    describe: () =>
+      'The problem may be the watchdog’s own network, so no host will be power-cycled until it is resolved.',
+    describeResolution: () => 'The reference targets are reachable again.',
   },
   WatchdogStateStore: {
     hasInputChanged: roundChanged,
-    judge: ({ state }) => (getRoundState(state).storeOk ? 'over' : 'holds'),
+    evaluate: ({ state }) => (getRoundState(state).storeOk ? 'over' : 'holds'),
     summary: () => 'The watchdog cannot save its state',
-    why: ({ draft }) =>
+    describe: ({ draft }) =>
       `${draft.events.findLast(({ code }) => code === 'store-unavailable')?.sentence ?? ''} No new power cycles will start, but outlets that are off will still be turned back on.`.trim(),
-    end: () => 'The state database is writable again.',
+    describeResolution: () => 'The state database is writable again.',
   },
   WatchdogDryRunForced: {
     hasInputChanged: (before, after) => before.meta !== after.meta,
-    judge: ({ state }) => (getMeta(state).forcedDryRun === undefined ? 'over' : 'holds'),
+    evaluate: ({ state }) => (getMeta(state).forcedDryRun === undefined ? 'over' : 'holds'),
     summary: () => 'Automatic switching is suspended until an operator resumes it',
-    why: ({ state }) =>
+    describe: ({ state }) =>
       `${getMeta(state).forcedDryRun ?? ''} Check the outlets, then run proxmox-watchdog resume.`.trim(),
-    end: () => 'An operator has resumed automatic switching.',
+    describeResolution: () => 'An operator has resumed automatic switching.',
   },
   WatchdogProbeBroken: {
     hasInputChanged: roundChanged,
-    judge({ state }, probe) {
+    evaluate({ state }, probe) {
       const { round, brokenChannels } = getRoundState(state)
       if (brokenChannels.includes(probe)) return 'holds'
       return round === 0 ? 'unsure' : 'over'
     },
     summary: (_context, probe) => `The probe ${probe} is not working`,
-    why({ state }, probe) {
+    describe({ state }, probe) {
       const affectedHost = Object.values(state.hostsNow).find(({ latest }) => latest[probe]?.says === 'probe-broken')
       const detail = affectedHost?.latest[probe]?.detail
       return `${detail === undefined ? '' : `Error: ${detail}. `}Hosts that use this probe will not be power-cycled until it works again.`
     },
-    end: (_context, probe) => `The probe ${probe} is working again.`,
+    describeResolution: (_context, probe) => `The probe ${probe} is working again.`,
   },
   WatchdogConfigurationRefused: raisedCondition(
     'A new configuration was rejected',
@@ -98,7 +100,7 @@ const checkConditions = Object.fromEntries(
         'The problem is resolved.',
       ),
       // An earlier version may have stored a description that already has the advice.
-      why: (_context, _subject, record) =>
+      describe: (_context, _subject, record) =>
         `${ensureFullStop(getRaisedDescription(record).replace(` ${firstStep}`, ''))} ${firstStep}`,
     },
   ]),
@@ -147,18 +149,18 @@ export const observedConditions: Record<ObservedAlertName, Condition> = {
   }, 'The watchdog device is armed again.'),
 }
 
-/** Builds a condition that is raised and cleared explicitly. `end` is the default description of the resolution. */
+/** Builds a condition that is raised and cleared explicitly. `describeResolution` is the default description of the resolution. */
 function raisedCondition(
   summary: string | ((subject: string, description: string) => string),
   defaultResolution: string,
 ): Condition {
   return {
     hasInputChanged: ignoreStateChanges,
-    judge: (_context, _subject, record) => (isRaised(record) ? 'holds' : 'over'),
+    evaluate: (_context, _subject, record) => (isRaised(record) ? 'holds' : 'over'),
     summary: (_context, subject, record) =>
       typeof summary === 'string' ? summary : summary(subject, getRaisedDescription(record)),
-    why: (_context, _subject, record) => getRaisedDescription(record),
-    end: (_context, _subject, record: AlertRecord) =>
+    describe: (_context, _subject, record) => getRaisedDescription(record),
+    describeResolution: (_context, _subject, record: AlertRecord) =>
       isRaised(record) ? defaultResolution : getRaisedDescription(record) || defaultResolution,
   }
 }

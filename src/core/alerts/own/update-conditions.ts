@@ -19,7 +19,7 @@ function pausedUpdateCondition(
 ): Condition {
   return {
     hasInputChanged: (before, after) => before.updateRuns !== after.updateRuns,
-    judge({ state }) {
+    evaluate({ state }) {
       const run = activeUpdateRun(state)
       return run?.paused !== undefined && predicate(run) ? 'holds' : 'over'
     },
@@ -27,13 +27,13 @@ function pausedUpdateCondition(
       const run = activeUpdateRun(state)
       return summary(run?.isProof && getRunDisplayName(run))
     },
-    why({ state }) {
+    describe({ state }) {
       const run = activeUpdateRun(state)
       const pendingChanges = run === undefined ? [] : changesToUndo(run)
       const pendingText = pendingChanges.length === 0 ? '' : ` Meanwhile ${formatList(pendingChanges)}.`
       return `${run?.paused?.sentence}${pendingText} Continue with proxmox-watchdog updates resume, or cancel with proxmox-watchdog updates abort.`
     },
-    end: ({ state }) =>
+    describeResolution: ({ state }) =>
       activeUpdateRun(state) === undefined ? 'The update has ended.' : 'The state of the rolling update has changed.',
   }
 }

@@ -34,7 +34,7 @@ const powerSitesChanged: Condition['hasInputChanged'] = (before, after) => befor
 export const upsConditions: Record<PowerAlertName, Condition> = {
   UpsOnBattery: {
     hasInputChanged: upsChanged,
-    judge: upsCheck((context, unit) => {
+    evaluate: upsCheck((context, unit) => {
       const supply = getPowerSource(context.state, unit, context.now)
       if (supply === 'battery') return 'holds'
       return supply === 'mains' || getUpsUnblockReason(context.state, unit, context.now) !== undefined
@@ -42,27 +42,29 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
         : 'unsure'
     }),
     summary: (_context, ups) => `UPS ${ups} is on battery`,
-    why: ({ state }, ups) => `It powers ${describePoweredHosts(state, ups)}.${describeRemainingBattery(state, ups)}`,
-    end({ state }, ups) {
+    describe: ({ state }, ups) =>
+      `It powers ${describePoweredHosts(state, ups)}.${describeRemainingBattery(state, ups)}`,
+    describeResolution({ state }, ups) {
       const reportsOnline = state.upsNow[ups]?.heard?.status.includes('OL') === true
       return reportsOnline ? `UPS ${ups} is on mains again.` : `UPS ${ups} is no longer on battery.`
     },
   },
   UpsLowBattery: {
     hasInputChanged: upsChanged,
-    judge: upsCheck(({ state }, { name }) => (state.upsUnits[name]?.low === true ? 'holds' : 'over')),
+    evaluate: upsCheck(({ state }, { name }) => (state.upsUnits[name]?.low === true ? 'holds' : 'over')),
     summary: (_context, ups) => `The battery of UPS ${ups} is low`,
-    why: ({ state }, ups) => `It powers ${describePoweredHosts(state, ups)}.${describeRemainingBattery(state, ups)}`,
-    end: (_context, ups) => `The battery of UPS ${ups} is no longer low.`,
+    describe: ({ state }, ups) =>
+      `It powers ${describePoweredHosts(state, ups)}.${describeRemainingBattery(state, ups)}`,
+    describeResolution: (_context, ups) => `The battery of UPS ${ups} is no longer low.`,
   },
   UpsNotHeard: {
     hasInputChanged: upsChanged,
     // A separate alert covers a UPS that reports its output as off.
-    judge: upsCheck(({ state, now }, unit, upsState) =>
+    evaluate: upsCheck(({ state, now }, unit, upsState) =>
       hasFreshStatus(state, unit, now) || reportsOutputOff(upsState) ? 'over' : 'holds',
     ),
     summary: (_context, ups) => `UPS ${ups} is not responding`,
-    why({ state, now }, ups) {
+    describe({ state, now }, ups) {
       const unit = state.policy.ups?.units.find(({ name }) => name === ups)
       const isOnBattery = unit !== undefined && getPowerSource(state, unit, now) === 'battery'
       const assumption = isOnBattery
@@ -70,18 +72,18 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
         : ''
       return `${state.upsNow[ups]?.reading.sentence ?? 'It has never responded.'}${assumption}`
     },
-    end: (_context, ups) => `UPS ${ups} is responding again.`,
+    describeResolution: (_context, ups) => `UPS ${ups} is responding again.`,
   },
   UpsLoginRefused: {
     hasInputChanged: upsChanged,
-    judge: upsCheck((_context, _unit, { reading }) => {
+    evaluate: upsCheck((_context, _unit, { reading }) => {
       if (reading.loginRefused !== undefined) return 'holds'
       return reading.hearing === 'heard' ? 'over' : 'unsure'
     }),
     summary: (_context, ups) => `UPS ${ups} may cut the power before the hosts have shut down`,
-    why: ({ state }, ups) =>
+    describe: ({ state }, ups) =>
       `${state.upsNow[ups]?.reading.loginRefused ?? ''} The NUT primary does not know about the hosts, and may cut the power while they are running.`,
-    end: (_context, ups) => `UPS ${ups} accepts the watchdog’s LOGIN.`,
+    describeResolution: (_context, ups) => `UPS ${ups} accepts the watchdog’s LOGIN.`,
   },
   UpsReplaceBattery: upsProblemCondition(
     'replace-battery',
@@ -103,53 +105,53 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
   ),
   UpsBudgetTooSmall: {
     hasInputChanged: powerSitesChanged,
-    judge: upsCheck((context, unit) => {
+    evaluate: upsCheck((context, unit) => {
       const { state, now } = context
       // While the UPS is on battery, the power failure plan itself takes the remaining runtime into account.
       if (getPowerSource(state, unit, now) !== 'mains' || !hasFreshStatus(state, unit, now)) return 'unsure'
       return describeRuntimeShortfall(state, unit.name) === undefined ? 'over' : 'holds'
     }),
     summary: (_context, ups) => `The battery of UPS ${ups} would not last through a shutdown`,
-    why: ({ state }, ups) => describeRuntimeShortfall(state, ups) ?? '',
-    end: (_context, ups) => `UPS ${ups} now has enough runtime for the power failure plan.`,
+    describe: ({ state }, ups) => describeRuntimeShortfall(state, ups) ?? '',
+    describeResolution: (_context, ups) => `UPS ${ups} now has enough runtime for the power failure plan.`,
   },
   PowerPlanImpossible: {
     hasInputChanged: powerSitesChanged,
-    judge: ({ state }) =>
+    evaluate: ({ state }) =>
       state.policy.ups === undefined ? 'ended' : seriousPlanRisks(state).length > 0 ? 'holds' : 'over',
     summary: () => 'The power failure plan cannot be carried out as configured',
-    why: ({ state }) => seriousPlanRisks(state).join(' '),
-    end: () => 'The power failure plan can be carried out again.',
+    describe: ({ state }) => seriousPlanRisks(state).join(' '),
+    describeResolution: () => 'The power failure plan can be carried out again.',
   },
   PowerNodeNotOff: {
     hasInputChanged: outagesChanged,
-    judge: outageHostCheck(({ step }) => (step === 'not-off' ? 'holds' : 'over')),
+    evaluate: outageHostCheck(({ step }) => (step === 'not-off' ? 'holds' : 'over')),
     summary: (_context, host) => `${host} did not shut down in time`,
-    why: (context, host) =>
+    describe: (context, host) =>
       lastEventMessage(context, 'power-node-not-off', host) ??
       `The watchdog will keep retrying while the battery lasts, and the rest of the power failure plan will continue.`,
-    end: (context, host) =>
+    describeResolution: (context, host) =>
       lastEventMessage(context, 'power-node-off', host) ?? `The power failure plan is no longer waiting for ${host}.`,
   },
   PowerReturnStuck: {
     hasInputChanged: outagesChanged,
-    judge({ state }) {
+    evaluate({ state }) {
       const outage = activePowerOutage(state)
       return outage?.phase === 'returning' && outage.notBackReported === true ? 'holds' : 'over'
     },
     summary: () => 'The cluster has not fully recovered after the power failure',
-    why: (context) => lastEventMessage(context, 'power-return-stuck') ?? 'The watchdog keeps trying.',
-    end: (context) => lastEventMessage(context, 'power-outage-over') ?? 'The power failure is over.',
+    describe: (context) => lastEventMessage(context, 'power-return-stuck') ?? 'The watchdog keeps trying.',
+    describeResolution: (context) => lastEventMessage(context, 'power-outage-over') ?? 'The power failure is over.',
   },
   PowerHostNotBack: {
     hasInputChanged: outagesChanged,
-    judge: outageHostCheck(({ lateReported, step }) =>
+    evaluate: outageHostCheck(({ lateReported, step }) =>
       lateReported === true && step === 'starting' ? 'holds' : 'over',
     ),
     summary: (_context, host) => `${host} has not come back after the power failure`,
-    why: (context, host) =>
+    describe: (context, host) =>
       lastEventMessage(context, 'power-node-not-back', host) ?? 'Every start method was tried. Start the host by hand.',
-    end: (context, host) =>
+    describeResolution: (context, host) =>
       lastEventMessage(context, 'power-node-back', host) ?? `Normal recovery now takes over for ${host}.`,
   },
 }
@@ -174,7 +176,7 @@ function describeRuntimeShortfall(state: State, unit: string): string | undefine
 
 function upsCheck(
   evaluate: (context: AlertContext, unit: UpsUnitPolicy, upsState: LiveUpsState) => ConditionResult,
-): Condition['judge'] {
+): Condition['evaluate'] {
   return (context, name) => {
     const { ups } = context.state.policy
     const unit = ups === undefined ? undefined : findUpsUnitPolicy(ups, name)
@@ -187,24 +189,25 @@ function upsCheck(
 
 /** Builds a condition that is true for as long as a UPS reports the given problem. */
 function upsProblemCondition(problem: UpsProblem, summary: string, resolution: string): Condition {
-  const { holds, say } = UPS_PROBLEMS[problem]
+  const { isPresent, describe } = UPS_PROBLEMS[problem]
   return {
     hasInputChanged: upsChanged,
-    judge: upsCheck((_context, _unit, upsState) => {
+    evaluate: upsCheck((_context, _unit, upsState) => {
       const reading = getStatusReading(upsState)
-      return reading === undefined ? 'unsure' : holds(reading) ? 'holds' : 'over'
+      return reading === undefined ? 'unsure' : isPresent(reading) ? 'holds' : 'over'
     }),
     summary: (_context, ups) => `UPS ${ups} ${summary}`,
-    why({ state }, ups) {
+    describe({ state }, ups) {
       const reading = getStatusReading(state.upsNow[ups])
-      const statusText = reading === undefined ? '' : `It ${say(reading)}. Its status is ${reading.status.join(' ')}.`
+      const statusText =
+        reading === undefined ? '' : `It ${describe(reading)}. Its status is ${reading.status.join(' ')}.`
       return `${statusText}${describeRemainingBattery(state, ups)}`
     },
-    end: () => resolution,
+    describeResolution: () => resolution,
   }
 }
 
-function outageHostCheck(evaluate: (host: HostProgress) => ConditionResult): Condition['judge'] {
+function outageHostCheck(evaluate: (host: HostProgress) => ConditionResult): Condition['evaluate'] {
   return ({ state }, name) => {
     const host = activePowerOutage(state)?.hosts[name]
     return host === undefined ? 'over' : evaluate(host)

@@ -21,8 +21,8 @@ export const DEAD_HOST_INHIBITIONS: readonly InhibitionPolicy[] = [
 
 /** The reason why notifications for an incident are suppressed. */
 export type MuteCause =
-  | { readonly by: 'silence'; readonly silence: Silence }
-  | { readonly by: 'inhibition'; readonly source: Incident }
+  | { readonly kind: 'silence'; readonly silence: Silence }
+  | { readonly kind: 'inhibition'; readonly source: Incident }
 
 /**
  * Mutes an incident for the given cause, or unmutes it if there is none. Returns the same object if nothing changes.
@@ -37,9 +37,9 @@ export function applyMuteCause<I extends Incident | NewIncident>(
     const { muted: _, ...unmutedIncident } = incident
     return unmutedIncident as I
   }
-  const id = cause.by === 'silence' ? cause.silence.id : cause.source.id
-  if (incident.muted?.by === cause.by && incident.muted.id === id) return incident
-  return { ...incident, muted: { by: cause.by, id, sinceMs: nowMs } }
+  const id = cause.kind === 'silence' ? cause.silence.id : cause.source.id
+  if (incident.muted?.by === cause.kind && incident.muted.id === id) return incident
+  return { ...incident, muted: { by: cause.kind, id, sinceMs: nowMs } }
 }
 
 /** Re-evaluates whether a firing incident is muted. Returns the resulting change, or undefined if there is none. */
@@ -62,7 +62,7 @@ export function reevaluateMuting(
 }
 
 export function describeMuteCause(cause: MuteCause): string {
-  if (cause.by === 'inhibition') return `It is inhibited by another alert: ${getAlertSummary(cause.source)}.`
+  if (cause.kind === 'inhibition') return `It is inhibited by another alert: ${getAlertSummary(cause.source)}.`
   const { id, by, comment } = cause.silence
   return `It is silenced by ${by} (silence ${id}${comment === '' ? '' : `: ${comment}`}).`
 }

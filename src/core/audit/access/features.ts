@@ -126,6 +126,6 @@ export function isFeature(name: string): name is ProxmoxFeature {
 /** Returns the privileges needed to read the cluster sections and the data for the checks, without duplicates. */
 function listCheckPrivileges(): readonly RequiredPrivilege[] {
   const readings = [...Object.values(SECTION_TABLE), ...collectDeclarations(CHECKS.cluster, (check) => check.readings)]
-  const needs = readings.flatMap((reading) => reading.needs)
+  const needs = readings.flatMap((reading) => reading.requiredPrivileges)
   return [...new Map(needs.map((need) => [`${need.path} ${need.anyOf} ${need.from} ${need.until}`, need])).values()]
 }

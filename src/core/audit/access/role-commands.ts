@@ -17,7 +17,7 @@ export type Role = {
   readonly privileges: readonly string[]
   /** Whether the role also applies to subpaths. */
   readonly propagate: boolean
-  readonly why: string
+  readonly purpose: string
 }
 
 /**
@@ -34,9 +34,9 @@ export function buildRoleCommands(request: RoleRequest): readonly string[] {
     `# For: ${request.features.map((feature) => `${feature} (${FEATURES[feature].means})`).join('; ')}.`,
     `# Run as root on one node of the cluster, with Proxmox VE ${major}. It is safe to run again.`,
     '',
-    ...roles.flatMap(({ name, privileges, why }) => {
+    ...roles.flatMap(({ name, privileges, purpose }) => {
       const role = `${name} --privs "${privileges.join(',')}"`
-      return [`# ${why}`, `pveum role add ${role} 2>/dev/null || pveum role modify ${role}`]
+      return [`# ${purpose}`, `pveum role add ${role} 2>/dev/null || pveum role modify ${role}`]
     }),
     '',
     ...userCommands(request),
@@ -83,10 +83,10 @@ export function buildRoles({ features, major }: Pick<RoleRequest, 'features' | '
     ...privilegesAtPath('/storage'),
   ].filter((privilege) => isAuditPrivilege(privilege))
   const roles: Role[] = []
-  const addRole = (name: string, path: string, privileges: readonly string[], propagate: boolean, why: string) => {
+  const addRole = (name: string, path: string, privileges: readonly string[], propagate: boolean, purpose: string) => {
     const uniquePrivileges = [...new Set(privileges)].sort()
     if (uniquePrivileges.length > 0)
-      roles.push({ name: `ProxmoxWatchdog${name}`, path, privileges: uniquePrivileges, propagate, why })
+      roles.push({ name: `ProxmoxWatchdog${name}`, path, privileges: uniquePrivileges, propagate, purpose })
   }
   addRole('View', '/', [...auditPrivileges, ...optionalPrivileges(major)], true, 'Read-only access to everything.')
   for (const [name, path, why] of SUBTREE_ROLES) {

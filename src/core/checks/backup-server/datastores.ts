@@ -30,10 +30,10 @@ export function* hasPrivilege(path: string, privilege: string): ReadSteps<boolea
 
 export const datastores: Reading<readonly Datastore[]> = {
   name: 'datastores',
-  what: 'the datastores',
+  description: 'the datastores',
   scope: 'source',
-  everyMs: 5 * MINUTE,
-  needs: [DATASTORE_AUDIT_PRIVILEGE],
+  intervalMs: 5 * MINUTE,
+  requiredPrivileges: [DATASTORE_AUDIT_PRIVILEGE],
   *read() {
     const usageRows = asRows(yield* get('/status/datastore-usage'))
     if (usageRows?.length === 0 && !(yield* hasPrivilege('/datastore', 'Datastore.Audit'))) {
@@ -59,7 +59,7 @@ const DATASTORE_FULL_THRESHOLD: Threshold = {
   unit: 'percent',
   default: 90,
   scope: ['storage'],
-  describe:
+  description:
     'Alert when a Backup Server datastore is more than this percentage full. In an override, set `storage` to the datastore name.',
 }
 
@@ -68,7 +68,7 @@ const TIME_TO_FULL_THRESHOLD: Threshold = {
   unit: 'duration',
   default: 7 * DAY,
   scope: ['storage'],
-  describe:
+  description:
     'Alert when a datastore is more than half full and the Backup Server estimates that it will fill up within this time.',
 }
 
@@ -78,7 +78,8 @@ const TIME_TO_FULL_THRESHOLD: Threshold = {
  */
 const MIN_RATIO_FOR_ESTIMATE = 0.5
 
-export const listDatastores = (context: BackupServerContext) => context.known(datastores).flatMap(({ value }) => value)
+export const listDatastores = (context: BackupServerContext) =>
+  context.listKnownValues(datastores).flatMap(({ value }) => value)
 
 function describeIfFull({ name, usedRatio = 0, estimatedFullAtS = 0 }: Datastore, context: BackupServerContext) {
   const target = { storage: name }
@@ -106,14 +107,14 @@ export const serverDatastores: BackupServerCheck = {
   alerts: {
     PbsDatastoreFull: {
       severity: 'warning',
-      about: ['datastore'],
-      means: 'A datastore is more than 90 % full (`thresholds.datastoreFull`), or will be full within a week.',
+      subjectKind: ['datastore'],
+      description: 'A datastore is more than 90 % full (`thresholds.datastoreFull`), or will be full within a week.',
       firstStep:
         'Prune old snapshots and run garbage collection. Note that garbage collection itself needs some free space.',
       forMs: 15 * MINUTE,
       keepFiringMs: 15 * MINUTE,
       summary: (subjectName) => `Datastore ${subjectName} is filling up`,
-      failing: (context) =>
+      findProblems: (context) =>
         listDatastores(context).flatMap((store) => {
           const sentence = describeIfFull(store, context)
           return sentence === undefined ? [] : { subject: store.name, sentence }
@@ -125,13 +126,13 @@ export const serverDatastores: BackupServerCheck = {
     },
     PbsDatastoreUnavailable: {
       severity: 'warning',
-      about: ['datastore'],
-      means: 'A datastore is unavailable. Removable datastores that are unplugged are ignored.',
+      subjectKind: ['datastore'],
+      description: 'A datastore is unavailable. Removable datastores that are unplugged are ignored.',
       firstStep: 'Check that the disk is mounted and that the datastore is not in maintenance mode.',
       forMs: HOUR,
       keepFiringMs: 0,
       summary: (subjectName) => `Datastore ${subjectName} is not available`,
-      failing: (context) =>
+      findProblems: (context) =>
         listDatastores(context).flatMap(({ name, error }) =>
           error === undefined
             ? []
@@ -140,11 +141,11 @@ export const serverDatastores: BackupServerCheck = {
       describeResolution: datastoreResolutionMessage('no longer reports an error'),
     },
   },
-  unwatched: (context) =>
+  listUnchecked: (context) =>
     listDatastores(context)
       .filter(({ usedRatio, error, isUnplugged }) => usedRatio === undefined && error === undefined && !isUnplugged)
       .map(({ name }) => ({
-        what: `the size of ${name}`,
+        description: `the size of ${name}`,
         why: `The token needs Datastore.Audit on /datastore/${name}.`,
       })),
   metrics: {

@@ -54,17 +54,17 @@ function parseJob(kind: JobKind, job: Row, previous: readonly ServerJob[], readA
 
 function jobReading(
   kind: JobKind,
-  what: string,
+  description: string,
   list: () => ReadSteps<unknown> = () => get(`/admin/${kind}`),
-  needs: Reading['needs'] = [],
+  needs: Reading['requiredPrivileges'] = [],
 ): Reading<readonly ServerJob[]> {
   return {
     ...{
       name: `${kind}-jobs`,
-      what,
+      description,
       scope: 'source',
-      everyMs: POLL_INTERVAL_MS,
-      needs: [DATASTORE_AUDIT_PRIVILEGE, ...needs],
+      intervalMs: POLL_INTERVAL_MS,
+      requiredPrivileges: [DATASTORE_AUDIT_PRIVILEGE, ...needs],
     },
     *read({ previous = [], now }) {
       const jobRows = asRows(yield* list())?.filter((job) => !asBoolean(job.disable))
@@ -97,12 +97,12 @@ const JOB_OVERDUE_THRESHOLD: Threshold = {
   unit: 'duration',
   default: 12 * HOUR,
   scope: ['storage'],
-  describe:
+  description:
     'How long a Backup Server job may be late, or keep running after its next run is due, before PbsJobOverdue fires.',
 }
 
 const listServerJobs = (context: BackupServerContext) =>
-  Object.values(JOB_READINGS).flatMap((reading) => context.known(reading).flatMap(({ value }) => value))
+  Object.values(JOB_READINGS).flatMap((reading) => context.listKnownValues(reading).flatMap(({ value }) => value))
 const jobSubject = ({ kind, id }: ServerJob) => `${kind}/${id}`
 const formatJobName = (kind = '', id = '') => `${JOB_NAMES[kind as JobKind] ?? 'Job'} ${id}`
 const jobTitle = ({ kind, id }: ServerJob) => formatJobName(kind, id)
@@ -156,13 +156,13 @@ export const serverJobs: BackupServerCheck = {
   alerts: {
     PbsJobFailed: {
       severity: 'warning',
-      about: ['kind', 'server_job'],
-      means: 'The last run of a verify, sync, prune or garbage collection job failed.',
+      subjectKind: ['kind', 'server_job'],
+      description: 'The last run of a verify, sync, prune or garbage collection job failed.',
       firstStep: 'Check the job’s latest task log on the Backup Server.',
       forMs: 0,
       keepFiringMs: 0,
       summary: (_, { kind, server_job, server }) => `${formatJobName(kind, server_job)} on ${server} failed`,
-      failing: (context) =>
+      findProblems: (context) =>
         listServerJobs(context)
           .filter(hasFailed)
           .map((job) => ({ subject: jobSubject(job), sentence: describeFailure(job, context) })),
@@ -171,13 +171,13 @@ export const serverJobs: BackupServerCheck = {
     },
     PbsJobOverdue: {
       severity: 'warning',
-      about: ['kind', 'server_job'],
-      means: 'A verify, sync, prune or garbage collection job did not run on schedule or has not finished.',
+      subjectKind: ['kind', 'server_job'],
+      description: 'A verify, sync, prune or garbage collection job did not run on schedule or has not finished.',
       firstStep: 'Look for a stuck task on the Backup Server, and check that proxmox-backup-proxy is running.',
       forMs: 0,
       keepFiringMs: 0,
       summary: (_, { kind, server_job, server }) => `${formatJobName(kind, server_job)} on ${server} is overdue`,
-      failing: (context) =>
+      findProblems: (context) =>
         listServerJobs(context)
           .filter((job) => job.isDueTimeStable && isLate(job, context))
           .map((job) => ({

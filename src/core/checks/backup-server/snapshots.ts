@@ -24,7 +24,7 @@ export type GuestSnapshots = {
    * Set if a job backs the guest up to this storage. `gapS` is the longest gap between runs of the most frequent such
    * job, and `sinceS` is when such a job was first seen.
    */
-  readonly expected?: {
+  readonly expectedSchedule?: {
     readonly gapS: number
     readonly sinceS: number
     /** True if the watchdog saw the guest being added to the job. Older snapshots then did not come from that job. */
@@ -47,8 +47,8 @@ export type GuestSnapshots = {
 export type Snapshots = {
   readonly atS: number
   readonly guests: readonly GuestSnapshots[]
-  /** The subject prefixes whose snapshots could not be read. `why` is set unless another alert reports the cause. */
-  readonly gaps: readonly { readonly prefix: string; readonly datastore?: string; readonly why?: string }[]
+  /** The subject prefixes whose snapshots could not be read. `reason` is set unless another alert reports the cause. */
+  readonly gaps: readonly { readonly prefix: string; readonly datastore?: string; readonly reason?: string }[]
 }
 
 const GROUP_POLL_INTERVAL_S = 600
@@ -69,12 +69,12 @@ const isClusterReadable = (model: ClusterModel) =>
  */
 export const snapshots: Reading<Snapshots> = {
   name: 'snapshots',
-  what: 'the snapshots',
+  description: 'the snapshots',
   scope: 'source',
   // The short interval picks up a cluster as soon as it becomes readable. Otherwise `read` sends requests only every
   // GROUP_POLL_INTERVAL_S.
-  everyMs: MINUTE,
-  needs: [DATASTORE_AUDIT_PRIVILEGE],
+  intervalMs: MINUTE,
+  requiredPrivileges: [DATASTORE_AUDIT_PRIVILEGE],
   *read({ previous, now, clusters, server = { host: '' } }) {
     const atS = Math.floor(now.wallMs / 1000)
     const isNewCluster = ({ cluster }: ClusterModel) => previous?.gaps.some(({ prefix }) => prefix === `${cluster}/`)
@@ -93,8 +93,10 @@ export const snapshots: Reading<Snapshots> = {
     for (const model of clusters) {
       if (!isClusterReadable(model)) {
         const isRefused = model.backups !== undefined && model.backups.value.serverStorages === undefined
-        const why = isRefused ? `Could not fetch the storage configuration from cluster ${model.cluster}.` : undefined
-        gaps.push({ prefix: `${model.cluster}/`, why })
+        const reason = isRefused
+          ? `Could not fetch the storage configuration from cluster ${model.cluster}.`
+          : undefined
+        gaps.push({ prefix: `${model.cluster}/`, reason })
         continue
       }
       for (const storage of model.backups?.value.serverStorages?.filter((entry) => isOnBackupServer(entry, server)) ??
@@ -107,16 +109,16 @@ export const snapshots: Reading<Snapshots> = {
           return yield* fail(response)
         const groups = response.ok ? asRows(response.value) : []
         if (groups === undefined) return undefined
-        if (!response.ok) gaps.push({ prefix, datastore: storage.datastore, why: response.sentence })
+        if (!response.ok) gaps.push({ prefix, datastore: storage.datastore, reason: response.sentence })
         else
           for (const entry of buildGuestSnapshots(model, storage.storage, groups, previousBySubject, atS))
             found.push({ ...entry, version: `${entry.version} ${verifiedS}`, params: { ...location, ...entry.params } })
       }
     }
     if (clusters.length > 0 && gaps.length === 0 && matchedStorages === 0 && server.storages?.length !== 0) {
-      const why =
+      const reason =
         'No cluster storage points to this server. List the storages that use it under `storages`, or set `storages: []` if the server only keeps copies.'
-      gaps.push({ prefix: '', why })
+      gaps.push({ prefix: '', reason })
     }
     const lastListedS = ({ guest, version }: (typeof found)[number]) =>
       guest.listing?.version === version ? guest.listing.atS : 0
@@ -126,7 +128,7 @@ export const snapshots: Reading<Snapshots> = {
       if (listing === undefined)
         gaps.push({
           prefix: entry.guest.subject,
-          why: `Could not list the snapshots of ${formatGuestName(entry.guest.guest)}.`,
+          reason: `Could not list the snapshots of ${formatGuestName(entry.guest.guest)}.`,
         })
       else
         entry.guest = { ...entry.guest, newestS: listing.newestS, listing: { ...listing, atS, version: entry.version } }
@@ -169,7 +171,8 @@ function buildGuestSnapshots(
     const guest: GuestSnapshots = {
       ...{ subject, storage, guest: { id, vmid, name, tags }, listing, count: numberOrZero(group?.['backup-count']) },
       newestS: isFinished ? maybeNumber(group?.['last-backup']) : listing?.newestS,
-      expected: gapS === undefined ? undefined : { sinceS: atS, isNew: wasRead, ...previousEntry?.expected, gapS },
+      expectedSchedule:
+        gapS === undefined ? undefined : { sinceS: atS, isNew: wasRead, ...previousEntry?.expectedSchedule, gapS },
       lastReportedBackupS: reportedBackups.get(vmid)?.startS ?? previousEntry?.lastReportedBackupS,
     }
     return { guest, version, params }
@@ -199,7 +202,7 @@ const SNAPSHOT_OVERDUE_THRESHOLD: Threshold = {
   unit: 'duration',
   default: 30 * HOUR,
   scope: ['storage', 'guest'],
-  describe:
+  description:
     'Alert when a guest’s newest snapshot on a Backup Server is older than the backup interval plus this grace period.',
 }
 
@@ -209,11 +212,12 @@ const SNAPSHOT_OVERDUE_THRESHOLD: Threshold = {
 const CLOCK_TOLERANCE_S = 300
 
 const listGuestSnapshots = (context: BackupServerContext) =>
-  context.known(snapshots).flatMap(({ value }) => value.guests)
+  context.listKnownValues(snapshots).flatMap(({ value }) => value.guests)
 
 function describeIfMissing(entry: GuestSnapshots, atS: number, context: BackupServerContext): string | undefined {
-  const { guest, storage, newestS, expected, lastReportedBackupS } = entry
-  if (expected === undefined || guest.tags.includes(NO_ALERT_TAG) || !isNewestSnapshotKnown(entry)) return undefined
+  const { guest, storage, newestS, expectedSchedule, lastReportedBackupS } = entry
+  if (expectedSchedule === undefined || guest.tags.includes(NO_ALERT_TAG) || !isNewestSnapshotKnown(entry))
+    return undefined
   const location = `${context.source} (storage ${storage})`
   const statusText =
     newestS === undefined
@@ -222,8 +226,9 @@ function describeIfMissing(entry: GuestSnapshots, atS: number, context: BackupSe
   if (lastReportedBackupS !== undefined && (newestS ?? 0) < lastReportedBackupS - CLOCK_TOLERANCE_S) {
     return `${statusText}, although Proxmox VE reported a successful backup at ${formatTimestamp(lastReportedBackupS)}.`
   }
-  const limitS = expected.gapS + context.threshold(SNAPSHOT_OVERDUE_THRESHOLD, { storage, guest: guest.vmid }) / 1000
-  const fromS = Math.max(newestS ?? expected.sinceS, expected.isNew ? expected.sinceS : 0)
+  const limitS =
+    expectedSchedule.gapS + context.threshold(SNAPSHOT_OVERDUE_THRESHOLD, { storage, guest: guest.vmid }) / 1000
+  const fromS = Math.max(newestS ?? expectedSchedule.sinceS, expectedSchedule.isNew ? expectedSchedule.sinceS : 0)
   return atS - fromS > limitS ? `${statusText}, although the guest is scheduled to be backed up there.` : undefined
 }
 
@@ -235,7 +240,7 @@ function collectFindings(
   context: BackupServerContext,
   describe: (guest: GuestSnapshots, atS: number) => string | undefined,
 ) {
-  return context.known(snapshots).flatMap(({ value }) =>
+  return context.listKnownValues(snapshots).flatMap(({ value }) =>
     value.guests.flatMap((guest): Finding[] => {
       const sentence = describe(guest, value.atS)
       return sentence === undefined ? [] : [{ subject: guest.subject, sentence }]
@@ -249,7 +254,7 @@ function collectFindings(
  */
 function buildIsKnown(isResolved: (guest: GuestSnapshots) => boolean) {
   return (context: BackupServerContext, subject: string) =>
-    context.known(snapshots).some(({ value: { gaps, guests } }) => {
+    context.listKnownValues(snapshots).some(({ value: { gaps, guests } }) => {
       const guest = guests.find((entry) => entry.subject === subject)
       return guest === undefined ? !gaps.some(({ prefix }) => subject.startsWith(prefix)) : isResolved(guest)
     })
@@ -283,34 +288,34 @@ export const serverSnapshots: BackupServerCheck = {
   alerts: {
     PbsSnapshotOverdue: {
       severity: 'warning',
-      about: LABELS,
-      means: 'A guest that is scheduled to be backed up to a Backup Server has no recent snapshot there.',
+      subjectKind: LABELS,
+      description: 'A guest that is scheduled to be backed up to a Backup Server has no recent snapshot there.',
       firstStep: 'Back the guest up now, and check that no prune or sync job removes its new snapshots.',
       forMs: 15 * MINUTE,
       keepFiringMs: 0,
       summary: (_, { vmid, server }) => `Guest ${vmid} has no recent snapshot on ${server}`,
-      failing: (context) => collectFindings(context, (guest, atS) => describeIfMissing(guest, atS, context)),
+      findProblems: (context) => collectFindings(context, (guest, atS) => describeIfMissing(guest, atS, context)),
       isKnown: buildIsKnown(
-        ({ newestS, expected, guest }) =>
-          (newestS !== undefined && (expected?.isNew !== true || newestS >= expected.sinceS)) ||
-          expected === undefined ||
+        ({ newestS, expectedSchedule, guest }) =>
+          (newestS !== undefined && (expectedSchedule?.isNew !== true || newestS >= expectedSchedule.sinceS)) ||
+          expectedSchedule === undefined ||
           guest.tags.includes(NO_ALERT_TAG),
       ),
-      describeResolution: snapshotResolutionMessage((name, { expected, guest }) =>
-        expected === undefined || guest.tags.includes(NO_ALERT_TAG)
+      describeResolution: snapshotResolutionMessage((name, { expectedSchedule, guest }) =>
+        expectedSchedule === undefined || guest.tags.includes(NO_ALERT_TAG)
           ? `Snapshots of ${name} are no longer expected.`
           : `${name} has a recent snapshot.`,
       ),
     },
     PbsVerificationFailed: {
       severity: 'critical',
-      about: LABELS,
-      means: 'A snapshot of an existing guest failed verification and cannot be fully restored.',
+      subjectKind: LABELS,
+      description: 'A snapshot of an existing guest failed verification and cannot be fully restored.',
       firstStep: 'Back the guest up now, then check the datastore’s disks.',
       forMs: 0,
       keepFiringMs: 0,
       summary: (_, { vmid, server }) => `A backup of guest ${vmid} on ${server} is damaged`,
-      failing: (context) =>
+      findProblems: (context) =>
         collectFindings(context, ({ guest, storage, listing }) => {
           const [failedS] = listing?.verifyFailedTimesS ?? []
           if (listing === undefined || failedS === undefined) return undefined
@@ -324,16 +329,17 @@ export const serverSnapshots: BackupServerCheck = {
       describeResolution: snapshotResolutionMessage((name) => `${name} no longer has any damaged snapshots.`),
     },
   },
-  unwatched(context) {
+  listUnchecked(context) {
     const unavailable = listDatastores(context).flatMap(({ name, error, isUnplugged }) =>
       error || isUnplugged ? name : [],
     )
-    const gaps = context.known(snapshots).flatMap(({ value }) => value.gaps)
-    return gaps.flatMap(({ why, datastore = '' }) =>
-      why === undefined || unavailable.includes(datastore) ? [] : { what: 'the snapshots', why },
+    const gaps = context.listKnownValues(snapshots).flatMap(({ value }) => value.gaps)
+    return gaps.flatMap(({ reason, datastore = '' }) =>
+      reason === undefined || unavailable.includes(datastore) ? [] : { description: 'the snapshots', why: reason },
     )
   },
-  applies: (context) => context.known(snapshots).some(({ value }) => value.guests.length + value.gaps.length > 0),
+  applies: (context) =>
+    context.listKnownValues(snapshots).some(({ value }) => value.guests.length + value.gaps.length > 0),
   metrics: {
     proxmox_watchdog_pbs_snapshot_timestamp_seconds: {
       help: 'Unix time of the guest’s newest completed snapshot, or 0 if it has none.',

@@ -12,7 +12,7 @@ const BACKUP_DURATION_THRESHOLD: Threshold = {
   unit: 'duration',
   default: 6 * HOUR,
   scope: ['node'],
-  describe:
+  description:
     'How long a backup task may run before PveBackupRunningLong fires. The limit is always at least twice as long as the node’s longest recent successful backup.',
 }
 
@@ -47,13 +47,13 @@ export const backupDuration: Check = {
   alerts: {
     PveBackupRunningLong: {
       severity: 'warning',
-      about: 'node',
-      means: 'A backup task has been running for far longer than usual.',
+      subjectKind: 'node',
+      description: 'A backup task has been running for far longer than usual.',
       firstStep: 'Open the task log. If the backup is not making progress, check the backup storage and stop the task.',
       forMs: 5 * MINUTE,
       keepFiringMs: 0,
       summary: (subjectName) => `A backup on ${subjectName} is taking too long`,
-      failing: (context) =>
+      findProblems: (context) =>
         context.model.trusted && context.model.sections.tasks?.fresh === true
           ? context.model.nodes.flatMap(({ name }) => findLongBackup(context, name))
           : [],

@@ -109,13 +109,13 @@ const UNREAD_LOG_REASON = 'The log of a later backup has not been read yet.'
 /** Reports a failed backup for the affected guest, or for the node if the job failed before it reached all its guests. */
 const backupFailedAlert: CheckAlert = {
   severity: 'warning',
-  about: 'guest-or-node',
-  means: 'The last backup of a guest to one of its storages, or the last backup job on a node, failed.',
+  subjectKind: 'guest-or-node',
+  description: 'The last backup of a guest to one of its storages, or the last backup job on a node, failed.',
   firstStep: 'Check the backup task log.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (subjectName) => `The last backup of ${subjectName} failed`,
-  failing(context) {
+  findProblems(context) {
     const { model } = context
     if (!model.trusted) return []
     const guests = model.guests.flatMap((guest): Finding[] => {
@@ -172,14 +172,14 @@ const describeBackupCoverageResolution = guestResolutionMessage((name, { backupJ
 
 const notBackedUpAlert: CheckAlert = {
   severity: 'warning',
-  about: 'guest',
-  means:
+  subjectKind: 'guest',
+  description:
     'A guest is not in any enabled backup job, or no job is enabled at all. Templates, guests that a job explicitly excludes and guests tagged `no-alert` are exempt.',
   firstStep: 'Add the guest to a backup job, or tag it no-alert.',
   forMs: HOUR,
   keepFiringMs: 0,
   summary: (subjectName) => `${subjectName} is not backed up`,
-  failing({ model: { backups, guests } }) {
+  findProblems({ model: { backups, guests } }) {
     if (backups?.fresh !== true) return []
     const uncoveredGuests = guests.filter(({ backedUp }) => backedUp === false)
     if (uncoveredGuests.length === 0) return []

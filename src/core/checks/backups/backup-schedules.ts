@@ -13,17 +13,17 @@ import {
 import { formatBackupJobName, jobMembers, listEnabledJobs } from './jobs.ts'
 import { backupHistory, formatNodeTime, getBackupIndex } from './runs.ts'
 
-type MissedBackup = ExpectedBackup & { readonly miss: MissedBackupDetails }
+type MissedBackup = ExpectedBackup & { readonly missDetails: MissedBackupDetails }
 
 const listMissedBackups = memoizeByIdentity((context: ClusterContext) =>
-  listExpectedBackups(context).filter((backup): backup is MissedBackup => backup.miss !== undefined),
+  listExpectedBackups(context).filter((backup): backup is MissedBackup => backup.missDetails !== undefined),
 )
 
 const formatJobSubject = ({ job, guest }: ExpectedBackup) => `${job.id}/${guest.node}`
 
 /** Describes when the missed run was due and, if known, why the node could not start it. */
 function describeDueTime(
-  { guest: { node }, miss: { dueS, watchdogCause } }: MissedBackup,
+  { guest: { node }, missDetails: { dueS, watchdogCause } }: MissedBackup,
   context: ClusterContext,
 ): string {
   if (dueS === undefined) return ''
@@ -46,9 +46,9 @@ function describeMissedJob(backups: readonly MissedBackup[], first: MissedBackup
 
 /** Explains the missing backup of one guest. */
 export function describeMissedBackup(backup: MissedBackup, context: ClusterContext): string {
-  const { job, guest, lastGood, miss } = backup
+  const { job, guest, lastGood, missDetails } = backup
   const since = lastGood && `has not been backed up since ${formatNodeTime(context, guest.node, lastGood.endS)}`
-  const cause = miss.hasJobRun ? `ran on ${guest.node} but skipped this guest` : `did not run on ${guest.node}`
+  const cause = missDetails.hasJobRun ? `ran on ${guest.node} but skipped this guest` : `did not run on ${guest.node}`
   return `${formatGuestName(guest)} ${since ?? 'has no backup on record'}: job ${formatBackupJobName(job)} ${cause}.${describeDueTime(backup, context)}`
 }
 
@@ -60,7 +60,7 @@ function groupIntoFindings(
   return [...Map.groupBy(backups, getSubject)].flatMap(([subject, group]) =>
     group
       .slice(0, 1)
-      .map((first) => ({ subject, sentence: describe(group, first), suppressedBy: first.miss.suppressedBy })),
+      .map((first) => ({ subject, sentence: describe(group, first), suppressedBy: first.missDetails.suppressedBy })),
   )
 }
 
@@ -85,17 +85,17 @@ function describeJobResolution(subject: string, context: ClusterContext): string
 
 const jobOverdueAlert: CheckAlert = {
   severity: 'warning',
-  about: ['backup_job', 'node'],
-  means: 'An enabled backup job has not run on a node at its scheduled time, or has never run.',
+  subjectKind: ['backup_job', 'node'],
+  description: 'An enabled backup job has not run on a node at its scheduled time, or has never run.',
   firstStep:
     'Run the job now under Datacenter > Backup. Then check that the node is powered on at the scheduled time and that pvescheduler is running.',
   forMs: 5 * MINUTE,
   keepFiringMs: 0,
   expectedInPowerFailure: true,
   summary: (_, { backup_job, node }) => `Backup job ${backup_job} has not run on ${node}`,
-  failing: (context) =>
+  findProblems: (context) =>
     groupIntoFindings(
-      listMissedBackups(context).filter(({ miss }) => !miss.isCausedByWatchdog && !miss.hasJobRun),
+      listMissedBackups(context).filter(({ missDetails }) => !missDetails.isCausedByWatchdog && !missDetails.hasJobRun),
       formatJobSubject,
       (backups, first) => describeMissedJob(backups, first, context),
     ),
@@ -105,17 +105,19 @@ const jobOverdueAlert: CheckAlert = {
 
 const guestOverdueAlert: CheckAlert = {
   severity: 'warning',
-  about: 'guest',
-  means: 'A guest has missed its backup although the job ran, for example because it was on a node that was off.',
+  subjectKind: 'guest',
+  description: 'A guest has missed its backup although the job ran, for example because it was on a node that was off.',
   firstStep: 'Back the guest up now, and check the job’s latest task log.',
   forMs: 5 * MINUTE,
   keepFiringMs: 0,
   expectedInPowerFailure: true,
   summary: (subjectName) => `The backup of ${subjectName} is overdue`,
-  failing(context) {
+  findProblems(context) {
     const openSubjects = new Set(context.open('PveBackupOverdue').map(({ subject }) => subject))
-    const isReported = ({ miss, guest }: MissedBackup) =>
-      !miss.isCausedByWatchdog && (miss.hasJobRun || openSubjects.has(guest.id)) && !guest.tags.includes(NO_ALERT_TAG)
+    const isReported = ({ missDetails, guest }: MissedBackup) =>
+      !missDetails.isCausedByWatchdog &&
+      (missDetails.hasJobRun || openSubjects.has(guest.id)) &&
+      !guest.tags.includes(NO_ALERT_TAG)
     return groupIntoFindings(
       listMissedBackups(context).filter(isReported),
       ({ guest }) => guest.id,
@@ -136,18 +138,18 @@ const guestOverdueAlert: CheckAlert = {
 
 const backupSkippedAlert: CheckAlert = {
   severity: 'info',
-  about: ['backup_job', 'node'],
-  means:
+  subjectKind: ['backup_job', 'node'],
+  description:
     'Proxmox skipped a backup because the watchdog had power-cycled, rebooted or shut down the node. After a day, the backup is reported as overdue.',
   firstStep: 'Run the job now, or enable its "Repeat missed" option so that Proxmox catches up automatically.',
   forMs: 5 * MINUTE,
   keepFiringMs: 0,
   expectedInPowerFailure: true,
   summary: (_, { backup_job, node }) => `Backup job ${backup_job} was skipped on ${node}`,
-  failing: (context) =>
+  findProblems: (context) =>
     groupIntoFindings(
-      listMissedBackups(context).filter(({ miss }) => miss.isCausedByWatchdog),
-      ({ job, miss }) => `${job.id}/${miss.nodeAtDueTime}`,
+      listMissedBackups(context).filter(({ missDetails }) => missDetails.isCausedByWatchdog),
+      ({ job, missDetails }) => `${job.id}/${missDetails.nodeAtDueTime}`,
       (backups, first) =>
         `Proxmox skipped backup job ${formatBackupJobName(first.job)}.${describeDueTime(first, context)} Not backed up: ${formatTruncatedList(backups.map(({ guest }) => formatGuestName(guest)))}.`,
     ),
@@ -174,9 +176,9 @@ export const backupSchedules: Check = {
     PveBackupSkipped: backupSkippedAlert,
   },
   applies: ({ model }) => model.backups === undefined || listEnabledJobs(model).length > 0,
-  unwatched: (context) =>
+  listUnchecked: (context) =>
     [...new Set(listExpectedBackups(context).flatMap(({ unknownReason }) => unknownReason ?? []))].map((why) => ({
-      what: 'the scheduled backups',
+      description: 'the scheduled backups',
       why,
     })),
   metrics: {
@@ -186,7 +188,9 @@ export const backupSchedules: Check = {
       samples: (context) =>
         buildMetricSamples([...Map.groupBy(listExpectedBackups(context), formatJobSubject).values()], (backups) => [
           { backup_job: backups[0]?.job.id ?? '', node: backups[0]?.guest.node ?? '' },
-          backups.some(({ state }) => state === 'unknown') ? undefined : backups.filter(({ miss }) => miss).length,
+          backups.some(({ state }) => state === 'unknown')
+            ? undefined
+            : backups.filter(({ missDetails }) => missDetails).length,
         ]),
     },
   },

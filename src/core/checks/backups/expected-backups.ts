@@ -14,7 +14,7 @@ export const BACKUP_OVERDUE_THRESHOLD: Threshold = {
   unit: 'duration',
   default: 2 * HOUR,
   scope: ['node', 'storage', 'guest'],
-  describe: 'How late a scheduled backup may start before it is reported as overdue.',
+  description: 'How late a scheduled backup may start before it is reported as overdue.',
 }
 
 /**
@@ -42,7 +42,7 @@ export type ExpectedBackup = {
   readonly state: 'ok' | 'running' | 'waiting' | 'failed' | 'overdue' | 'skipped' | 'unknown'
   readonly lastGood?: GuestBackup
   /** Set if the backup is missing, even while a running task may still produce it. */
-  readonly miss?: MissedBackupDetails
+  readonly missDetails?: MissedBackupDetails
   /** Why the state is unknown, unless another alert reports the cause. */
   readonly unknownReason?: string
 }
@@ -109,15 +109,15 @@ export const listExpectedBackups = memoizeByIdentity((context: ClusterContext): 
       const lastGood = backups?.find(({ ok, storage }) => ok && maybeSameStorage(storage, job.storage))
       const withState = (
         state: ExpectedBackup['state'],
-        miss?: MissedBackupDetails,
+        missDetails?: MissedBackupDetails,
         unknownReason?: string,
       ): ExpectedBackup => {
-        const mayBeInProgress = guest.lock === 'backup' || miss !== undefined
+        const mayBeInProgress = guest.lock === 'backup' || missDetails !== undefined
         return {
           job,
           guest,
           lastGood,
-          miss,
+          missDetails,
           unknownReason,
           state: mayBeInProgress && busyNodes.has(node) ? 'running' : state,
         }

@@ -54,11 +54,11 @@ export const backupJobKey = ({ id, schedule, storage }: BackupJob) => `${id} ${s
  */
 export const jobMembers: Reading<JobMembers> = {
   name: 'backup-job-members',
-  what: 'the backup job changes',
+  description: 'the backup job changes',
   scope: 'source',
-  everyMs: MINUTE,
+  intervalMs: MINUTE,
   isStored: true,
-  needs: [],
+  requiredPrivileges: [],
   *read({ previous = { sinceS: {} }, now, clusters: [model] }) {
     if (model?.trusted !== true || model.backups === undefined || model.sections.resources?.fresh !== true) {
       return previous

@@ -33,14 +33,14 @@ function replicationResolutionMessage(recoveredText: string): CheckAlert['descri
 
 const replicationFailedAlert: CheckAlert = {
   severity: 'warning',
-  about: 'job',
-  means: 'A replication job failed when it last ran.',
+  subjectKind: 'job',
+  description: 'A replication job failed when it last ran.',
   firstStep: 'Check the replication job’s log.',
   forMs: 5 * MINUTE,
   keepFiringMs: 0,
   expectedInPowerFailure: true,
   summary: (subjectName) => `Replication job ${subjectName} is failing`,
-  failing: (context) =>
+  findProblems: (context) =>
     activeReplicationJobs(context.model)
       .filter(({ failures, error }) => failures > 0 || error !== undefined)
       .map((job) => ({
@@ -57,11 +57,11 @@ const replicationFailedAlert: CheckAlert = {
 /** Explains a failure that is due to a reboot of the source or target node. Proxmox retries such jobs by itself. */
 function rebootSuppressionReason(
   { source, target, lastTryS }: ReplicationStatus,
-  { boots, stops, model }: ClusterContext,
+  { boots, cleanStops, model }: ClusterContext,
 ): string | undefined {
   const nowS = model.at.wallMs / 1000
   for (const node of [source, target]) {
-    if (stops[node]?.kind === 'rebooting') return `${node} is being rebooted.`
+    if (cleanStops[node]?.kind === 'rebooting') return `${node} is being rebooted.`
     const bootedS = boots[node]?.bootedAtS ?? 0
     if (lastTryS < bootedS && nowS - bootedS < REPLICATION_BOOT_GRACE_S)
       return `${node} has booted, and the job has not run since.`
@@ -81,14 +81,14 @@ const REPLICATION_GRACE_S = 900
 
 const replicationStaleAlert: CheckAlert = {
   severity: 'warning',
-  about: 'job',
-  means: 'The last successful replication was more than three scheduled intervals ago.',
+  subjectKind: 'job',
+  description: 'The last successful replication was more than three scheduled intervals ago.',
   firstStep: 'Run pvesr status on the source node.',
   forMs: 5 * MINUTE,
   keepFiringMs: 0,
   expectedInPowerFailure: true,
   summary: (subjectName) => `Replication job ${subjectName} is overdue`,
-  failing: (context) =>
+  findProblems: (context) =>
     activeReplicationJobs(context.model)
       // If a job has never succeeded, compare the current time with its scheduled time instead.
       .filter(({ lastSyncS, nextSyncS, schedule }) => {

@@ -43,8 +43,8 @@ function describeBackupState(
   hasOwnFailure: boolean,
   context: ClusterContext,
 ): string | undefined {
-  const { miss, state, job, unknownReason } = backup
-  if (miss !== undefined) return describeMissedBackup({ ...backup, miss }, context)
+  const { missDetails, state, job, unknownReason } = backup
+  if (missDetails !== undefined) return describeMissedBackup({ ...backup, missDetails }, context)
   return state === 'failed' && !hasOwnFailure ? `Job ${job.id} failed before it reached this guest.` : unknownReason
 }
 

@@ -44,10 +44,10 @@ const QUARTER_HOUR_S = 900
  */
 export const backupHistory: Reading<BackupHistory> = {
   name: 'backup-history',
-  what: 'the backup history',
+  description: 'the backup history',
   scope: 'node',
-  everyMs: 10 * MINUTE,
-  needs: [{ path: '/nodes', anyOf: ['Sys.Audit'], below: true }],
+  intervalMs: 10 * MINUTE,
+  requiredPrivileges: [{ path: '/nodes', anyOf: ['Sys.Audit'], below: true }],
   *read({ node, previous, now, clusters: [model] }) {
     const params = previous === undefined ? { limit: FULL_TASK_LIST_LIMIT } : { typefilter: 'vzdump', limit: MIN_RUNS }
     const tasks = parseTaskList(yield* get(TASKS_PATH, { node, ...params }))
@@ -140,21 +140,21 @@ export type BackupIndex = {
 /**
  * Caches the most recently built ledger, keyed by its newest task, because the tasks rarely change between evaluations.
  */
-const getIndexCache = memoizeByIdentity((_newest: Task): { ledger?: BackupIndex } => ({}))
+const getIndexCache = memoizeByIdentity((_newest: Task): { index?: BackupIndex } => ({}))
 
 export const getBackupIndex = memoizeByIdentity((context: ClusterContext): BackupIndex => {
   const { nodes, tasks: recent } = context.model
   const tasks = mergeRuns(...nodes.map(({ name }) => getBackupHistory(context, name)?.runs ?? []), recent)
   const cache = tasks[0] === undefined ? {} : getIndexCache(tasks[0])
-  const { ledger } = cache
-  if (ledger?.tasks.length === tasks.length && ledger.tasks.every((task, index) => task === tasks[index])) return ledger
+  const { index } = cache
+  if (index?.tasks.length === tasks.length && index.tasks.every((task, index) => task === tasks[index])) return index
   const runs = finishedBackupRuns(tasks)
   const byGuest = new Map<number, GuestBackup[]>()
   for (const [vmid, backup] of runs.flatMap(listGuestBackupResults)) {
     if (byGuest.get(vmid)?.push(backup) === undefined) byGuest.set(vmid, [backup])
   }
-  cache.ledger = { tasks, runs, byGuest }
-  return cache.ledger
+  cache.index = { tasks, runs, byGuest }
+  return cache.index
 })
 
 /**

@@ -5,14 +5,14 @@ import { findNodeByName } from '../frame/subjects.ts'
 
 const apiUnreadableAlert: CheckAlert = {
   severity: 'warning',
-  about: 'node',
-  means: 'A node rejects the API token or denies access to some data, or another server responds at its address.',
+  subjectKind: 'node',
+  description: 'A node rejects the API token or denies access to some data, or another server responds at its address.',
   firstStep: 'Run `proxmox-watchdog proxmox check` to see what is missing.',
   forMs: 2 * MINUTE,
   keepFiringMs: MINUTE,
   summary: (subjectName) => `Some API requests to ${subjectName} are failing`,
-  failing({ model }) {
-    const endpoints = Object.entries(model.unreached)
+  findProblems({ model }) {
+    const endpoints = Object.entries(model.unreachedEndpoints)
       .filter(([, { code }]) => PERSISTENT_FAILURES.has(code))
       .map(([endpoint, { code, sentence }]) => ({
         subject: endpoint,
@@ -31,9 +31,9 @@ const apiUnreadableAlert: CheckAlert = {
   },
   isKnown({ model }, subject) {
     const node = findNodeByName(model, subject)
-    if (node === undefined) return model.unreached[subject] === undefined
+    if (node === undefined) return model.unreachedEndpoints[subject] === undefined
     // If the node is unreachable, it is unknown whether it would deny access.
-    return node.standing === 'fresh' || node.standing === 'no-quorum'
+    return node.viewQuality === 'fresh' || node.viewQuality === 'no-quorum'
   },
   describeResolution: (subject) => `API access to ${subject} is working again.`,
 }

@@ -24,10 +24,10 @@ const usesHa = (model: ClusterModel | undefined) => (model?.ha?.value.services.l
 
 const clusterSettingsReading: Reading<ClusterSettings> = {
   name: 'cluster-settings',
-  what: 'the HA rules and storage definitions',
+  description: 'the HA rules and storage definitions',
   scope: 'source',
-  everyMs: REFRESH_INTERVAL_MS,
-  needs: [CLUSTER_AUDIT_PRIVILEGE, { path: '/storage', anyOf: ['Datastore.Audit'], below: true }],
+  intervalMs: REFRESH_INTERVAL_MS,
+  requiredPrivileges: [CLUSTER_AUDIT_PRIVILEGE, { path: '/storage', anyOf: ['Datastore.Audit'], below: true }],
   *read() {
     const resources = asRows(yield* get('/cluster/ha/resources'))
     if (resources === undefined) return undefined
@@ -63,14 +63,14 @@ function parseStorageBackend({ type, server, portal, monhost, pool, 'fs-name': f
 }
 
 // The next two readings return incomplete data without SDN.Audit and Mapping.Audit, but do not fail. They omit these
-// privileges from `needs`, because a token that lacks a required privilege may not run a rolling update.
+// privileges from `requiredPrivileges`, because a token that lacks a required privilege may not run a rolling update.
 
 const bridgesReading: Reading<readonly string[]> = {
   name: 'bridges',
-  what: 'the network bridges',
+  description: 'the network bridges',
   scope: 'node',
-  everyMs: REFRESH_INTERVAL_MS,
-  needs: [],
+  intervalMs: REFRESH_INTERVAL_MS,
+  requiredPrivileges: [],
   *read({ node, clusters: [model] }) {
     if (model?.ha !== undefined && !usesHa(model)) return NOT_APPLICABLE
     const interfaces = asRows(yield* get('/nodes/{node}/network', { node, type: 'any_bridge' }))
@@ -94,11 +94,11 @@ type ResourceMappings = {
 
 const mappingsReading: Reading<ResourceMappings> = {
   name: 'mappings',
-  what: 'the resource mappings',
+  description: 'the resource mappings',
   scope: 'source',
-  everyMs: FEATURE_POLL_MS,
+  intervalMs: FEATURE_POLL_MS,
   maxAgeMs: REFRESH_INTERVAL_MS,
-  needs: [],
+  requiredPrivileges: [],
   *read({ clusters: [model], previous, now }) {
     const usedMappings = (model?.guests ?? []).flatMap(({ ha, startNeeds }) => (ha && startNeeds?.mappings) ?? [])
     const kinds = [...new Set(usedMappings.map((mapping) => mapping.kind))].sort()
@@ -116,12 +116,12 @@ const mappingsReading: Reading<ResourceMappings> = {
 
 const cephLayoutReading: Reading<CephLayout & { readonly at: Instant }> = {
   name: 'ceph-layout',
-  what: 'the Ceph monitors, OSDs and pools',
+  description: 'the Ceph monitors, OSDs and pools',
   scope: 'source',
-  everyMs: FEATURE_POLL_MS,
+  intervalMs: FEATURE_POLL_MS,
   maxAgeMs: REFRESH_INTERVAL_MS,
   isSlow: true,
-  needs: [CLUSTER_AUDIT_PRIVILEGE],
+  requiredPrivileges: [CLUSTER_AUDIT_PRIVILEGE],
   *read({ clusters: [model], previous, now }) {
     // Query the node that reported Ceph's health, because other nodes may not have Ceph installed.
     const node = model?.ceph?.node
@@ -163,12 +163,15 @@ export const FAILOVER_READINGS: readonly Reading[] = [
   cephLayoutReading,
 ]
 
-export function buildFailoverFacts({ model, known }: Pick<ClusterContext, 'model' | 'known'>): FailoverFacts {
+export function buildFailoverFacts({
+  model,
+  listKnownValues,
+}: Pick<ClusterContext, 'model' | 'listKnownValues'>): FailoverFacts {
   return {
     model,
-    settings: known(clusterSettingsReading)[0]?.value,
-    bridges: new Map(known(bridgesReading).map(({ node, value }) => [node, value])),
-    mappings: known(mappingsReading)[0]?.value.nodes,
-    ceph: known(cephLayoutReading)[0]?.value,
+    settings: listKnownValues(clusterSettingsReading)[0]?.value,
+    bridges: new Map(listKnownValues(bridgesReading).map(({ node, value }) => [node, value])),
+    mappings: listKnownValues(mappingsReading)[0]?.value.nodes,
+    ceph: listKnownValues(cephLayoutReading)[0]?.value,
   }
 }

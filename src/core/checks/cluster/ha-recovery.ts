@@ -56,15 +56,15 @@ export const haRecovery: Check = {
   alerts: {
     PveHaUnrecoverable: {
       severity: 'warning',
-      about: 'guest',
-      means:
+      subjectKind: 'guest',
+      description:
         'If a guest’s node failed, HA would be unable to restart the guest elsewhere, for example because it has a local disk.',
       firstStep: 'Run proxmox-watchdog what-if to see what else a failure would affect.',
       forMs: 30 * MINUTE,
       keepFiringMs: 10 * MINUTE,
       expectedInPowerFailure: true,
       summary: (subjectName) => `HA would be unable to restart ${subjectName} if its node failed`,
-      failing: (context) =>
+      findProblems: (context) =>
         unrecoverableGuests(context).map((failover) => ({
           subject: failover.guest.id,
           sentence: `If ${failover.guest.node} fails, HA will not be able to restart ${formatGuestName(failover.guest)}: ${explainFailedFailover(failover)}.`,

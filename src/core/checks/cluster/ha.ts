@@ -25,13 +25,13 @@ function haServiceIdToGuestId(sid: string): string {
 
 const haError: CheckAlert = {
   severity: 'critical',
-  about: 'guest',
-  means: 'HA has given up on a service, which will remain unmanaged until an operator intervenes.',
+  subjectKind: 'guest',
+  description: 'HA has given up on a service, which will remain unmanaged until an operator intervenes.',
   firstStep: 'Fix the cause, then set the guest’s HA state to disabled and back to started.',
   forMs: MINUTE,
   keepFiringMs: 0,
   summary: (subjectName) => `HA has given up on ${subjectName}`,
-  failing: ({ model }) =>
+  findProblems: ({ model }) =>
     (model.ha?.fresh === true ? model.ha.value.services : [])
       .filter(({ state }) => state === 'error')
       .map(({ sid, node }) => ({
@@ -45,13 +45,13 @@ const haError: CheckAlert = {
 
 const haFence: CheckAlert = {
   severity: 'critical',
-  about: 'node',
-  means: 'HA is fencing a node. Its services will start on other nodes once it is confirmed to be down.',
+  subjectKind: 'node',
+  description: 'HA is fencing a node. Its services will start on other nodes once it is confirmed to be down.',
   firstStep: 'Wait for HA to recover the guests, and do not start them manually.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (subjectName) => `HA is fencing ${subjectName}`,
-  failing({ model: { ha } }) {
+  findProblems({ model: { ha } }) {
     if (ha?.fresh !== true) return []
     const { nodeStates, services } = ha.value
     const nodes = Object.keys(nodeStates).filter((node) => nodeStates[node] === 'fence')
@@ -86,15 +86,15 @@ function explainStuckService({ state, node }: HaService, { model }: ClusterConte
 
 const haStuck: CheckAlert = {
   severity: 'warning',
-  about: 'guest',
-  means:
+  subjectKind: 'guest',
+  description:
     'HA cannot manage a guest: no node is available for it, its state is unknown, or the resource manager on its node has stopped reporting.',
   firstStep: 'Run ha-manager status on a node.',
   forMs: 10 * MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
   summary: (subjectName) => `HA cannot manage ${subjectName}`,
-  failing: (context) =>
+  findProblems: (context) =>
     (context.model.ha?.fresh === true ? context.model.ha.value.services : []).flatMap((service) => {
       const reason = explainStuckService(service, context)
       if (reason === undefined) return []
@@ -114,13 +114,13 @@ const FENCE_COUNTDOWN_MS = 150_000
 
 const fenceCountdown: CheckAlert = {
   severity: 'critical',
-  about: 'node',
-  means: 'According to its journal, a node is about to be reset by its watchdog.',
+  subjectKind: 'node',
+  description: 'According to its journal, a node is about to be reset by its watchdog.',
   firstStep: 'Check the cluster network immediately.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (subjectName) => `${subjectName} is about to be reset by its watchdog`,
-  failing: ({ model, evidence }) =>
+  findProblems: ({ model, evidence }) =>
     Object.entries(evidence.imminentFences ?? {})
       .filter(([, { at }]) => elapsedMs(at, model.at) <= FENCE_COUNTDOWN_MS)
       .map(([subject, { sentence }]) => ({ subject, sentence })),

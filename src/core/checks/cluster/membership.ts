@@ -22,14 +22,14 @@ function compareWithConfiguration({ model, evidence }: ClusterContext) {
 
 const nodeJoined: CheckAlert = {
   severity: 'warning',
-  about: 'node',
-  means:
+  subjectKind: 'node',
+  description:
     'A node has joined the cluster but is not configured as a host or an endpoint, so the watchdog does not protect it.',
   firstStep: 'Run proxmox-watchdog setup proxmox to add it.',
   forMs: 15 * MINUTE,
   keepFiringMs: 0,
   summary: (subjectName) => `${subjectName} is missing from the configuration`,
-  failing(context) {
+  findProblems(context) {
     const { members, endpoints, withoutHost, withoutEndpoint } = compareWithConfiguration(context)
     // A node with an endpoint but no host was left out on purpose. If the configuration has no hosts for the nodes and
     // only one endpoint, the other nodes are also assumed to be left out on purpose.
@@ -65,13 +65,13 @@ function endpointMatchesHost(url: string, { address, resolved = [] }: ClusterHos
 
 const nodeLeft: CheckAlert = {
   severity: 'warning',
-  about: 'node',
-  means: 'A node has left the cluster, but is still in the configuration as a host or an endpoint.',
+  subjectKind: 'node',
+  description: 'A node has left the cluster, but is still in the configuration as a host or an endpoint.',
   firstStep: 'Run proxmox-watchdog setup proxmox to remove it.',
   forMs: 15 * MINUTE,
   keepFiringMs: 0,
   summary: (_what, { node, cluster }) => `${node} has left cluster ${cluster}`,
-  failing(context) {
+  findProblems(context) {
     const { members, endpoints, withoutHost, spareHosts } = compareWithConfiguration(context)
     const isMember = (node: string | undefined) => members.some(({ name }) => name === node)
     const spareEndpoints = endpoints.filter(({ node }) => !isMember(node))

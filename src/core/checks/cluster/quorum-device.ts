@@ -5,13 +5,13 @@ const CLUSTER_SUBJECT = ''
 
 const qdeviceDown: CheckAlert = {
   severity: 'warning',
-  about: 'cluster',
-  means: 'The QDevice is not voting. The cluster still has quorum, but can tolerate fewer failures.',
+  subjectKind: 'cluster',
+  description: 'The QDevice is not voting. The cluster still has quorum, but can tolerate fewer failures.',
   firstStep: 'Check that the QDevice host is reachable and that corosync-qnetd is running.',
   forMs: MINUTE,
   keepFiringMs: MINUTE,
   summary: (subjectName) => `The QDevice for ${subjectName} is not voting`,
-  failing(context) {
+  findProblems(context) {
     const { qdevice, trusted, margin } = context.model
     if (!trusted || qdevice?.fresh !== true || qdevice.value.state !== 'failed') return []
     const { host, words } = qdevice.value
@@ -43,11 +43,11 @@ export const qdevice: Check = {
   area: 'cluster',
   sections: ['qdevice'],
   alerts: { PveQDeviceDown: qdeviceDown },
-  unwatched: ({ model: { qdevice } }) =>
+  listUnchecked: ({ model: { qdevice } }) =>
     qdevice?.fresh === true && qdevice.value.state === 'unknown'
       ? [
           {
-            what: 'the QDevice',
+            description: 'the QDevice',
             why: `${qdevice.node} reports an unrecognized QDevice state: ${stripPollTime(qdevice.value.words)}.`,
           },
         ]

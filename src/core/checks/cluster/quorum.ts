@@ -11,15 +11,17 @@ const CLUSTER_SUBJECT = ''
 /** Fires for the whole cluster if no node has quorum, and otherwise for each node without quorum. */
 const quorumLost: CheckAlert = {
   severity: 'critical',
-  about: 'node',
-  means: 'A node, or the whole cluster, has lost quorum. Nodes with active HA will be reset by their watchdogs.',
+  subjectKind: 'node',
+  description: 'A node, or the whole cluster, has lost quorum. Nodes with active HA will be reset by their watchdogs.',
   firstStep: 'Check the network between the nodes, and run pvecm status on each.',
   forMs: 15 * SECOND,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
   summary: (subjectName) => `${subjectName} has lost quorum`,
-  failing({ model }) {
-    const inquorateViews = Object.values(model.viewComparison.views).filter(({ standing }) => standing === 'no-quorum')
+  findProblems({ model }) {
+    const inquorateViews = Object.values(model.viewComparison.views).filter(
+      ({ viewQuality }) => viewQuality === 'no-quorum',
+    )
     if (inquorateViews.length === 0) return []
     if (!model.trusted) {
       const nodeList = formatList(inquorateViews.map(({ node }) => node))
@@ -33,22 +35,22 @@ const quorumLost: CheckAlert = {
         },
       ]
     }
-    return inquorateViews.map(({ node, sees }) => ({
+    return inquorateViews.map(({ node, visibleNodes }) => ({
       subject: node,
-      sentence: `${node} has lost quorum: ${describeVisiblePeers(node, sees)}. ${describeFenceRisk(model, node)}`,
+      sentence: `${node} has lost quorum: ${describeVisiblePeers(node, visibleNodes)}. ${describeFenceRisk(model, node)}`,
       suppressedBy: hasJustBooted(model, node) ? `${node} has just booted.` : undefined,
     }))
   },
   isKnown: ({ model }, subject) =>
     subject === CLUSTER_SUBJECT
       ? model.trusted
-      : model.viewComparison.views[subject]?.standing === 'fresh' ||
+      : model.viewComparison.views[subject]?.viewQuality === 'fresh' ||
         (model.trusted && isOfflineAndUnreachable(model, subject)),
   describeResolution: (subject, context) =>
     subject === CLUSTER_SUBJECT
       ? 'The cluster has quorum again.'
-      : nodeResolutionMessage(({ name, standing }) =>
-          standing === 'fresh' ? `${name} has quorum again.` : `${name} is now offline.`,
+      : nodeResolutionMessage(({ name, viewQuality }) =>
+          viewQuality === 'fresh' ? `${name} has quorum again.` : `${name} is now offline.`,
         )(subject, context),
 }
 
@@ -66,20 +68,20 @@ function describeFenceRisk({ nodes }: ClusterModel, node: string): string {
 
 /** Reports whether a node is offline and not responding. A separate alert covers that case. */
 function isOfflineAndUnreachable({ nodes, viewComparison }: ClusterModel, node: string): boolean {
-  const standing = viewComparison.views[node]?.standing
+  const standing = viewComparison.views[node]?.viewQuality
   return nodes.find(({ name }) => name === node)?.online !== true && standing !== 'no-quorum'
 }
 
 const zeroMargin: CheckAlert = {
   severity: 'warning',
-  about: 'cluster',
-  means: 'The cluster has lost votes and will lose quorum if it loses one more.',
+  subjectKind: 'cluster',
+  description: 'The cluster has lost votes and will lose quorum if it loses one more.',
   firstStep: 'Do not reboot another node until the missing votes are back.',
   forMs: 2 * MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
   summary: (subjectName) => `${subjectName} will lose quorum if one more vote is lost`,
-  failing(context) {
+  findProblems(context) {
     const { nodes } = context.model
     const margin = clusterWideMargin(context.model)
     // A single node, or a two-node cluster without a QDevice, can never survive a node failure. The audit reports that
@@ -123,14 +125,14 @@ function reasonIfAllAbsencesPlanned(offlineNodes: readonly NodeModel[], context:
 
 const votesMissing: CheckAlert = {
   severity: 'warning',
-  about: 'cluster',
-  means: 'Votes from offline nodes or the QDevice have been missing for 15 minutes.',
+  subjectKind: 'cluster',
+  description: 'Votes from offline nodes or the QDevice have been missing for 15 minutes.',
   firstStep: 'Bring the missing members back online, or remove them from the cluster.',
   forMs: 15 * MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
   summary: (subjectName) => `Votes are missing in ${subjectName}`,
-  failing({ model }) {
+  findProblems({ model }) {
     const { cluster, nodes } = model
     const margin = clusterWideMargin(model)
     if (margin === undefined || margin.missingVotes <= 0) return []
@@ -159,7 +161,7 @@ export const quorum: Check = {
       help: 'Whether the cluster has quorum; 0 if no responding node has quorum.',
       labels: [],
       samples: ({ model }) => {
-        const isLost = Object.values(model.viewComparison.views).some(({ standing }) => standing === 'no-quorum')
+        const isLost = Object.values(model.viewComparison.views).some(({ viewQuality }) => viewQuality === 'no-quorum')
         return buildMetricSamples([clusterWideMargin(model)], (margin) => [
           {},
           margin?.quorate ?? (isLost ? false : undefined),

@@ -8,21 +8,21 @@ const CLUSTER_SUBJECT = ''
 
 const viewsDisagree: CheckAlert = {
   severity: 'warning',
-  about: 'cluster',
-  means: 'The nodes disagree about cluster membership, quorum or the corosync.conf version.',
+  subjectKind: 'cluster',
+  description: 'The nodes disagree about cluster membership, quorum or the corosync.conf version.',
   firstStep: 'Run proxmox-watchdog cluster to see what each node reports.',
   forMs: MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
   summary: (subjectName) => `The nodes of ${subjectName} disagree about its state`,
-  failing({ model }): Finding[] {
+  findProblems({ model }): Finding[] {
     const { viewComparison, nodes } = model
     if (viewComparison.differences.length === 0) return []
     const isJoining = viewComparison.splitBrain === undefined && nodes.some(({ name }) => hasJustBooted(model, name))
     // An isolated node disagrees about every other member, so only its loss of quorum is described.
-    const hasIsolatedNode = viewComparison.differences.some(({ about }) => about === 'quorum')
+    const hasIsolatedNode = viewComparison.differences.some(({ kind }) => kind === 'quorum')
     const sentences = viewComparison.differences
-      .filter(({ about }) => !hasIsolatedNode || about !== 'membership')
+      .filter(({ kind }) => !hasIsolatedNode || kind !== 'membership')
       .slice(0, 5)
       .map(({ sentence }) => sentence)
     return [
@@ -40,24 +40,24 @@ const viewsDisagree: CheckAlert = {
 }
 
 /** Reports whether any poll has succeeded or failed since startup. Nothing is known before that. */
-function hasBeenPolled({ viewComparison, unreached }: ClusterModel): boolean {
-  return Object.keys(viewComparison.views).length + Object.keys(unreached).length > 0
+function hasBeenPolled({ viewComparison, unreachedEndpoints }: ClusterModel): boolean {
+  return Object.keys(viewComparison.views).length + Object.keys(unreachedEndpoints).length > 0
 }
 
 const staleView: CheckAlert = {
   severity: 'warning',
-  about: 'node',
-  means:
+  subjectKind: 'node',
+  description:
     'An online node is not reporting the cluster status, or no node is. Actions that depend on the status are blocked.',
   firstStep: 'Run proxmox-watchdog proxmox check to test the connection.',
   forMs: 3 * MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
   summary: (subjectName) => `${subjectName} is not reporting its status`,
-  failing({ model, stops, evidence }) {
+  findProblems({ model, cleanStops, evidence }) {
     if (!hasBeenPolled(model)) return []
     const hasFreshView = Object.values(model.viewComparison.views).some(
-      ({ standing }) => standing === 'fresh' || standing === 'no-quorum',
+      ({ viewQuality }) => viewQuality === 'fresh' || viewQuality === 'no-quorum',
     )
     if (!hasFreshView) {
       return [
@@ -70,7 +70,8 @@ const staleView: CheckAlert = {
     return model.nodes
       .filter((node) => node.online === true && isNotResponding(node, model))
       .map((node): Finding => {
-        const isPlanned = stops[node.name] !== undefined || evidence.nodesExpectedDown?.includes(node.name) === true
+        const isPlanned =
+          cleanStops[node.name] !== undefined || evidence.nodesExpectedDown?.includes(node.name) === true
         return {
           subject: node.name,
           sentence: `${node.name} is online in cluster ${model.cluster}, but its API is not reporting its status${formatErrorSuffix(node, model)}`,
@@ -81,8 +82,8 @@ const staleView: CheckAlert = {
   isKnown: ({ model }, subject) => (subject === CLUSTER_SUBJECT ? hasBeenPolled(model) : model.trusted),
   describeResolution(subject, context) {
     if (subject === CLUSTER_SUBJECT) return 'The cluster is reporting its status again.'
-    return nodeResolutionMessage(({ name, online, standing }) => {
-      if (standing === 'fresh' || standing === 'no-quorum') return `${name} is reporting its status again.`
+    return nodeResolutionMessage(({ name, online, viewQuality }) => {
+      if (viewQuality === 'fresh' || viewQuality === 'no-quorum') return `${name} is reporting its status again.`
       return online === true ? `${name} is no longer polled.` : `${name} is now offline.`
     })(subject, context)
   },
@@ -90,18 +91,18 @@ const staleView: CheckAlert = {
 
 /** Reports whether a node has an endpoint that is not responding. Nodes without an endpoint are not polled. */
 function isNotResponding(node: NodeModel, model: ClusterModel): boolean {
-  if (node.standing === 'fresh' || node.standing === 'no-quorum') return false
-  return node.asked || findUnreachableEndpoint(node, model) !== undefined
+  if (node.viewQuality === 'fresh' || node.viewQuality === 'no-quorum') return false
+  return node.hasResponded || findUnreachableEndpoint(node, model) !== undefined
 }
 
 function formatErrorSuffix(node: NodeModel, model: ClusterModel): string {
-  const error = node.errors.status ?? model.unreached[findUnreachableEndpoint(node, model) ?? '']
+  const error = node.errors.status ?? model.unreachedEndpoints[findUnreachableEndpoint(node, model) ?? '']
   return error === undefined ? '.' : `: ${error.sentence}`
 }
 
 /** Finds a node's endpoint by address, because an endpoint that never responded has no known node name. */
-function findUnreachableEndpoint({ name, ip }: NodeModel, { unreached }: ClusterModel): string | undefined {
-  return Object.keys(unreached).find((endpoint) => {
+function findUnreachableEndpoint({ name, ip }: NodeModel, { unreachedEndpoints }: ClusterModel): string | undefined {
+  return Object.keys(unreachedEndpoints).find((endpoint) => {
     const host = /^(?:\w+:\/\/)?\[?([^\]/]+?)\]?(?::\d+)?(?:\/|$)/.exec(endpoint)?.[1]
     return host !== undefined && (host === ip || host === name)
   })

@@ -35,7 +35,7 @@ const SERVER_OFF_FAILURES: ReadonlySet<ApiFailure> = new Set(['unreachable', 'ti
 
 export type BlindSpot = UncheckedItem & {
   /** The reading for which the token lacks a privilege. */
-  readonly forbidden?: Pick<Reading, 'what' | 'needs'>
+  readonly forbiddenReading?: Pick<Reading, 'description' | 'requiredPrivileges'>
   /** True if the blind spot is expected, or if another alert reports its cause. */
   readonly isExplained?: boolean
 }
@@ -46,7 +46,7 @@ export type BlindSpot = UncheckedItem & {
 export function findBlindSpots(check: AnyCheck, context: CheckContext): readonly BlindSpot[] {
   const internalError = context.internalErrors.get(check.name)
   if (internalError !== undefined)
-    return [{ what: `"${check.title}"`, why: `Please report this internal error: ${internalError}` }]
+    return [{ description: `"${check.title}"`, why: `Please report this internal error: ${internalError}` }]
   const cluster = asClusterContext(context)
   if (cluster?.model.trusted === false) return []
   const online = cluster?.model.nodes.filter((node) => node.online === true).map(({ name }) => name) ?? []
@@ -57,39 +57,45 @@ export function findBlindSpots(check: AnyCheck, context: CheckContext): readonly
       const { code, sentence } = result.error
       const isExplained = (context.mayBeOff && SERVER_OFF_FAILURES.has(code)) || isApiDown(cluster, node)
       return [
-        { node, what: reading.what, why: sentence, isExplained, ...(code === 'forbidden' && { forbidden: reading }) },
+        {
+          node,
+          description: reading.description,
+          why: sentence,
+          isExplained,
+          ...(code === 'forbidden' && { forbiddenReading: reading }),
+        },
       ]
     }),
   )
   const clusterSpots =
     cluster === undefined ? [] : [...findUnreadableSections(check, cluster), ...findUnreadableJournals(check, cluster)]
-  return [...clusterSpots, ...readingSpots, ...(check.unwatched?.(context) ?? [])]
+  return [...clusterSpots, ...readingSpots, ...(check.listUnchecked?.(context) ?? [])]
 }
 
 /** Reports whether a node's own endpoint has stopped responding. PveViewStale covers that case. */
 function isApiDown(cluster: ClusterContext | undefined, node: string | undefined): boolean {
-  return cluster?.model.nodes.some(({ name, standing }) => name === node && standing === 'stale') === true
+  return cluster?.model.nodes.some(({ name, viewQuality }) => name === node && viewQuality === 'stale') === true
 }
 
 function findUnreadableSections({ sections = [] }: AnyCheck, { model }: ClusterContext): BlindSpot[] {
   const spots: BlindSpot[] = []
   for (const section of sections) {
-    const { dataScope, what } = SECTION_TABLE[section]
+    const { dataScope, description } = SECTION_TABLE[section]
     if (dataScope === 'cluster' && model.sections[section]?.fresh === true) continue
-    for (const { name, online, standing, errors } of model.nodes) {
+    for (const { name, online, viewQuality, errors } of model.nodes) {
       const error = errors[section]
       if (online !== true || error === undefined || error.code === 'not-supported') continue
-      const isExplained = standing !== 'fresh' || PERSISTENT_FAILURES.has(error.code)
-      spots.push({ node: dataScope === 'node' ? name : undefined, what, why: error.sentence, isExplained })
+      const isExplained = viewQuality !== 'fresh' || PERSISTENT_FAILURES.has(error.code)
+      spots.push({ node: dataScope === 'node' ? name : undefined, description, why: error.sentence, isExplained })
     }
   }
   return spots
 }
 
 /** Describes the journal as if it were a reading, so that a missing privilege is reported in the same way. */
-const JOURNAL_PSEUDO_READING: Pick<Reading, 'what' | 'needs'> = {
-  what: 'the journal',
-  needs: [{ path: '/nodes', anyOf: ['Sys.Syslog'], below: true }],
+const JOURNAL_PSEUDO_READING: Pick<Reading, 'description' | 'requiredPrivileges'> = {
+  description: 'the journal',
+  requiredPrivileges: [{ path: '/nodes', anyOf: ['Sys.Syslog'], below: true }],
 }
 
 function findUnreadableJournals({ journals = [] }: AnyCheck, cluster: ClusterContext): BlindSpot[] {
@@ -99,11 +105,11 @@ function findUnreadableJournals({ journals = [] }: AnyCheck, cluster: ClusterCon
     if (online !== true || error === undefined) return []
     const spot = {
       node: name,
-      what: JOURNAL_PSEUDO_READING.what,
+      description: JOURNAL_PSEUDO_READING.description,
       why: error.sentence,
       isExplained: isApiDown(cluster, name),
     }
-    return [error.code === 'forbidden' ? { ...spot, forbidden: JOURNAL_PSEUDO_READING } : spot]
+    return [error.code === 'forbidden' ? { ...spot, forbiddenReading: JOURNAL_PSEUDO_READING } : spot]
   })
 }
 
@@ -111,7 +117,7 @@ const MAX_REASONS = 3
 
 function describeBlindSpots(location: string, spots: readonly BlindSpot[]): string {
   const reasons = [...new Set(spots.map(({ why }) => why))].slice(0, MAX_REASONS)
-  return `The watchdog cannot check ${formatList([...new Set(spots.map(({ what }) => what))])} on ${location}, so a failure there would go unnoticed. ${reasons.join(' ')}`
+  return `The watchdog cannot check ${formatList([...new Set(spots.map(({ description }) => description))])} on ${location}, so a failure there would go unnoticed. ${reasons.join(' ')}`
 }
 
 const SOURCE_TEXTS = {
@@ -126,7 +132,7 @@ export function createBlindSpotCheck(kind: SourceKind, checks: readonly AnyCheck
     checks.flatMap((check) => findBlindSpots(check, context)),
   )
   const getForbiddenReadings = (context: CheckContext) => [
-    ...new Set(getBlindSpots(context).flatMap((spot) => spot.forbidden ?? [])),
+    ...new Set(getBlindSpots(context).flatMap((spot) => spot.forbiddenReading ?? [])),
   ]
   /**
    * Reports whether every reading has current data or was denied. This keeps an alert open after a restart until all
@@ -142,15 +148,17 @@ export function createBlindSpotCheck(kind: SourceKind, checks: readonly AnyCheck
     })
   const unwatched: CheckAlert<CheckContext> = {
     severity: 'warning',
-    about: 'node',
-    means: `A ${noun} check has been unable to fetch its data for half an hour. The alert explains what is not being monitored and why.`,
+    subjectKind: 'node',
+    description: `A ${noun} check has been unable to fetch its data for half an hour. The alert explains what is not being monitored and why.`,
     firstStep,
     forMs: 30 * MINUTE,
     keepFiringMs: 5 * MINUTE,
     expectedInPowerFailure: true,
     summary: (what) => `${what} is only partially monitored`,
-    failing(context) {
-      const spots = getBlindSpots(context).filter(({ forbidden, isExplained }) => !forbidden && isExplained !== true)
+    findProblems(context) {
+      const spots = getBlindSpots(context).filter(
+        ({ forbiddenReading, isExplained }) => !forbiddenReading && isExplained !== true,
+      )
       return [...Map.groupBy(spots, ({ node = '' }) => node)].map(
         ([node, nodeSpots]): Finding => ({
           subject: node,
@@ -160,26 +168,26 @@ export function createBlindSpotCheck(kind: SourceKind, checks: readonly AnyCheck
       )
     },
     isKnown: (context, subject) =>
-      !getBlindSpots(context).some(({ node = '', forbidden }) => node === subject && !forbidden) &&
+      !getBlindSpots(context).some(({ node = '', forbiddenReading }) => node === subject && !forbiddenReading) &&
       hasTriedAll(context, subject),
     describeResolution: (subject, { source }) =>
       `Monitoring data for ${subject || `${noun} ${source}`} is available again.`,
   }
   const privilegeMissing: CheckAlert<CheckContext> = {
     severity: 'info',
-    about: 'cluster',
-    means: `The API token for a ${noun} lacks a privilege that a check needs. The alert includes the command to grant it.`,
+    subjectKind: 'cluster',
+    description: `The API token for a ${noun} lacks a privilege that a check needs. The alert includes the command to grant it.`,
     firstStep: 'Grant the privilege. The checks will then start automatically.',
     forMs: 5 * MINUTE,
     keepFiringMs: 0,
     summary: (what) => `The API token for ${what} lacks a privilege`,
-    failing(context) {
+    findProblems(context) {
       const readings = getForbiddenReadings(context)
       if (readings.length === 0) return []
-      const needs = readings.flatMap((reading) => reading.needs)
+      const needs = readings.flatMap((reading) => reading.requiredPrivileges)
       const privileges = [...new Set(needs.map(({ anyOf, path }) => `${anyOf[0]} on ${path}`))]
       const command = context.grantCommand?.(needs)
-      const sentence = `The watchdog does not have permission to read ${formatList(readings.map(({ what }) => what))} on ${noun} ${context.source}. Its token needs ${formatList(privileges)}.`
+      const sentence = `The watchdog does not have permission to read ${formatList(readings.map(({ description }) => description))} on ${noun} ${context.source}. Its token needs ${formatList(privileges)}.`
       return [{ subject: '', sentence: command === undefined ? sentence : `${sentence} ${command}` }]
     },
     isKnown: (context) => checks.every((check) => isDataCurrent({ ...check, sections: [] }, context)),
@@ -193,6 +201,7 @@ export function createBlindSpotCheck(kind: SourceKind, checks: readonly AnyCheck
 }
 
 function plannedDowntimeReason(node: string, cluster: ClusterContext | undefined): string | undefined {
-  const isPlanned = cluster?.evidence.nodesExpectedDown?.includes(node) === true || cluster?.stops[node] !== undefined
+  const isPlanned =
+    cluster?.evidence.nodesExpectedDown?.includes(node) === true || cluster?.cleanStops[node] !== undefined
   return isPlanned ? `${node} is in maintenance or shutting down.` : undefined
 }

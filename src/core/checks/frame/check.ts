@@ -41,7 +41,7 @@ export type CheckContext = {
   /** Returns the state of a reading. Omit `node` for a reading that is polled once per source. */
   read<T>(reading: Reading<T>, node?: string): ReadingState<T>
   /** Returns the current values of a reading, leaving out the nodes for which it is unknown or does not apply. */
-  known<T>(reading: Reading<T>): readonly { readonly node: string; readonly value: T; readonly at: Instant }[]
+  listKnownValues<T>(reading: Reading<T>): readonly { readonly node: string; readonly value: T; readonly at: Instant }[]
   threshold(threshold: Threshold, target?: ThresholdTarget): number
   /** Returns the open alerts with this name. Their subjects do not include the source. */
   open(alert: CheckAlertName): readonly OpenAlert[]
@@ -57,7 +57,7 @@ export type CheckContext = {
 export type ClusterFacts = {
   readonly model: ClusterModel
   readonly boots: BootsByNode
-  readonly stops: CleanStopIndicators
+  readonly cleanStops: CleanStopIndicators
   readonly evidence: ExternalFacts
 }
 
@@ -89,9 +89,9 @@ export type Finding = {
 export type CheckAlert<Context = ClusterContext> = {
   readonly severity: AlertSeverity
   /** The kind of subject, or a label name for each part of the subject, such as `['node', 'pool']` for `pve1/tank`. */
-  readonly about: ClusterSubjectKind | 'cluster' | readonly string[]
+  readonly subjectKind: ClusterSubjectKind | 'cluster' | readonly string[]
   /** The description of the alert in the reference documentation. */
-  readonly means: string
+  readonly description: string
   /** The first step for the operator, as a full sentence. */
   readonly firstStep: string
   /** How long a finding must last before the alert fires. */
@@ -110,14 +110,14 @@ export type CheckAlert<Context = ClusterContext> = {
     readonly description: string
   }
   /**
-   * Returns the alert's title. `what` is a phrase such as `pve1/tank in cluster home`, and `labels` are derived from
+   * Returns the alert's title. `description` is a phrase such as `pve1/tank in cluster home`, and `labels` are derived from
    * the subject.
    */
   summary(subjectName: string, labels: Labels): string
   /** Returns all current problems. It is called every few seconds. */
-  failing(context: Context): readonly Finding[]
+  findProblems(context: Context): readonly Finding[]
   /**
-   * Called for an open alert that `failing` no longer returns. Reports whether current data confirms that the problem
+   * Called for an open alert that `findProblems` no longer returns. Reports whether current data confirms that the problem
    * has ended; until then, the alert stays open. By default, all sections and readings of the check must be current for
    * the subject's node.
    */
@@ -160,7 +160,7 @@ export type CheckRow = {
 export type UncheckedItem = {
   readonly node?: string
   /** The data that cannot be checked, such as `the schedule of backup job daily`. */
-  readonly what: string
+  readonly description: string
   /** The reason, as a full sentence. */
   readonly why: string
 }
@@ -180,7 +180,7 @@ type BaseCheck<Context> = {
    * Returns what the check cannot evaluate. Unreadable sections and readings are reported automatically and need not be
    * included.
    */
-  unwatched?(context: Context): readonly UncheckedItem[]
+  listUnchecked?(context: Context): readonly UncheckedItem[]
   /** Returns the rows that the web page and the API show. It is called only on request. */
   rows?(context: Context): readonly CheckRow[]
 }

@@ -28,11 +28,11 @@ export type CheckInputs = {
 export type ClusterInputs = CheckInputs & Partial<Omit<ClusterFacts, 'model'>>
 
 export function createClusterContext(model: ClusterModel, inputs: ClusterInputs = {}): ClusterContext {
-  const { boots = {}, stops = {}, evidence = {}, journals } = inputs
+  const { boots = {}, cleanStops = {}, evidence = {}, journals } = inputs
   const nodes = model.nodes.map(({ name }) => name)
   return {
     ...createSourceContext(model.cluster, model.at, nodes, inputs),
-    ...{ model, boots, stops, evidence },
+    ...{ model, boots, cleanStops, evidence },
     journal: <T>(reading: JournalReading<T>, node: string) => journals?.get(readingKey(reading, node)) as T | undefined,
   }
 }
@@ -71,7 +71,7 @@ function createSourceContext(
   return {
     ...{ source, now, read, grantCommand, mayBeOff },
     internalErrors: new Map(),
-    known: (reading) =>
+    listKnownValues: (reading) =>
       (reading.scope === 'node' ? nodes : ['']).flatMap((node) => {
         const result = read(reading, node)
         return result.state === 'known' ? [{ node, value: result.value, at: result.at }] : []

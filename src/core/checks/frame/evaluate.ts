@@ -62,7 +62,7 @@ function evaluateCheckAlert(
 ): EvaluatedCheckAlert {
   const powerFailureReason =
     alert.expectedInPowerFailure === true ? asClusterContext(context)?.evidence.powerFailure : undefined
-  const found = alert.failing(context)
+  const found = alert.findProblems(context)
   const findings =
     powerFailureReason === undefined
       ? found
@@ -129,7 +129,7 @@ export function listActiveFindings(
 /** The ID of the latest occurrence, by alert and subject, for alerts that are reported again on each occurrence. */
 export type OccurrenceIds = Readonly<Record<string, string>>
 
-export type Observations = { readonly findings: readonly AlertObservation[]; readonly episodes: OccurrenceIds }
+export type Observations = { readonly findings: readonly AlertObservation[]; readonly occurrenceIds: OccurrenceIds }
 
 /**
  * Returns the alerts whose conditions are true now, and the open alerts whose conditions are known to be false. Alerts
@@ -140,7 +140,7 @@ export function toAlertObservations(
   previousIds: OccurrenceIds = {},
 ): Observations {
   const findings: AlertObservation[] = []
-  const episodes: Record<string, string> = {}
+  const occurrenceIds: Record<string, string> = {}
   for (const { name, alert, findings: found, ended } of alerts) {
     const open = new Map(
       found.length === 0 ? [] : context.open(name).map((openAlert) => [openAlert.subject, openAlert]),
@@ -148,7 +148,7 @@ export function toAlertObservations(
     for (const finding of found) {
       const subject = qualifySubject(context.source, finding.subject)
       const key = `${name}/${subject}`
-      if (finding.occurrenceId !== undefined) episodes[key] = finding.occurrenceId
+      if (finding.occurrenceId !== undefined) occurrenceIds[key] = finding.occurrenceId
       findings.push(...observeFinding(name, subject, finding, open.get(finding.subject), previousIds[key]))
     }
     for (const { subject } of ended) {
@@ -156,7 +156,7 @@ export function toAlertObservations(
       findings.push({ name, subject: qualifySubject(context.source, subject), holds: false, sentence })
     }
   }
-  return { findings, episodes }
+  return { findings, occurrenceIds }
 }
 
 function observeFinding(

@@ -136,10 +136,10 @@ describe('blind spots', () => {
   })
 
   it('a check that throws is reported, keeps its alerts, and does not stop the others', () => {
-    const failing = () => {
+    const findProblems = () => {
       throw new TypeError('oops')
     }
-    const check = { ...fanCheck, alerts: { PveFanStopped: { ...fanCheck.alerts.PveFanStopped!, failing } } }
+    const check = { ...fanCheck, alerts: { PveFanStopped: { ...fanCheck.alerts.PveFanStopped!, findProblems } } }
     const { observations } = evaluateCheck(check, {
       readings: onPve1(ok),
       open: [buildOpenAlert('PveFanStopped', 'home/pve1/cpu')],
@@ -228,7 +228,7 @@ describe('the declarations', () => {
 
   it('every alert says in whole sentences what it means and what to do first', () => {
     const lacking = [...CHECK_ALERTS].filter(
-      ([, { means, firstStep }]) => !means.endsWith('.') || !firstStep.endsWith('.'),
+      ([, { description, firstStep }]) => !description.endsWith('.') || !firstStep.endsWith('.'),
     )
     expect(lacking.map(([name]) => name)).toEqual([])
   })

@@ -8,7 +8,7 @@ export const SOURCE_LABELS = { cluster: 'cluster', 'backup-server': 'server' } a
  * Derives the labels of an alert from its subject: `home` (a cluster), `home/pve1` (a node), `home/qemu/100` (a guest),
  * `home/pve1/local` (a local storage) or `home/nfs` (a shared storage).
  */
-export function subjectLabels(about: CheckAlert['about'], subject: string, kind: SourceKind = 'cluster'): Labels {
+export function subjectLabels(about: CheckAlert['subjectKind'], subject: string, kind: SourceKind = 'cluster'): Labels {
   const [source = '', ...parts] = subject.split('/')
   const labels: Record<string, string> = { [SOURCE_LABELS[kind]]: source }
   const names = getLabelNames(about, parts)
@@ -20,7 +20,7 @@ export function subjectLabels(about: CheckAlert['about'], subject: string, kind:
   return labels
 }
 
-function getLabelNames(about: CheckAlert['about'], parts: readonly string[]): readonly string[] {
+function getLabelNames(about: CheckAlert['subjectKind'], parts: readonly string[]): readonly string[] {
   if (typeof about !== 'string') return about
   if (about === 'guest-or-node') return [/^(?:qemu|lxc)\//.test(parts.join('/')) ? 'guest' : 'node']
   if (about === 'storage') return parts.length > 1 ? ['node', 'storage'] : ['storage']
@@ -50,7 +50,7 @@ export function formatCheckAlertSummary(
   const [sourceName, preposition] = kind === 'cluster' ? [`cluster ${source}`, 'in'] : [`Backup Server ${source}`, 'on']
   const summary = alert.summary(
     name === '' ? sourceName : `${name} ${preposition} ${sourceName}`,
-    subjectLabels(alert.about, subject, kind),
+    subjectLabels(alert.subjectKind, subject, kind),
   )
   return name === '' ? summary.replace(/^cluster /, 'Cluster ') : summary
 }

@@ -61,10 +61,10 @@ export type Reading<T = unknown> = {
   /** A unique name. It is the `section` label of the metrics about API calls. */
   readonly name: string
   /** A noun phrase that completes the message "Cannot read ...", such as `the ZFS pools`. */
-  readonly what: string
+  readonly description: string
   /** Whether the reading is polled for each online node, or once for the cluster or server. */
   readonly scope: 'node' | 'source'
-  readonly everyMs: number
+  readonly intervalMs: number
   /** The age after which the value counts as unknown. The default is twice the interval plus five minutes. */
   readonly maxAgeMs?: number
   /**
@@ -78,7 +78,7 @@ export type Reading<T = unknown> = {
    */
   readonly isStored?: boolean
   /** The required privileges. `proxmox role` grants them and `proxmox check` verifies them. */
-  readonly needs: readonly RequiredPrivilege[]
+  readonly requiredPrivileges: readonly RequiredPrivilege[]
   /**
    * Reads the value, or returns undefined if a response has an unexpected format. If the server does not support the
    * first request, the result is `NOT_APPLICABLE`.
@@ -96,7 +96,7 @@ export function* runReading<T>(
   reading: Reading<T>,
   context: ReadContext<T>,
 ): Generator<ReadRequest, Result<{ value: T | typeof NOT_APPLICABLE }, CodedFailure<ApiFailure>>, ReadResponse> {
-  const malformed = failure('malformed-answer', `Received an unexpected response when fetching ${reading.what}.`)
+  const malformed = failure('malformed-answer', `Received an unexpected response when fetching ${reading.description}.`)
   try {
     const steps = reading.read(context)
     let step = steps.next()
@@ -143,8 +143,8 @@ export function readingKey({ name }: Pick<Reading, 'name'>, node: string): strin
   return `${name}/${node}`
 }
 
-export function maxReadingAgeMs({ maxAgeMs, everyMs }: Reading): number {
-  return maxAgeMs ?? 2 * everyMs + 300_000
+export function maxReadingAgeMs({ maxAgeMs, intervalMs }: Reading): number {
+  return maxAgeMs ?? 2 * intervalMs + 300_000
 }
 
 /** Builds a value for each node from the new lines of its journal. The value is lost when the watchdog restarts. */

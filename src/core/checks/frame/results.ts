@@ -31,7 +31,11 @@ export function buildCheckResult({ kind, context, alerts }: SourceCheckResults, 
       )
     })
   const failing = findings.filter(({ suppressedBy }) => suppressedBy === undefined)
-  const unwatched = findBlindSpots(check, context).map(({ node, what, why }) => ({ node, what, why }))
+  const unwatched = findBlindSpots(check, context).map(({ node, description, why }) => ({
+    node,
+    what: description,
+    why,
+  }))
   const severities = worstSeverities(failing)
   const { name, title, area } = check
   return {
@@ -54,7 +58,9 @@ function stateWithoutFindings(check: AnyCheck, context: CheckContext, hasBlindSp
 
 function hasAnyReading({ readings = [], sections = [], journals = [] }: AnyCheck, context: CheckContext): boolean {
   const hasOtherInput = asClusterContext(context) !== undefined && sections.length + journals.length > 0
-  return readings.length === 0 || hasOtherInput || readings.some((reading) => context.known(reading).length > 0)
+  return (
+    readings.length === 0 || hasOtherInput || readings.some((reading) => context.listKnownValues(reading).length > 0)
+  )
 }
 
 /** Returns the worst severity for each subject and for its parents, such as `pve1` for `pve1/tank`. */

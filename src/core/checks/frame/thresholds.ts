@@ -11,7 +11,7 @@ export type Threshold = {
   /** The selectors that an override of this threshold may use. */
   readonly scope: readonly (keyof ThresholdTarget)[]
   /** The description of the threshold in the configuration reference. */
-  readonly describe: string
+  readonly description: string
 }
 
 type ThresholdValues = Readonly<Record<string, number | undefined>>

@@ -9,7 +9,7 @@ const CONTAINER_DISK_FULL: Threshold = {
   unit: 'percent',
   default: 90,
   scope: ['node', 'guest'],
-  describe: "How full a container's root disk may be before PveGuestDiskFull fires.",
+  description: "How full a container's root disk may be before PveGuestDiskFull fires.",
 }
 
 /** Proxmox reports the usage only for the root disk of a running container. */
@@ -19,13 +19,13 @@ function diskUsageRatio({ type, running, row }: GuestModel): number | undefined 
 
 const diskFull: CheckAlert = {
   severity: 'warning',
-  about: 'guest',
-  means: "A container's root disk usage exceeds `thresholds.containerDiskFull`.",
+  subjectKind: 'guest',
+  description: "A container's root disk usage exceeds `thresholds.containerDiskFull`.",
   firstStep: 'Delete files in the container, or enlarge its disk with pct resize.',
   forMs: 10 * MINUTE,
   keepFiringMs: 5 * MINUTE,
   summary: (subjectName) => `The disk of container ${subjectName} is nearly full`,
-  failing: (context) =>
+  findProblems: (context) =>
     context.model.guests.flatMap((guest) => {
       const ratio = diskUsageRatio(guest)
       if (ratio === undefined || isSilenced(guest)) return []

@@ -6,8 +6,8 @@ import { buildMetricSamples, findGuestById, guestResolutionMessage, isGuestListF
 
 const guestDown: CheckAlert = {
   severity: 'critical',
-  about: 'guest',
-  means:
+  subjectKind: 'guest',
+  description:
     'A guest is stopped although it is set to start at boot or HA should keep it running. The `no-alert` and `maintenance` tags silence this alert.',
   firstStep: 'Start the guest, or tag it no-alert if it is meant to be off.',
   forMs: 3 * MINUTE,
@@ -40,7 +40,7 @@ const guestDown: CheckAlert = {
       '{{ $labels.name }} on {{ $labels.node }} has been stopped for 5 minutes, but should be running. Tag it no-alert or maintenance to silence this alert.',
   },
   summary: (subjectName) => `${subjectName} is down but should be running`,
-  failing: (context) =>
+  findProblems: (context) =>
     context.model.guests
       .filter((guest) => guest.running === false && shouldRun(guest) === true && !isSilenced(guest))
       .filter((guest) => !isHibernated(guest))
@@ -95,14 +95,14 @@ function describeStoppedGuest(guest: GuestModel, context: ClusterContext): strin
  */
 function suppressionReason(
   { node, task, ha }: GuestModel,
-  { model, boots, stops, evidence }: ClusterContext,
+  { model, boots, cleanStops, evidence }: ClusterContext,
 ): string | undefined {
   if (task !== undefined) return `A ${task.type} task is running on it.`
   if (evidence.nodesExpectedDown?.includes(node) === true)
     return `${node} is in maintenance or was switched off on purpose.`
   if (model.nodes.some(({ name, inMaintenance }) => name === node && inMaintenance)) return `${node} is in maintenance.`
-  if (stops[node] !== undefined) return `${node} is shutting down.`
-  if (boots[node]?.settled === false) return `${node} is starting its guests.`
+  if (cleanStops[node] !== undefined) return `${node} is shutting down.`
+  if (boots[node]?.isStartupComplete === false) return `${node} is starting its guests.`
   return ha !== undefined && TRANSITIONAL_HA_STATES.has(ha.state) ? `Its HA state is ${ha.state}.` : undefined
 }
 
@@ -114,8 +114,8 @@ const TRANSITIONAL_HA_STATES = new Set(['migrate', 'relocate', 'recovery', 'fenc
  */
 const maintenanceTagStale: CheckAlert = {
   severity: 'warning',
-  about: 'guest',
-  means: 'A guest has had the `maintenance` tag for a day, so you will not be alerted if it goes down.',
+  subjectKind: 'guest',
+  description: 'A guest has had the `maintenance` tag for a day, so you will not be alerted if it goes down.',
   firstStep: 'Remove the tag when you are done.',
   forMs: 24 * HOUR,
   keepFiringMs: 0,
@@ -128,7 +128,7 @@ const maintenanceTagStale: CheckAlert = {
       'While the tag is set, you will not be alerted if {{ $labels.name }} goes down. Remove the tag when you are done.',
   },
   summary: (subjectName) => `${subjectName} has been tagged maintenance for a day`,
-  failing: (context) =>
+  findProblems: (context) =>
     (isGuestListFresh(context) ? context.model.guests : [])
       .filter(({ tags, template }) => tags.includes('maintenance') && !template)
       .map((guest) => ({
@@ -149,7 +149,7 @@ export const guestsRunning: Check = {
   alerts: { PveGuestDown: guestDown, PveGuestMaintenanceTagStale: maintenanceTagStale },
   // pvestatd reports the state of the guests. If it is stuck, the node stays online but all its guests have an unknown
   // state.
-  unwatched(context) {
+  listUnchecked(context) {
     const { guests, nodes } = context.model
     const nodesWithUnknownGuests = new Set(
       guests.flatMap(({ running, template, node }) => (running === undefined && !template ? [node] : [])),
@@ -158,7 +158,7 @@ export const guestsRunning: Check = {
       .filter(({ name, online }) => online === true && nodesWithUnknownGuests.has(name))
       .map(({ name }) => ({
         node: name,
-        what: 'the guests',
+        description: 'the guests',
         why: `Proxmox does not know whether the guests are running. This usually means that pvestatd on ${name} is stuck.`,
       }))
   },

@@ -19,7 +19,7 @@ const GUEST_PAUSED: Threshold = {
   unit: 'duration',
   default: HOUR,
   scope: ['node', 'guest'],
-  describe: 'How long a manually paused VM may stay paused before PveGuestFrozen fires.',
+  description: 'How long a manually paused VM may stay paused before PveGuestFrozen fires.',
 }
 
 const PAUSE_TASKS = new Set(['qmpause', 'qmsuspend'])
@@ -76,15 +76,15 @@ function suppressionReason(
 
 const guestFrozen: CheckAlert = {
   severity: 'critical',
-  about: 'guest',
-  means:
+  subjectKind: 'guest',
+  description:
     'A VM is frozen because of an I/O error, an internal error or a kernel panic, was paused for no known reason, or has been paused for longer than `thresholds.guestPaused`.',
   firstStep: 'First check the node’s journal for the cause.',
   forMs: MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
   summary: (subjectName) => `${subjectName} is frozen`,
-  failing: (context) =>
+  findProblems: (context) =>
     context.model.guests
       .filter((guest) => guest.frozen !== undefined && !guest.template)
       .filter((guest) => !isSilenced(guest) && !isPausedOnPurpose(guest, context))

@@ -7,8 +7,8 @@ const LOCKS_WITHOUT_TASK = new Set(['suspended'])
 
 const stuckLock: CheckAlert = {
   severity: 'warning',
-  about: 'guest',
-  means:
+  subjectKind: 'guest',
+  description:
     'A guest has been locked for half an hour although no task is running on it, so it cannot be started or backed up.',
   firstStep: 'Check the guest’s last task to see what left the lock behind.',
   forMs: 30 * MINUTE,
@@ -21,7 +21,7 @@ const stuckLock: CheckAlert = {
     description: '{{ $labels.id }} is locked ({{ $labels.state }}). If no task is running on it, the lock is stale.',
   },
   summary: (subjectName) => `${subjectName} is locked with no task running`,
-  failing: (context) =>
+  findProblems: (context) =>
     (isGuestListFresh(context) && context.model.sections.tasks?.fresh === true ? context.model.guests : [])
       .filter(({ lock }) => lock !== undefined && !LOCKS_WITHOUT_TASK.has(lock))
       .map((guest) => ({

@@ -84,14 +84,14 @@ function hasStoppedUnexpectedly({ running, task, vmid }: GuestModel, { model, no
 
 const oomKilled: CheckAlert = {
   severity: 'warning',
-  about: 'guest',
-  means:
+  subjectKind: 'guest',
+  description:
     'The kernel killed a guest because memory ran out. The alert resolves once the guest has been running for ten minutes.',
   firstStep: 'Check that the node has enough memory for its guests and the ZFS cache, then start the guest.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (subjectName) => `${subjectName} was killed because memory ran out`,
-  failing: findRecentKills,
+  findProblems: findRecentKills,
   isKnown: keepFiringUntil('PveGuestOomKilled', (context, { subject, since }) => {
     if (!isGuestListFresh(context)) return false
     const guest = findGuestById(context.model, subject)

@@ -6,17 +6,17 @@ import { isGuestListFresh, nodeResolutionMessage } from '../frame/subjects.ts'
 
 const guestNotStarted: CheckAlert = {
   severity: 'critical',
-  about: 'node',
-  means: 'Guests that are set to start at boot have not started since their node booted.',
+  subjectKind: 'node',
+  description: 'Guests that are set to start at boot have not started since their node booted.',
   firstStep: 'Check the log of the node’s bulk start task, then start the guests.',
   forMs: MINUTE,
   keepFiringMs: 0,
   expectedInPowerFailure: true,
   summary: (subjectName) => `Guests did not start when ${subjectName} booted`,
-  failing: ({ model, boots, evidence }) =>
+  findProblems: ({ model, boots, evidence }) =>
     model.nodes.flatMap(({ name, inMaintenance }): Finding[] => {
       const boot = boots[name]
-      if (boot === undefined || !boot.isWatchedSinceBoot || !boot.settled) return []
+      if (boot === undefined || !boot.isWatchedSinceBoot || !boot.isStartupComplete) return []
       const missed = guestsNotStartedAtBoot(name, boot, model)
       if (missed.length === 0) return []
       const names = missed.slice(0, 8).map(formatGuestName)
@@ -36,7 +36,7 @@ const guestNotStarted: CheckAlert = {
     if (!model.nodes.some(({ name }) => name === node)) return true
     const nodeGuests = model.guests.filter((guest) => guest.node === node && !guest.template)
     return (
-      boots[node]?.settled === true &&
+      boots[node]?.isStartupComplete === true &&
       nodeGuests.every(({ running, onboot }) => running !== undefined && onboot !== undefined)
     )
   },

@@ -9,19 +9,19 @@ const CERTIFICATE_DAYS_LEFT: Threshold = {
   unit: 'count',
   default: 12,
   scope: ['node'],
-  describe: 'Alert when a node certificate expires within this many days.',
+  description: 'Alert when a node certificate expires within this many days.',
 }
 
 const certificateExpiring: CheckAlert = {
   severity: 'warning',
-  about: 'node',
-  means:
+  subjectKind: 'node',
+  description:
     'A node certificate expires within 12 days (`thresholds.certificateDaysLeft`), although Proxmox renews its own certificates two weeks before they expire.',
   firstStep: 'Renew the certificate with pvecm updatecerts or ACME.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (subjectName) => `A certificate on ${subjectName} expires soon`,
-  failing: ({ model, threshold }) =>
+  findProblems: ({ model, threshold }) =>
     model.nodes.flatMap(({ name, certificates }) => {
       const nowS = model.at.wallMs / 1000
       const days = threshold(CERTIFICATE_DAYS_LEFT, { node: name })

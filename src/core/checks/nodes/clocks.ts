@@ -9,18 +9,18 @@ const CLOCK_SKEW: Threshold = {
   unit: 'duration',
   default: 3 * SECOND,
   scope: ['node'],
-  describe: 'How far a node’s clock may drift from the other nodes before PveTimeSkew fires.',
+  description: 'How far a node’s clock may drift from the other nodes before PveTimeSkew fires.',
 }
 
 const timeSkew: CheckAlert = {
   severity: 'warning',
-  about: 'node',
-  means: 'A node’s clock is out of sync with the other nodes.',
+  subjectKind: 'node',
+  description: 'A node’s clock is out of sync with the other nodes.',
   firstStep: 'Check the node’s time service (chrony).',
   forMs: 5 * MINUTE,
   keepFiringMs: 5 * MINUTE,
   summary: (subjectName) => `The clock on ${subjectName} is out of sync`,
-  failing({ model, threshold }) {
+  findProblems({ model, threshold }) {
     const reportingNodes = model.nodes.filter(({ clockOffsetS }) => clockOffsetS !== undefined)
     if (reportingNodes.length < 2) return []
     // Include the watchdog's own clock (offset 0) in the median, so that it breaks the tie in a two-node cluster.

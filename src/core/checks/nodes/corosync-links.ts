@@ -15,7 +15,7 @@ const LINK_FLAPS: Threshold = {
   unit: 'count',
   default: 3,
   scope: ['node'],
-  describe:
+  description:
     'How many times a corosync link may go down and come back up within an hour before PveCorosyncLinkFlapping fires.',
 }
 
@@ -133,14 +133,14 @@ const FIRST_STEP =
 
 const linkDown: CheckAlert = {
   severity: 'warning',
-  about: ['link'],
-  means: 'A corosync link between two online nodes is down, so the cluster depends on its other links.',
+  subjectKind: ['link'],
+  description: 'A corosync link between two online nodes is down, so the cluster depends on its other links.',
   firstStep: FIRST_STEP,
   forMs: 3 * MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
   summary: (_, { link }) => `Corosync link ${link} is down`,
-  failing(context) {
+  findProblems(context) {
     const down = listNodeLinks(context).filter(
       ({ isUp, isPeerLost, node, peer }) => !isUp && !isPeerLost && node.online && peer.online,
     )
@@ -158,14 +158,14 @@ const countRecentFlaps = ({ flaps }: Link, now: Instant) => flaps.filter(({ at }
 
 const linkFlapping: CheckAlert = {
   severity: 'warning',
-  about: ['link'],
-  means: 'A corosync link has gone down and come back up more than `thresholds.linkFlaps` times within an hour.',
+  subjectKind: ['link'],
+  description: 'A corosync link has gone down and come back up more than `thresholds.linkFlaps` times within an hour.',
   firstStep: FIRST_STEP,
   forMs: 0,
   keepFiringMs: 0,
   expectedInPowerFailure: true,
   summary: (_, { link }) => `Corosync link ${link} is flapping`,
-  failing(context) {
+  findProblems(context) {
     const getFlapLimit = ({ name }: NodeModel) => context.threshold(LINK_FLAPS, { node: name })
     return findingsPerLink(
       context,

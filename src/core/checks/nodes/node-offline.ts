@@ -5,15 +5,15 @@ import { plannedAbsenceReason } from './planned-downtime.ts'
 
 const nodeOffline: CheckAlert = {
   severity: 'critical',
-  about: 'node',
-  means:
+  subjectKind: 'node',
+  description:
     'The quorate nodes report that a node is offline. The alert is delayed by ten minutes after an intentional reboot, and by an hour after a clean shutdown.',
   firstStep: 'Check the node’s power and network connection.',
   forMs: MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
   summary: (_what, { node, cluster }) => `${node ?? 'A node'} is offline in cluster ${cluster}`,
-  failing(context) {
+  findProblems(context) {
     return context.model.nodes
       .filter(({ online, nodeId }) => online === false && nodeId !== undefined)
       .map(
@@ -28,12 +28,12 @@ const nodeOffline: CheckAlert = {
   describeResolution: nodeResolutionMessage(({ name }) => `${name} is back online.`),
 }
 
-function describeOfflineNode({ name, standing }: NodeModel, { model, stops }: ClusterContext): string {
+function describeOfflineNode({ name, viewQuality }: NodeModel, { model, cleanStops }: ClusterContext): string {
   const { viewComparison, margin } = model
   const marginText = margin === undefined ? '' : ` ${describeRemainingMargin(margin.survivesFailures)}`
-  const shutdownText = stops[name]?.kind === 'shut-down' ? ' It was shut down cleanly.' : ''
-  const quorumText = standing === 'no-quorum' ? ' It still responds, but has no quorum.' : ''
-  return `${name} is offline in cluster ${model.cluster}, according to ${viewComparison.believed}.${shutdownText}${quorumText}${marginText}`
+  const shutdownText = cleanStops[name]?.kind === 'shut-down' ? ' It was shut down cleanly.' : ''
+  const quorumText = viewQuality === 'no-quorum' ? ' It still responds, but has no quorum.' : ''
+  return `${name} is offline in cluster ${model.cluster}, according to ${viewComparison.trustedNode}.${shutdownText}${quorumText}${marginText}`
 }
 
 function describeRemainingMargin(failures: number): string {

@@ -22,7 +22,7 @@ export function keepFiringUntil(
 /** Returns the subjects of an alert that are failing now or are not yet known to have recovered. */
 export function affectedSubjects(context: ClusterContext, name: CheckAlertName, alert: CheckAlert): string[] {
   const unresolved = context.open(name).filter(({ subject }) => alert.isKnown?.(context, subject) === false)
-  return [...new Set([...alert.failing(context), ...unresolved].map(({ subject }) => subject))]
+  return [...new Set([...alert.findProblems(context), ...unresolved].map(({ subject }) => subject))]
 }
 
 /** Splits a subject such as `pve1/pve/data` into the node and the rest. */

@@ -9,12 +9,12 @@ const REBOOT_GRACE_MS = 600_000
 
 export function plannedAbsenceReason(
   { name, inMaintenance }: NodeModel,
-  { model, stops, evidence }: ClusterContext,
+  { model, cleanStops, evidence }: ClusterContext,
 ): string | undefined {
   if (evidence.nodesExpectedDown?.includes(name) === true)
     return `${name} is in maintenance or was switched off on purpose.`
   if (inMaintenance) return `${name} is in maintenance mode in Proxmox.`
-  const stop = stops[name]
+  const stop = cleanStops[name]
   if (stop === undefined) return undefined
   const isReboot = stop.kind === 'rebooting'
   if (elapsedMs(stop.at, model.at) > (isReboot ? REBOOT_GRACE_MS : CLEAN_SHUTDOWN_GRACE_MS)) return undefined
@@ -32,10 +32,10 @@ export function hasJustBooted({ nodes }: ClusterModel, node: string): boolean {
  * Returns the reason why a node's QDevice connection is expected to be down, if any. A node stops corosync-qdevice
  * early in its shutdown, and reconnects only some time after it boots.
  */
-export function plannedQdeviceOutageReason({ model, stops, evidence }: ClusterContext): string | undefined {
+export function plannedQdeviceOutageReason({ model, cleanStops, evidence }: ClusterContext): string | undefined {
   if (model.qdevice?.value.state !== 'failed') return undefined
   const { node, value } = model.qdevice
   if (hasJustBooted(model, node)) return `${node} has just booted.`
   const isExpectedDown = value.words === QDEVICE_STOPPED_MESSAGE && evidence.nodesExpectedDown?.includes(node) === true
-  return stops[node] !== undefined || isExpectedDown ? `${node} is shutting down or in maintenance.` : undefined
+  return cleanStops[node] !== undefined || isExpectedDown ? `${node} is shutting down or in maintenance.` : undefined
 }

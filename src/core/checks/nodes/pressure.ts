@@ -10,14 +10,14 @@ const NODE_MEMORY: Threshold = {
   unit: 'percent',
   default: 95,
   scope: ['node'],
-  describe: 'How much of its memory a node may use for 20 minutes before PveNodeMemoryHigh fires.',
+  description: 'How much of its memory a node may use for 20 minutes before PveNodeMemoryHigh fires.',
 }
 const ROOT_DISK_FULL: Threshold = {
   key: 'rootDiskFull',
   unit: 'percent',
   default: 90,
   scope: ['node'],
-  describe: "How full a node's root file system may be for 15 minutes before PveNodeRootDiskFull fires.",
+  description: "How full a node's root file system may be for 15 minutes before PveNodeRootDiskFull fires.",
 }
 
 /** By default, ZFS never shrinks its cache below this fraction of total memory (`zfs_arc_min`). */
@@ -30,10 +30,10 @@ const MIN_ARC_SHARE = 1 / 32
  */
 export const zfsCacheReading: Reading<number> = {
   name: 'zfs-cache',
-  what: 'the size of the ZFS cache',
+  description: 'the size of the ZFS cache',
   scope: 'node',
-  everyMs: 10 * MINUTE,
-  needs: [],
+  intervalMs: 10 * MINUTE,
+  requiredPrivileges: [],
   *read({ node, clusters }) {
     const nodeStatus = clusters[0]?.nodes.find(({ name }) => name === node)?.own?.value
     if (nodeStatus === undefined || nodeStatus.memoryBytes <= nodeStatus.memoryMaxBytes / 2) return 0
@@ -67,13 +67,13 @@ function requireMeasurement(getRatio: typeof memoryUsageRatio): NonNullable<Chec
 
 const memoryHigh: CheckAlert = {
   severity: 'warning',
-  about: 'node',
-  means: 'A node’s memory usage has been above `thresholds.nodeMemory` for 20 minutes.',
+  subjectKind: 'node',
+  description: 'A node’s memory usage has been above `thresholds.nodeMemory` for 20 minutes.',
   firstStep: 'Move or shrink a guest, or limit the ZFS cache, before the kernel kills a guest.',
   forMs: 20 * MINUTE,
   keepFiringMs: 10 * MINUTE,
   summary: (subjectName) => `${subjectName} is low on memory`,
-  failing: (context) =>
+  findProblems: (context) =>
     findingsPerNode(context.model.nodes, (node) => {
       const limit = context.threshold(NODE_MEMORY, { node: node.name })
       const isHigh = (memoryUsageRatio(node, context) ?? 0) * 100 > limit
@@ -87,13 +87,13 @@ const memoryHigh: CheckAlert = {
 
 const rootDiskFull: CheckAlert = {
   severity: 'warning',
-  about: 'node',
-  means: "A node's root file system usage has been above `thresholds.rootDiskFull` for 15 minutes.",
+  subjectKind: 'node',
+  description: "A node's root file system usage has been above `thresholds.rootDiskFull` for 15 minutes.",
   firstStep: 'Find the cause with du -xh / on the node. Common causes are backups, ISO images, logs and old kernels.',
   forMs: 15 * MINUTE,
   keepFiringMs: 5 * MINUTE,
   summary: (subjectName) => `The root disk of ${subjectName} is nearly full`,
-  failing: (context) =>
+  findProblems: (context) =>
     findingsPerNode(context.model.nodes, (node) =>
       (rootDiskUsageRatio(node) ?? 0) * 100 > context.threshold(ROOT_DISK_FULL, { node: node.name })
         ? `The root disk of ${node.name} is ${formatPercent(rootDiskUsageRatio(node))} full. If it fills up, Proxmox will not be able to save its configuration or start tasks.`

@@ -47,10 +47,10 @@ function listEssentialServices({ services }: NodeModel, { nodes, ha }: ClusterMo
   })
 }
 
-function suppressionReason(node: NodeModel, { stops, evidence }: ClusterContext): string | undefined {
+function suppressionReason(node: NodeModel, { cleanStops, evidence }: ClusterContext): string | undefined {
   const { name, own, services } = node
   if (evidence.nodesExpectedDown?.includes(name) === true) return `${name} is in maintenance.`
-  if (stops[name] !== undefined || node.isPresent === false) return `${name} is shutting down or offline.`
+  if (cleanStops[name] !== undefined || node.isPresent === false) return `${name} is shutting down or offline.`
   if (own === undefined || services === undefined) return undefined
   const uptimeMs = own.value.uptimeS * 1000 - elapsedMs(services.at, own.at)
   return uptimeMs < STARTUP_GRACE_MS ? `${name} has just booted.` : undefined
@@ -58,8 +58,8 @@ function suppressionReason(node: NodeModel, { stops, evidence }: ClusterContext)
 
 const serviceDown: CheckAlert = {
   severity: 'warning',
-  about: ['node', 'service'],
-  means: 'An essential service, such as pvescheduler or pvestatd, is enabled on a node but is not running.',
+  subjectKind: ['node', 'service'],
+  description: 'An essential service, such as pvescheduler or pvestatd, is enabled on a node but is not running.',
   firstStep: 'Run systemctl status on the node to see why, then start the service.',
   // This is longer than the five-minute polling interval, so a service that restarts during an update does not fire the
   // alert.
@@ -67,7 +67,7 @@ const serviceDown: CheckAlert = {
   keepFiringMs: 0,
   expectedInPowerFailure: true,
   summary: (_, { node, service }) => `${service} is not running on ${node}`,
-  failing: (context) =>
+  findProblems: (context) =>
     context.model.nodes.flatMap((node) =>
       listEssentialServices(node, context.model)
         .filter((service) => !isRunning(service))

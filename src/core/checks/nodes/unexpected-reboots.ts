@@ -10,14 +10,14 @@ const INTENTIONAL_CAUSES = new Set(['clean-reboot', 'clean-shutdown', 'update', 
 
 const nodeRebooted: CheckAlert = {
   severity: 'critical',
-  about: 'node',
-  means: 'A node has rebooted unexpectedly. The alert gives the cause, and resolves after an hour.',
+  subjectKind: 'node',
+  description: 'A node has rebooted unexpectedly. The alert gives the cause, and resolves after an hour.',
   firstStep: 'Check that the node’s guests are running again.',
   forMs: 0,
   keepFiringMs: 0,
   everyTime: true,
   summary: (subjectName) => `${subjectName} has rebooted unexpectedly`,
-  failing: ({ model, evidence }) =>
+  findProblems: ({ model, evidence }) =>
     Object.entries(evidence.reboots ?? {})
       .filter(
         ([, { at, verdict }]) => elapsedMs(at, model.at) <= REBOOT_ALERT_MS && !INTENTIONAL_CAUSES.has(verdict.cause),

@@ -9,13 +9,13 @@ import {
 
 const rebootRequired: CheckAlert = {
   severity: 'info',
-  about: 'node',
-  means: 'A node is not running its newest installed kernel.',
+  subjectKind: 'node',
+  description: 'A node is not running its newest installed kernel.',
   firstStep: 'Reboot the node at a convenient time.',
   forMs: HOUR,
   keepFiringMs: 0,
   summary: (subjectName) => `${subjectName} needs a reboot to load its new kernel`,
-  failing: ({ model }) =>
+  findProblems: ({ model }) =>
     findingsPerNode(model.nodes, ({ name, updates, rebootRequired: isRebootRequired }) =>
       isRebootRequired === true && updates?.fresh === true
         ? `${name} needs a reboot: it is running kernel ${updates.value.runningKernel}, but ${updates.value.newestKernel} is installed.`
@@ -30,13 +30,13 @@ const rebootRequired: CheckAlert = {
 
 const updatesPending: CheckAlert = {
   severity: 'info',
-  about: 'node',
-  means: 'Package updates are available for a node.',
+  subjectKind: 'node',
+  description: 'Package updates are available for a node.',
   firstStep: 'Install the updates at a convenient time.',
   forMs: HOUR,
   keepFiringMs: 0,
   summary: (subjectName) => `${subjectName} has updates to install`,
-  failing: ({ model }) =>
+  findProblems: ({ model }) =>
     findingsPerNode(model.nodes, ({ name, updates }) => {
       if (updates?.fresh !== true || updates.value.pendingUnknown === true || updates.value.pending.length === 0)
         return undefined

@@ -36,10 +36,10 @@ type CephOnNode = { readonly node?: string; readonly ceph?: CephStatus; readonly
  */
 export const cephFallbackReading: Reading<CephOnNode> = {
   name: 'ceph-on-other-node',
-  what: 'the Ceph health status',
+  description: 'the Ceph health status',
   scope: 'source',
-  everyMs: 2 * MINUTE,
-  needs: [{ path: '/', anyOf: ['Sys.Audit', 'Datastore.Audit'], below: false }],
+  intervalMs: 2 * MINUTE,
+  requiredPrivileges: [{ path: '/', anyOf: ['Sys.Audit', 'Datastore.Audit'], below: false }],
   *read({ clusters: [model], previous, now }) {
     if (model === undefined || !isCephUnsupported(model) || !usesCeph(model)) return {}
     if (previous?.searchedAt !== undefined && elapsedMs(previous.searchedAt, now) < HOUR) return previous
@@ -59,7 +59,8 @@ type CephHealth = { readonly status: CephStatus['health']; readonly reasons: rea
 /** Returns Ceph's health without the muted checks and the watchdog's own `noout`, or undefined if it is not current. */
 function getEffectiveHealth(context: ClusterContext): CephHealth | undefined {
   const { model, evidence } = context
-  const ceph = model.ceph?.fresh === true ? model.ceph.value : context.known(cephFallbackReading)[0]?.value.ceph
+  const ceph =
+    model.ceph?.fresh === true ? model.ceph.value : context.listKnownValues(cephFallbackReading)[0]?.value.ceph
   if (ceph === undefined) return undefined
   const { health, checks, muted = [] } = ceph
   const reasons = checks
@@ -87,7 +88,7 @@ function suppressionReason({ reasons }: CephHealth, context: ClusterContext): st
 
 function isCephRemoved(context: ClusterContext): boolean {
   if (!isCephUnsupported(context.model) || !isGuestListFresh(context)) return false
-  return !usesCeph(context.model) || context.known(cephFallbackReading)[0]?.value.searchedAt !== undefined
+  return !usesCeph(context.model) || context.listKnownValues(cephFallbackReading)[0]?.value.searchedAt !== undefined
 }
 
 function describeResolution(_subject: string, context: ClusterContext): string {
@@ -101,15 +102,15 @@ const FIRST_STEP = 'Run ceph health detail on a node.'
 
 const cephWarning: CheckAlert = {
   severity: 'warning',
-  about: 'cluster',
-  means:
+  subjectKind: 'cluster',
+  description:
     "Ceph reports HEALTH_WARN. Muted checks, the watchdog's own `noout` and the effects of a planned reboot are ignored.",
   firstStep: FIRST_STEP,
   forMs: 5 * MINUTE,
   keepFiringMs: 2 * MINUTE,
   expectedInPowerFailure: true,
   summary: (subjectName) => `Ceph reports a warning in ${subjectName}`,
-  failing(context) {
+  findProblems(context) {
     const health = getEffectiveHealth(context)
     if (health?.status !== 'HEALTH_WARN' && health?.status !== 'unknown') return []
     return [
@@ -127,14 +128,14 @@ const cephWarning: CheckAlert = {
 
 const cephError: CheckAlert = {
   severity: 'critical',
-  about: 'cluster',
-  means: 'Ceph reports HEALTH_ERR, so guests may be unable to read or write.',
+  subjectKind: 'cluster',
+  description: 'Ceph reports HEALTH_ERR, so guests may be unable to read or write.',
   firstStep: FIRST_STEP,
   forMs: MINUTE,
   keepFiringMs: 2 * MINUTE,
   expectedInPowerFailure: true,
   summary: (subjectName) => `Ceph reports an error in ${subjectName}`,
-  failing(context) {
+  findProblems(context) {
     const health = getEffectiveHealth(context)
     return health?.status === 'HEALTH_ERR' ? [{ subject: '', sentence: describeHealth(health, context.source) }] : []
   },

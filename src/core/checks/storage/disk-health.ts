@@ -21,14 +21,14 @@ const SSD_WEAR: Threshold = {
   unit: 'percent',
   default: 90,
   scope: ['node'],
-  describe: 'PveDiskWorn fires when an SSD has used more than this percentage of its rated life.',
+  description: 'PveDiskWorn fires when an SSD has used more than this percentage of its rated life.',
 }
 const BAD_SECTORS: Threshold = {
   key: 'badSectors',
   unit: 'count',
   default: 0,
   scope: ['node'],
-  describe: 'PveDiskBadSectors fires when a disk has more than this number of pending or uncorrectable sectors.',
+  description: 'PveDiskBadSectors fires when a disk has more than this number of pending or uncorrectable sectors.',
 }
 
 /** The latest message from smartd about one kind of fault on a disk. */
@@ -91,7 +91,7 @@ const smartdReportsReading: JournalReading<readonly SmartdReport[]> = {
 
 function listDisks(context: ClusterContext): (Disk & { readonly node: string; readonly subject: string })[] {
   return context
-    .known(disksReading)
+    .listKnownValues(disksReading)
     .flatMap(({ node, value }) => value.disks.map((disk) => ({ ...disk, node, subject: `${node}/${disk.name}` })))
 }
 
@@ -141,13 +141,14 @@ function listSmartdFindings(
 
 const diskFailing: CheckAlert = {
   severity: 'critical',
-  about: ['node', 'disk'],
-  means: 'A disk has failed its SMART check. SSDs are queried directly; spinning disks are monitored through smartd.',
+  subjectKind: ['node', 'disk'],
+  description:
+    'A disk has failed its SMART check. SSDs are queried directly; spinning disks are monitored through smartd.',
   firstStep: 'Make sure that the data on the disk is backed up, then replace the disk.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (_, { node, disk }) => `Disk ${disk} on ${node} is failing`,
-  failing(context) {
+  findProblems(context) {
     const polledFindings = listDisks(context)
       .filter(isFailing)
       .map(({ subject, node, name, health }) => ({
@@ -174,14 +175,14 @@ const diskFailing: CheckAlert = {
 
 const badSectors: CheckAlert = {
   severity: 'warning',
-  about: ['node', 'disk'],
-  means: 'smartd reports that a disk has unreadable sectors or has failed a self-test.',
+  subjectKind: ['node', 'disk'],
+  description: 'smartd reports that a disk has unreadable sectors or has failed a self-test.',
   firstStep:
     'Check your backups and run a long self-test with smartctl. Replace the disk if the bad sector count grows.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (_, { node, disk }) => `Disk ${disk} on ${node} has bad sectors`,
-  failing: (context) =>
+  findProblems: (context) =>
     listSmartdFindings(context, ({ kind, disk, text = '' }, node) => {
       // The firmware of some SSDs briefly reports a single pending sector every few days.
       const isSsdQuirk = kind === 'pending' && isSsd(findDisk(context, node, disk) ?? { type: '' })
@@ -206,13 +207,13 @@ const badSectors: CheckAlert = {
 
 const diskWorn: CheckAlert = {
   severity: 'warning',
-  about: ['node', 'disk'],
-  means: 'An SSD has used more of its rated life than `thresholds.ssdWear` allows.',
+  subjectKind: ['node', 'disk'],
+  description: 'An SSD has used more of its rated life than `thresholds.ssdWear` allows.',
   firstStep: 'Order a replacement SSD, and check that the data on the worn one is backed up.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (_, { node, disk }) => `SSD ${disk} on ${node} is worn out`,
-  failing: (context) =>
+  findProblems: (context) =>
     listDisks(context)
       .filter(({ node, wearPercent = 0 }) => wearPercent > context.threshold(SSD_WEAR, { node }))
       .map(({ subject, node, name, wearPercent = 0 }) => ({
@@ -246,12 +247,12 @@ export const diskHealth: Check = {
   thresholds: [SSD_WEAR, BAD_SECTORS],
   alerts: { PveDiskFailing: diskFailing, PveDiskBadSectors: badSectors, PveDiskWorn: diskWorn },
   applies: () => true,
-  unwatched: (context) =>
+  listUnchecked: (context) =>
     listDisks(context)
       .filter((disk) => disk.misses > 1 && !lacksSmart(disk))
       .map(({ node, name }) => ({
         node,
-        what: `the health of SSD ${name}`,
+        description: `the health of SSD ${name}`,
         why: `The SSD is not reporting its SMART status. Run smartctl -H /dev/${name} on the node to see why.`,
       })),
   metrics: {

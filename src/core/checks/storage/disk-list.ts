@@ -63,14 +63,14 @@ export const isSsd = ({ type }: Pick<Disk, 'type'>) => type === 'ssd' || type ==
 
 export const disksReading: Reading<DiskList> = {
   name: 'disks',
-  what: 'the disks',
+  description: 'the disks',
   scope: 'node',
   // Most runs of this reading send no request. The interval is short only so that a bad result is confirmed quickly.
-  everyMs: 5 * MINUTE,
+  intervalMs: 5 * MINUTE,
   isSlow: true,
   // The value is stored so that the disks are not listed again every time the watchdog starts.
   isStored: true,
-  needs: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
+  requiredPrivileges: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
   *read(context) {
     const { node, now, previous } = context
     const previousDisks = previous?.disks ?? []

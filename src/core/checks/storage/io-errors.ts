@@ -17,7 +17,7 @@ const IO_ERROR_QUIET_PERIOD: Threshold = {
   unit: 'duration',
   default: 24 * HOUR,
   scope: ['node'],
-  describe: 'How long a disk must go without I/O errors in the kernel log before PveDiskIoErrors resolves.',
+  description: 'How long a disk must go without I/O errors in the kernel log before PveDiskIoErrors resolves.',
 }
 
 /** `at` is the time of the disk's last error. */
@@ -67,14 +67,14 @@ function haveErrorsEnded(context: ClusterContext, node: string, disk: string, at
 
 const diskIoErrors: CheckAlert = {
   severity: 'warning',
-  about: ['node', 'disk'],
-  means: 'A node’s kernel has logged I/O errors on a disk.',
+  subjectKind: ['node', 'disk'],
+  description: 'A node’s kernel has logged I/O errors on a disk.',
   firstStep: 'Run journalctl -k on the node, then check the disk’s cable, power supply and SMART data.',
   forMs: 0,
   keepFiringMs: 0,
   expectedInPowerFailure: true,
   summary: (_, { node, disk }) => `Disk ${disk} on ${node} has I/O errors`,
-  failing: (context) =>
+  findProblems: (context) =>
     listDiskErrors(context)
       .filter(({ node, disk, at }) => !haveErrorsEnded(context, node, disk, at))
       .map(({ node, disk }) => ({

@@ -71,14 +71,15 @@ const poolLabel = (node = '', pool = '') =>
 
 const poolStopped: CheckAlert = {
   severity: 'critical',
-  about: ['node', 'pool'],
-  means: 'The kernel has suspended a ZFS pool, or an LVM thin pool has run out of space, become read-only or failed.',
+  subjectKind: ['node', 'pool'],
+  description:
+    'The kernel has suspended a ZFS pool, or an LVM thin pool has run out of space, become read-only or failed.',
   firstStep:
     'Run zpool status or lvs -a on the node. Reconnect the disks or free up space before you resume any guests.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (_, { node, pool }) => `${poolLabel(node, pool)} has stopped`,
-  failing: (context) =>
+  findProblems: (context) =>
     context.model.nodes.flatMap(({ name: node }) =>
       (context.journal(poolModesReading, node) ?? [])
         .filter(({ pool, at }) => !hasResumed(context, node, pool, at))

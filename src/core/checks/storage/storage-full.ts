@@ -15,7 +15,7 @@ const STORAGE_FULL: Threshold = {
   unit: 'percent',
   default: 90,
   scope: ['storage', 'node'],
-  describe: 'PveStorageFull fires when storage usage exceeds this percentage.',
+  description: 'PveStorageFull fires when storage usage exceeds this percentage.',
 }
 
 /** A shared storage has one limit for all nodes. */
@@ -41,13 +41,13 @@ function distinctStorages({ model }: ClusterContext): readonly StorageModel[] {
 
 const storageFull: CheckAlert = {
   severity: 'warning',
-  about: 'storage',
-  means: 'A storage is more than 90 % full (`thresholds.storageFull`).',
+  subjectKind: 'storage',
+  description: 'A storage is more than 90 % full (`thresholds.storageFull`).',
   firstStep: 'Delete data that you no longer need, such as old snapshots and backups, or enlarge the storage.',
   forMs: 5 * MINUTE,
   keepFiringMs: 5 * MINUTE,
   summary: (subjectName) => `Storage ${subjectName} is nearly full`,
-  failing: (context) =>
+  findProblems: (context) =>
     distinctStorages(context).flatMap((entry) => {
       const ratio = computeUsedRatio(entry) ?? 0
       if (ratio <= getUsageLimit(entry, context) / 100) return []

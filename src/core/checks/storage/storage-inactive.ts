@@ -6,14 +6,14 @@ import { findStoragesBySubject, isActiveOrRemoved, listStorageSeries, storageRes
 
 const storageInactive: CheckAlert = {
   severity: 'critical',
-  about: 'storage',
-  means: 'An enabled storage is inactive, although its node has been up for at least ten minutes.',
+  subjectKind: 'storage',
+  description: 'An enabled storage is inactive, although its node has been up for at least ten minutes.',
   firstStep: 'Run pvesm status on the node to see the error.',
   forMs: 2 * MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
   summary: (subjectName) => `Storage ${subjectName} is not active`,
-  failing(context) {
+  findProblems(context) {
     const { model } = context
     const findings = new Map<string, Finding>()
     for (const entry of model.storages) {
@@ -64,13 +64,13 @@ const STORAGE_GRACE_S = 600
 function suppressionReason(
   { node, shared, type }: StorageModel,
   affectedStorages: readonly StorageModel[],
-  { model: { nodes, backups }, stops, evidence }: ClusterContext,
+  { model: { nodes, backups }, cleanStops, evidence }: ClusterContext,
 ): string | undefined {
   if (type === 'pbs' && evidence.intermittentBackupServers?.length && backups?.value.serverStorages === undefined) {
     return 'The storage may be on a Backup Server that is intentionally powered off.'
   }
   const isStoppingOrBooting = (name: string): boolean =>
-    stops[name] !== undefined ||
+    cleanStops[name] !== undefined ||
     (nodes.find((entry) => entry.name === name)?.uptimeS ?? STORAGE_GRACE_S) < STORAGE_GRACE_S
   if (affectedStorages.every((entry) => isStoppingOrBooting(entry.node)))
     return `${node} is shutting down or has just booted.`

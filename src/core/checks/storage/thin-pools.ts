@@ -15,7 +15,7 @@ const THIN_METADATA_FULL: Threshold = {
   unit: 'percent',
   default: 80,
   scope: ['node'],
-  describe: 'PveThinPoolMetadataFull fires when an LVM thin pool’s metadata usage exceeds this percentage.',
+  description: 'PveThinPoolMetadataFull fires when an LVM thin pool’s metadata usage exceeds this percentage.',
 }
 
 /**
@@ -30,12 +30,12 @@ export function hasLvmStorage(clusters: readonly ClusterModel[], node: string): 
 
 export const thinPoolsReading: Reading<readonly ThinPool[]> = {
   name: 'lvmthin',
-  what: 'the LVM thin pools',
+  description: 'the LVM thin pools',
   scope: 'node',
-  everyMs: 10 * MINUTE,
+  intervalMs: 10 * MINUTE,
   isSlow: true,
   isStored: true,
-  needs: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
+  requiredPrivileges: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
   *read({ node, clusters, previous }) {
     // The pool that the installer creates is often left behind, empty, after its storage has been removed.
     const isUnused = previous?.every(({ dataRatio }) => dataRatio === 0) === true
@@ -52,20 +52,20 @@ export const thinPoolsReading: Reading<readonly ThinPool[]> = {
 
 function listThinPools(context: ClusterContext): (ThinPool & { readonly node: string; readonly subject: string })[] {
   return context
-    .known(thinPoolsReading)
+    .listKnownValues(thinPoolsReading)
     .flatMap(({ node, value }) => value.map((pool) => ({ ...pool, node, subject: `${node}/${pool.name}` })))
 }
 
 const metadataFull: CheckAlert = {
   severity: 'warning',
-  about: ['node', 'pool'],
-  means:
+  subjectKind: ['node', 'pool'],
+  description:
     'An LVM thin pool’s metadata usage exceeds `thresholds.thinMetadataFull`. Proxmox shows only the pool’s data usage.',
   firstStep: 'Extend the metadata volume with lvextend --poolmetadatasize +1G VG/POOL, or delete snapshots.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (_, { node, pool }) => `Thin pool ${pool} on ${node} is low on metadata space`,
-  failing: (context) =>
+  findProblems: (context) =>
     listThinPools(context)
       .filter(({ node, metadataRatio }) => metadataRatio * 100 > context.threshold(THIN_METADATA_FULL, { node }))
       .map(({ subject, name, node, metadataRatio }) => ({

@@ -44,7 +44,7 @@ const ZFS_ERRORS: Threshold = {
   unit: 'count',
   default: 0,
   scope: ['node'],
-  describe:
+  description:
     'PveZfsErrors fires when a device in a ZFS pool has more than this number of read, write and checksum errors.',
 }
 
@@ -54,11 +54,11 @@ const HEALTHY_STATES = new Set(['ONLINE', 'AVAIL', 'INUSE'])
 /** Reads `zpool list` and `zpool status` (pve-storage, PVE/API2/Disks/ZFS.pm). Neither command accesses the disks. */
 export const zfsPoolsReading: Reading<readonly ZfsPool[]> = {
   name: 'zfs',
-  what: 'the ZFS pools',
+  description: 'the ZFS pools',
   scope: 'node',
-  everyMs: 5 * MINUTE,
+  intervalMs: 5 * MINUTE,
   isSlow: true,
-  needs: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
+  requiredPrivileges: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
   *read({ node, clusters }) {
     const response = yield* tryGet('/nodes/{node}/disks/zfs', { node })
     if (!response.ok) {
@@ -117,7 +117,7 @@ function collectMembers(parent: Row): PoolMember[] {
 
 function listZfsPools(context: ClusterContext): (ZfsPool & { readonly node: string; readonly subject: string })[] {
   return context
-    .known(zfsPoolsReading)
+    .listKnownValues(zfsPoolsReading)
     .flatMap(({ node, value }) => value.map((pool) => ({ ...pool, node, subject: `${node}/${pool.name}` })))
 }
 
@@ -190,13 +190,13 @@ function poolResolutionMessage(recoveredText: string): CheckAlert['describeResol
 
 const poolDegraded: CheckAlert = {
   severity: 'critical',
-  about: ['node', 'pool'],
-  means: 'A ZFS pool, or one of its members, is not ONLINE.',
+  subjectKind: ['node', 'pool'],
+  description: 'A ZFS pool, or one of its members, is not ONLINE.',
   firstStep: 'Run zpool status on the node, and reconnect or replace the affected disk.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (_, { node, pool }) => `ZFS pool ${pool} on ${node} is degraded`,
-  failing: (context) =>
+  findProblems: (context) =>
     listZfsPools(context)
       .filter((pool) => !isHealthy(pool))
       .map((pool) => ({ subject: pool.subject, sentence: describeDegradedPool(pool, pool.node) })),
@@ -206,13 +206,13 @@ const poolDegraded: CheckAlert = {
 
 const poolErrors: CheckAlert = {
   severity: 'warning',
-  about: ['node', 'pool'],
-  means: 'A ZFS pool has read, write or checksum errors, damaged data, or a scrub that found errors.',
+  subjectKind: ['node', 'pool'],
+  description: 'A ZFS pool has read, write or checksum errors, damaged data, or a scrub that found errors.',
   firstStep: 'Run zpool status -v on the node to see which disks and files are affected.',
   forMs: 0,
   keepFiringMs: 0,
   summary: (_, { node, pool }) => `ZFS pool ${pool} on ${node} has errors`,
-  failing: (context) =>
+  findProblems: (context) =>
     listZfsPools(context).flatMap((pool): Finding[] => {
       const errors = describeErrors(pool, context.threshold(ZFS_ERRORS, { node: pool.node }))
       const sentence = [`ZFS pool ${pool.name} on ${pool.node} has errors.`, ...errors].join(' ')
@@ -243,9 +243,9 @@ export const zfsPools: Check = {
       const result = context.read(zfsPoolsReading, name)
       return result.state === 'unknown' || (result.state === 'known' && result.value.length > 0)
     }),
-  unwatched: (context) =>
+  listUnchecked: (context) =>
     listZfsPools(context).flatMap(({ node, name, detailsError }) =>
-      detailsError === undefined ? [] : [{ node, what: `the members of ZFS pool ${name}`, why: detailsError }],
+      detailsError === undefined ? [] : [{ node, description: `the members of ZFS pool ${name}`, why: detailsError }],
     ),
   metrics: {
     proxmox_watchdog_cluster_zfs_pool_healthy: {

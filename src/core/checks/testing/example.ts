@@ -7,11 +7,11 @@ type Fan = { readonly name: string; readonly state: string }
 /** A fictitious reading with a follow-up request, for testing the check framework itself. */
 export const fansReading: Reading<readonly Fan[]> = {
   name: 'fans',
-  what: 'the fans',
+  description: 'the fans',
   scope: 'node',
-  everyMs: 5 * MINUTE,
+  intervalMs: 5 * MINUTE,
   isSlow: true,
-  needs: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
+  requiredPrivileges: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
   *read({ node }) {
     const response = yield* tryGet('/nodes/{node}/fans', { node })
     if (!response.ok) return response.sentence === 'fanless' ? NOT_APPLICABLE : yield* fail(response)
@@ -32,11 +32,16 @@ export const fanCheck: Check = {
   readings: [fansReading],
   alerts: {
     PveFanStopped: {
-      ...{ severity: 'warning', about: ['node', 'fan'], means: 'A fan has stopped.', firstStep: 'Replace it.' },
+      ...{
+        severity: 'warning',
+        subjectKind: ['node', 'fan'],
+        description: 'A fan has stopped.',
+        firstStep: 'Replace it.',
+      },
       ...{ forMs: 0, keepFiringMs: 0, summary: (subjectName) => `Fan ${subjectName} has stopped` },
-      failing: (context) =>
+      findProblems: (context) =>
         context
-          .known(fansReading)
+          .listKnownValues(fansReading)
           .flatMap(({ node, value }) =>
             value.filter(({ state }) => state !== 'ok').map(({ name }) => `${node}/${name}`),
           )
@@ -45,5 +50,5 @@ export const fanCheck: Check = {
     },
   },
   rows: (context) =>
-    context.known(fansReading).map(({ node }) => ({ subject: node, name: `Fans of ${node}`, values: [] })),
+    context.listKnownValues(fansReading).map(({ node }) => ({ subject: node, name: `Fans of ${node}`, values: [] })),
 }

@@ -103,7 +103,7 @@ export function runCheckScenario(checks: readonly AnyCheck[], scenario: CheckSce
   if (checks[0]?.source === 'backup-server') {
     return runChecks('backup-server', checks, createBackupServerContext('vault', now, [model], inputs))
   }
-  const facts = { boots: updateBootRecords({}, model), stops: updateCleanStopIndicators({}, model) }
+  const facts = { boots: updateBootRecords({}, model), cleanStops: updateCleanStopIndicators({}, model) }
   return runChecks('cluster', checks, createClusterContext(model, { ...inputs, ...facts }))
 }
 

@@ -23,7 +23,7 @@ export function buildClusterFacts(
   return {
     model,
     boots: updateBootRecords(before.boots ?? {}, model),
-    stops: updateCleanStopIndicators(before.stops ?? {}, model),
+    cleanStops: updateCleanStopIndicators(before.cleanStops ?? {}, model),
     evidence,
   }
 }

@@ -14,24 +14,24 @@ export function nodeFactsFixture(overrides: Partial<NodeWatchdogFacts> = {}): No
     holders: [{ device: '/dev/watchdog', pid: 77, command: 'watchdog-mux' }],
     devices: [{ name: 'watchdog0', identity: 'Software Watchdog', timeoutS: 10, state: 'active', nowayout: false }],
     modules: [{ name: 'softdog', parameters: { nowayout: '0' } }],
-    units: { 'watchdog-mux': { enabled: 'enabled', active: 'active', pid: 77 } },
+    units: { 'watchdog-mux': { enabled: 'enabled', activeState: 'active', pid: 77 } },
     ...overrides,
   }
 }
 
-export const maskedMuxUnit = (pid: number) => ({ 'watchdog-mux': { enabled: 'masked', active: 'inactive', pid } })
+export const maskedMuxUnit = (pid: number) => ({ 'watchdog-mux': { enabled: 'masked', activeState: 'inactive', pid } })
 
 export function disarmObservationFixture(overrides: Partial<DisarmObservation> = {}): DisarmObservation {
   return {
     now: NOW,
     trusted: true,
-    armed: 'armed',
+    armedState: 'armed',
     services: ['vm:100'],
-    holding: ['pve1', 'pve2'],
-    known: true,
+    nodesHoldingWatchdog: ['pve1', 'pve2'],
+    isClusterMember: true,
     online: true,
     costsQuorum: false,
-    reached: true,
+    isReachable: true,
     owners: [],
     ...overrides,
   }

@@ -13,7 +13,7 @@ export const ASSUMED_CHARGING_MS = 5 * 3_600_000
 /** Simulates one battery in a forecast. Its energy is measured in milliseconds of runtime at the initial load. */
 export class BatteryModel {
   readonly unit: string
-  readonly loads: UpsLoadShares
+  readonly loadShares: UpsLoadShares
   onBattery = false
   readonly #initialReading: UpsReading | undefined
   readonly #connection: number
@@ -23,7 +23,7 @@ export class BatteryModel {
 
   constructor(state: State, policy: UpsPolicy, unit: string, assumedRuntimeMs: number | undefined) {
     this.unit = unit
-    this.loads = computeUpsLoadShares(state, policy, unit)
+    this.loadShares = computeUpsLoadShares(state, policy, unit)
     this.#initialReading = state.upsNow[unit]?.heard
     this.#connection = this.#initialReading?.connection ?? 1
     this.#remainingMs = assumedRuntimeMs ?? this.#initialReading?.runtimeMs
@@ -44,7 +44,7 @@ export class BatteryModel {
   }
 
   /** Advances time by `ms`. `runs` reports whether a host draws power. */
-  pass(ms: number, isRunning: (host: string) => boolean): void {
+  advance(ms: number, isRunning: (host: string) => boolean): void {
     if (this.#remainingMs === undefined || this.#capacityMs === undefined) return
     if (this.onBattery) this.#remainingMs = Math.max(0, this.#remainingMs - ms * this.#loadRatio(isRunning))
     else
@@ -55,7 +55,7 @@ export class BatteryModel {
     const load = this.#loadRatio(isRunning)
     const runtimeMs = this.#remainingMs === undefined ? undefined : this.#remainingMs / Math.max(load, 0.01)
     const { chargePercent } = this
-    const watts = this.loads.watts === undefined ? undefined : this.loads.watts * load
+    const watts = this.loadShares.watts === undefined ? undefined : this.loadShares.watts * load
     const { loadPercent, nominalWatts } = this.#initialReading ?? {}
     return {
       ups: this.unit,
@@ -81,7 +81,7 @@ export class BatteryModel {
   }
 
   #loadRatio(isRunning: (host: string) => boolean): number {
-    const { hosts, restRatio } = this.loads
+    const { hosts, restRatio } = this.loadShares
     return hosts.reduce((sum, { host, ratio }) => sum + (isRunning(host) ? ratio : 0), restRatio)
   }
 }

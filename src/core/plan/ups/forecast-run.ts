@@ -36,7 +36,7 @@ export class ForecastRun {
   #round: number
   #wakeAtMs: number | undefined
   #scheduledInputs: ScheduledInput[] = []
-  #periodicTasks: { readonly ms: number; nextMs: number; readonly run: () => void }[]
+  #periodicTasks: { readonly intervalMs: number; nextMs: number; readonly run: () => void }[]
 
   constructor(state: State, policy: UpsPolicy, at: Instant, assumptions: ForecastAssumptions) {
     this.state = state
@@ -49,13 +49,13 @@ export class ForecastRun {
     this.batteries = policy.units.map(({ name }) => new BatteryModel(state, policy, name, assumptions.runtimeMs))
     const { intervalMs, deviceCheckMs } = state.policy
     this.#periodicTasks = [
-      { ms: UPS_POLL_INTERVAL_MS, nextMs: 0, run: () => this.#pollUpses() },
-      { ms: CLUSTER_POLL_INTERVAL_MS, nextMs: 0, run: () => this.#pollClusters() },
+      { intervalMs: UPS_POLL_INTERVAL_MS, nextMs: 0, run: () => this.#pollUpses() },
+      { intervalMs: CLUSTER_POLL_INTERVAL_MS, nextMs: 0, run: () => this.#pollClusters() },
       // Intervals below one second add no accuracy, and would make simulating a day take minutes.
       ...[
-        { ms: Math.max(SECOND, intervalMs), run: () => this.#runProbeRound() },
-        { ms: Math.max(SECOND, deviceCheckMs), run: () => this.#pollPowerDevices() },
-      ].map((item) => ({ ...item, nextMs: item.ms })),
+        { intervalMs: Math.max(SECOND, intervalMs), run: () => this.#runProbeRound() },
+        { intervalMs: Math.max(SECOND, deviceCheckMs), run: () => this.#pollPowerDevices() },
+      ].map((item) => ({ ...item, nextMs: item.intervalMs })),
     ]
   }
 
@@ -64,7 +64,7 @@ export class ForecastRun {
     return this.#isWatchdogDown
   }
 
-  get own(): string | undefined {
+  get watchdogHost(): string | undefined {
     return this.#watchdogHost
   }
 
@@ -75,7 +75,7 @@ export class ForecastRun {
   restoreMains(): void {
     for (const battery of this.batteries) battery.onBattery = false
     for (const { name } of this.state.policy.hosts) this.site.bootAfterBlackout(name, this.nowMs)
-    if (this.#isWatchdogDown && this.#watchdogHost !== undefined && !this.site.runs(this.#watchdogHost))
+    if (this.#isWatchdogDown && this.#watchdogHost !== undefined && !this.site.isRunning(this.#watchdogHost))
       this.site.boot(this.#watchdogHost, this.nowMs)
   }
 
@@ -94,7 +94,7 @@ export class ForecastRun {
     for (const { input } of dueInputs) this.#deliverInput(input())
     for (const item of this.#periodicTasks) {
       if (item.nextMs > this.nowMs) continue
-      item.nextMs = this.nowMs + item.ms
+      item.nextMs = this.nowMs + item.intervalMs
       item.run()
     }
     for (let wakeups = 0; this.#wakeAtMs !== undefined && this.#wakeAtMs <= this.nowMs; wakeups += 1) {
@@ -115,20 +115,20 @@ export class ForecastRun {
   }
 
   #advanceTimeTo(toMs: number): void {
-    const isRunning = (host: string) => this.site.runs(host)
-    for (const battery of this.batteries) battery.pass(toMs - this.nowMs, isRunning)
+    const isRunning = (host: string) => this.site.isRunning(host)
+    for (const battery of this.batteries) battery.advance(toMs - this.nowMs, isRunning)
     this.nowMs = toMs
     for (const { host, units } of this.#policy.hosts) {
       const hostBatteries = this.batteries.filter(({ unit }) => units.includes(unit))
       if (hostBatteries.length > 0 && hostBatteries.every(({ isEmpty }) => isEmpty)) this.site.cutPower(host, toMs)
     }
-    this.site.pass(toMs)
+    this.site.advanceTo(toMs)
   }
 
   /** Stops the simulated watchdog when its host goes down, and restarts it when the host has booted. */
   #followWatchdogHost(): void {
     if (this.#watchdogHost === undefined) return
-    const isDown = !this.site.answers(this.#watchdogHost, this.nowMs)
+    const isDown = !this.site.isResponding(this.#watchdogHost, this.nowMs)
     if (this.#isWatchdogDown && !isDown) this.#restart()
     this.#isWatchdogDown = isDown
     if (isDown) this.#scheduledInputs = []
@@ -163,8 +163,8 @@ export class ForecastRun {
   #simulateEffect(effect: Effect): void {
     if (effect.kind === 'action') {
       const { action } = effect
-      const { afterMs, end } = this.site.executeAction(action, this.nowMs)
-      this.#scheduleInput(afterMs, () => ({ kind: 'action-result', action: action.id, result: end() }))
+      const { afterMs, complete } = this.site.executeAction(action, this.nowMs)
+      this.#scheduleInput(afterMs, () => ({ kind: 'action-result', action: action.id, result: complete() }))
     } else if (effect.kind === 'command') {
       const { command } = effect
       this.#scheduleInput(OUTLET_SWITCH_MS, () => ({
@@ -180,7 +180,7 @@ export class ForecastRun {
   }
 
   #pollUpses(): void {
-    const isRunning = (host: string) => this.site.runs(host)
+    const isRunning = (host: string) => this.site.isRunning(host)
     this.#deliverInput({
       kind: 'ups-read',
       readings: this.batteries.map((item) => item.reading(this.#now(), isRunning)),
@@ -203,7 +203,7 @@ export class ForecastRun {
   #simulateProbeResults(round: number, hostFilter?: readonly string[]): readonly Evidence[] {
     const { hosts, references } = this.state.policy
     const probeTargets = [
-      ...hosts.map(({ name, channels }) => ({ name, channels, lives: this.site.answers(name, this.nowMs) })),
+      ...hosts.map(({ name, channels }) => ({ name, channels, lives: this.site.isResponding(name, this.nowMs) })),
       ...references.map(({ name, channels }) => ({
         name: `reference:${name}`,
         channels: channels.map((probe) => ({ name: probe, proves: 'userland' as const })),
@@ -240,7 +240,7 @@ export class ForecastRun {
     const isOn = this.site.isOutletOn(host)
     if (initialReading?.watts === undefined) return { state: isOn ? 'on' : 'off', at }
     const runningWatts = Math.max(initialReading.watts, this.state.policy.standbyWatts + 1)
-    return { state: isOn ? 'on' : 'off', watts: this.site.runs(host) ? runningWatts : 0, at }
+    return { state: isOn ? 'on' : 'off', watts: this.site.isRunning(host) ? runningWatts : 0, at }
   }
 
   #simulateCommand({ op, ref }: Command): CommandResult {

@@ -72,8 +72,8 @@ type SimulationResult = {
   readonly hasEnded: boolean
   readonly mainsRestoredAtMs?: number
   /** The charge of each UPS when mains returns. */
-  readonly left: Readonly<Record<string, number | undefined>>
-  readonly empty: Readonly<Record<string, number>>
+  readonly remainingChargeByUps: Readonly<Record<string, number | undefined>>
+  readonly emptyAtMsByUps: Readonly<Record<string, number>>
 }
 
 /** Simulates the failure, the shutdown, the return of mains and the restart. */
@@ -82,27 +82,27 @@ function simulateOutage(
   activeOutage: PowerOutage | undefined,
   assumptions: ForecastAssumptions,
 ): SimulationResult {
-  const empty: Record<string, number> = {}
-  let left: Record<string, number | undefined> = {}
+  const emptyAtMsByUps: Record<string, number> = {}
+  let remainingChargeByUps: Record<string, number | undefined> = {}
   let mainsRestoredAtMs: number | undefined
   let completeSinceMs: number | undefined
   if (activeOutage?.phase !== 'returning') run.failMains(assumptions.units)
   while (run.nowMs < HORIZON_MS) {
     run.step()
-    for (const { unit, isEmpty } of run.batteries) if (isEmpty) empty[unit] ??= run.nowMs
+    for (const { unit, isEmpty } of run.batteries) if (isEmpty) emptyAtMsByUps[unit] ??= run.nowMs
     const outage = activePowerOutage(run.state)
     if (mainsRestoredAtMs !== undefined) {
-      if (outage === undefined) return { hasEnded: true, mainsRestoredAtMs, left, empty }
+      if (outage === undefined) return { hasEnded: true, mainsRestoredAtMs, remainingChargeByUps, emptyAtMsByUps }
       continue
     }
     completeSinceMs = isShutdownComplete(run, outage) ? (completeSinceMs ?? run.nowMs) : undefined
     const dueMs = assumptions.mainsBackAfterMs ?? (completeSinceMs ?? Number.POSITIVE_INFINITY) + MAINS_RETURN_DELAY_MS
     if (run.nowMs < dueMs) continue
     mainsRestoredAtMs = run.nowMs
-    left = Object.fromEntries(run.batteries.map(({ unit, chargePercent }) => [unit, chargePercent]))
+    remainingChargeByUps = Object.fromEntries(run.batteries.map(({ unit, chargePercent }) => [unit, chargePercent]))
     run.restoreMains()
   }
-  return { hasEnded: false, left, empty, mainsRestoredAtMs }
+  return { hasEnded: false, remainingChargeByUps, emptyAtMsByUps, mainsRestoredAtMs }
 }
 
 function isShutdownComplete(run: ForecastRun, outage: PowerOutage | undefined): boolean {
@@ -126,17 +126,17 @@ function buildUpsForecast(
   battery: ForecastRun['batteries'][number],
   simulation: SimulationResult,
 ): UpsForecast {
-  const { unit, loads } = battery
+  const { unit, loadShares } = battery
   const { chargePercent, runtimeMs } = state.upsNow[unit]?.heard ?? {}
-  const leftPercent = simulation.left[unit]
-  const emptyAfterMs = simulation.empty[unit]
+  const leftPercent = simulation.remainingChargeByUps[unit]
+  const emptyAfterMs = simulation.emptyAtMsByUps[unit]
   return {
     unit,
     chargePercent,
     runtimeMs,
-    watts: loads.watts,
-    loads: loads.hosts,
-    restRatio: loads.restRatio,
+    watts: loadShares.watts,
+    loads: loadShares.hosts,
+    restRatio: loadShares.restRatio,
     leftPercent,
     emptyAfterMs,
   }
@@ -160,17 +160,17 @@ function buildHostForecast(state: State, policy: UpsPolicy, run: ForecastRun, ho
 
 function buildForecastTimeline(
   run: ForecastRun,
-  { mainsRestoredAtMs, empty }: SimulationResult,
+  { mainsRestoredAtMs, emptyAtMsByUps }: SimulationResult,
 ): readonly ForecastTimelineEntry[] {
   const planEntries = run.events
     .filter(({ code }) => TIMELINE_EVENT_PATTERN.test(code))
     .map(({ afterMs, code, sentence, host }): ForecastTimelineEntry => {
       return { afterMs, code, sentence, host }
     })
-  const powerLossEntries = run.site.lost.map(({ host, atMs }): ForecastTimelineEntry => {
+  const powerLossEntries = run.site.powerLosses.map(({ host, atMs }): ForecastTimelineEntry => {
     return { afterMs: atMs, code: 'supposed', sentence: `The battery is empty and ${host} loses power.`, host }
   })
-  const emptyBatteryEntries = Object.entries(empty).map(([unit, afterMs]): ForecastTimelineEntry => {
+  const emptyBatteryEntries = Object.entries(emptyAtMsByUps).map(([unit, afterMs]): ForecastTimelineEntry => {
     return { afterMs, code: 'supposed', sentence: `The battery of UPS ${unit} is empty.` }
   })
   const mainsReturnEntries: ForecastTimelineEntry[] =
@@ -219,9 +219,9 @@ function describeAssumptions(
       : [
           `booting takes ${formatDurationText(ASSUMED_BOOT_MS)} for ${formatList(unmeasuredBoots.map(({ host }) => host))}`,
         ]),
-    ...(run.own === undefined
+    ...(run.watchdogHost === undefined
       ? []
-      : [`${run.own}, which runs the watchdog, starts automatically when mains power returns`]),
+      : [`${run.watchdogHost}, which runs the watchdog, starts automatically when mains power returns`]),
     'Wake-on-LAN and outlets work, and a host that lost power boots when power returns',
   ]
 }
@@ -250,8 +250,8 @@ function buildStageForecasts(site: PowerPlanCluster, policy: UpsPolicy): Forecas
       {
         stage: name,
         hosts: stageNodes.flatMap(({ host }) => (host === undefined ? [] : [host])),
-        leftVotes: votes.left,
-        neededVotes: votes.needed,
+        leftVotes: votes.remaining,
+        neededVotes: votes.required,
       },
     ]
   })

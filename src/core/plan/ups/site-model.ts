@@ -20,7 +20,7 @@ const RESPONDS_AFTER_SHUTDOWN_MS = 5_000
 type SimulatedHost = { state: 'up' | 'going-down' | 'off' | 'booting'; changesAtMs?: number; outlet: boolean }
 type SimulatedGuest = PowerPlanGuest & { running?: boolean; startsAtMs?: number }
 
-export type SimulatedAction = { readonly afterMs: number; readonly end: () => ActionResult }
+export type SimulatedAction = { readonly afterMs: number; readonly complete: () => ActionResult }
 
 const SUCCESS_RESULT: ActionResult = { outcome: 'done', code: 'done', sentence: 'It is done.' }
 const GUEST_LOCKED_RESULT: ActionResult = { outcome: 'failed', code: 'not-stopped', sentence: 'It is locked.' }
@@ -38,7 +38,7 @@ export class SiteModel {
    */
   readonly #haReleasedAtMs = new Map<string, number>()
   /** The hosts that lost power while running because their battery ran out. */
-  readonly lost: { readonly host: string; readonly atMs: number }[] = []
+  readonly powerLosses: { readonly host: string; readonly atMs: number }[] = []
 
   constructor(state: State, policy: UpsPolicy) {
     this.#state = state
@@ -57,12 +57,12 @@ export class SiteModel {
     }
   }
 
-  runs(host: string): boolean {
+  isRunning(host: string): boolean {
     const state = this.#hosts.get(host)?.state
     return state !== undefined && state !== 'off'
   }
 
-  answers(host: string, nowMs: number): boolean {
+  isResponding(host: string, nowMs: number): boolean {
     const simulatedHost = this.#hosts.get(host)
     if (simulatedHost?.state !== 'going-down') return simulatedHost?.state === 'up'
     return nowMs < this.#shutdownStartMs(host, simulatedHost) + RESPONDS_AFTER_SHUTDOWN_MS
@@ -82,21 +82,21 @@ export class SiteModel {
 
   /** Cuts the power of a host whose UPS battery is empty. */
   cutPower(host: string, atMs: number): void {
-    if (!this.runs(host)) return
-    this.lost.push({ host, atMs })
+    if (!this.isRunning(host)) return
+    this.powerLosses.push({ host, atMs })
     this.#powerOff(host)
   }
 
   powerLostAtMs(host: string): number | undefined {
-    return this.lost.find((candidate) => candidate.host === host)?.atMs
+    return this.powerLosses.find((candidate) => candidate.host === host)?.atMs
   }
 
   /** When mains returns, boots a host that had lost power, as its firmware is assumed to do. */
   bootAfterBlackout(host: string, nowMs: number): void {
-    if (this.powerLostAtMs(host) !== undefined && !this.runs(host)) this.boot(host, nowMs)
+    if (this.powerLostAtMs(host) !== undefined && !this.isRunning(host)) this.boot(host, nowMs)
   }
 
-  pass(nowMs: number): void {
+  advanceTo(nowMs: number): void {
     for (const [name, host] of this.#hosts) {
       if (host.changesAtMs === undefined || host.changesAtMs > nowMs) continue
       host.changesAtMs = undefined
@@ -126,7 +126,7 @@ export class SiteModel {
         return succeedAfter(HA_COMMAND_DURATION_MS, () => this.#setHa(action, nowMs + HA_COMMAND_DURATION_MS))
       case 'stop-guest': {
         const locked = this.#guests.get(action.cluster)?.find(({ guest }) => guest === action.guest)?.locked
-        if (locked === true) return { afterMs: COMMAND_MS, end: () => GUEST_LOCKED_RESULT }
+        if (locked === true) return { afterMs: COMMAND_MS, complete: () => GUEST_LOCKED_RESULT }
         const durationMs = measuredMs(this.#state, guestDurationKey(action.cluster, action.guest)) ?? action.timeoutMs
         return succeedAfter(Math.min(durationMs, action.timeoutMs), () =>
           this.#setGuest(action.cluster, action.guest, false),
@@ -285,7 +285,7 @@ export class SiteModel {
 function succeedAfter(afterMs: number, apply: () => void): SimulatedAction {
   return {
     afterMs,
-    end: () => {
+    complete: () => {
       apply()
       return SUCCESS_RESULT
     },

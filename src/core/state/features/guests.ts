@@ -58,7 +58,7 @@ export type GuestBoot = {
   readonly timer?: {
     /** The device name, such as `watchdog0`. */
     readonly name: string
-    readonly active: boolean
+    readonly isActive: boolean
     readonly timeoutS: number
     readonly causedBoot: boolean
   }

@@ -24,15 +24,15 @@ export type UpdateObservation = {
   /** Names of firing alerts that block an update. */
   readonly alerts: readonly string[]
   /** Whether Ansible is patching guests. */
-  readonly patching: boolean
+  readonly isPatching: boolean
   /** The state of each cluster. An entry is undefined unless a node with quorum responded during this observation. */
   readonly clusterStates: Readonly<Record<string, UpdateClusterState | undefined>>
   readonly hosts: Readonly<Record<string, HostObservation>>
 }
 
 export type HostObservation = {
-  readonly inspected: Result<{ facts: HostFacts }>
-  readonly checked?: Result<{ pending: PendingUpgrade }>
+  readonly inspection: Result<{ facts: HostFacts }>
+  readonly upgradeCheck?: Result<{ pending: PendingUpgrade }>
   /** The migration constraints by guest ID, such as `qemu/100`. */
   readonly migrationConstraints: Readonly<Record<string, Result<{ value: MigrationConstraints }>>>
 }
@@ -40,7 +40,7 @@ export type HostObservation = {
 /** The constraints that Proxmox reports for migrating a guest. */
 export type MigrationConstraints = {
   /** The resources that tie the guest to its node, such as passthrough, a bind mount or a local CD image. */
-  readonly ties: readonly string[]
+  readonly localResources: readonly string[]
   /** The storages that hold the guest's disks. */
   readonly storages: readonly string[]
   /** The guest's volumes, including those that only a snapshot or a pending change refers to. */
@@ -105,7 +105,7 @@ export type UpdateClusterState = {
     /** The resources that HA manages, with their requested states. */
     readonly services: readonly HaRequestedState[]
     /** The nodes whose LRM may be holding the node's watchdog. */
-    readonly holding: readonly string[]
+    readonly nodesHoldingWatchdog: readonly string[]
     /** Whether HA can be disarmed as a whole, which needs pve-ha-manager 5.1.3. */
     readonly canDisarm: boolean
     /** The reason why HA cannot be made to release the watchdogs at all, such as a missing privilege. */
@@ -115,10 +115,10 @@ export type UpdateClusterState = {
   readonly tasks: readonly string[]
   readonly replication: readonly { readonly job: string; readonly isStale: boolean }[]
   /**
-   * The state of Ceph, if it is installed. `troubles` lists its health checks, except muted ones and the one about
+   * The state of Ceph, if it is installed. `failingChecks` lists its health checks, except muted ones and the one about
    * `noout`.
    */
-  readonly ceph?: { readonly noout: boolean; readonly troubles: readonly string[] }
+  readonly ceph?: { readonly noout: boolean; readonly failingChecks: readonly string[] }
   /** The privileges that the API token lacks, such as `VM.Migrate on /vms`. */
   readonly missingPrivileges: readonly string[]
 }
@@ -131,7 +131,7 @@ export type UpdateNode = {
   /** The uptime in seconds, or 0 if it is unknown. */
   readonly uptimeS: number
   /** Whether the watchdog has a responding API endpoint on this node. */
-  readonly answers: boolean
+  readonly isResponding: boolean
   readonly inMaintenance: boolean
   readonly stopping: boolean
   /** Whether Proxmox is still starting the node's `onboot` guests. */

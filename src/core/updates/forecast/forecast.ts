@@ -87,10 +87,13 @@ function forecastHost(input: UpdateForecastInput, update: HostUpdate, startMs: n
   const inspection = buildInspectedHostContext(state, observation, update)
   if (!inspection.ok) return { ...emptyForecast, objections: uniqueByMessage([inspection]) }
   const { context } = inspection
-  if (context.checked?.ok !== true) {
-    return { ...emptyForecast, objections: [{ code: 'apt', sentence: context.checked?.sentence ?? '', lasting: true }] }
+  if (context.upgradeCheck?.ok !== true) {
+    return {
+      ...emptyForecast,
+      objections: [{ code: 'apt', sentence: context.upgradeCheck?.sentence ?? '', lasting: true }],
+    }
   }
-  const { pending } = context.checked
+  const { pending } = context.upgradeCheck
   const { boot, objections, ...simulation } = simulateHostUpdate(input, update, context, pending, startMs)
   // The simulation ignores temporary blocking conditions, so those are checked against the real cluster.
   const transientBlockers = [
@@ -99,7 +102,8 @@ function forecastHost(input: UpdateForecastInput, update: HostUpdate, startMs: n
     ...packageManagerBlockers(context),
     ...serviceBlockers(context),
   ]
-  const survivor = policy.twoNodes === 'disarm-ha' ? findTwoNodePeer(context.site, context.node.node) : undefined
+  const survivor =
+    policy.twoNodes === 'disarm-ha' ? findTwoNodePeer(context.clusterState, context.node.node) : undefined
   const warnings = [...context.facts.problems, ...pending.problems].filter(({ blocks }) => blocks === 'nothing')
   return {
     ...hostFields,
@@ -154,7 +158,7 @@ function simulateHostUpdate(
   let { now } = input
   let blockedGuests: readonly Placement[] | undefined
   let boot: BootFacts | undefined
-  const maxTurns = MAX_DECISIONS_PER_HOST + MAX_DECISIONS_PER_GUEST * context.site.guests.length
+  const maxTurns = MAX_DECISIONS_PER_HOST + MAX_DECISIONS_PER_GUEST * context.clusterState.guests.length
   for (let turn = 0; turn < maxTurns && run.ended === undefined && run.paused === undefined; turn += 1) {
     const { step, work } = run.hosts[0] as HostUpdate
     if (step === 'entering-maintenance')
@@ -164,8 +168,8 @@ function simulateHostUpdate(
       policy,
       run.id,
     )
-    const hosts = { [context.host]: { ...context, inspected: { ok: true, facts: model.facts } as const } }
-    advanceHostUpdate(editor, { ...observation, clusterStates: { [update.cluster]: model.site }, hosts })
+    const hosts = { [context.host]: { ...context, inspection: { ok: true, facts: model.facts } as const } }
+    advanceHostUpdate(editor, { ...observation, clusterStates: { [update.cluster]: model.clusterState }, hosts })
     objections.push(...editor.objections)
     const [effect] = editor.draft.effects
     const { lastAction } = editor.run
@@ -212,7 +216,7 @@ function removeBlockingGuests(
   model: HostSimulator,
   reboots: boolean,
 ): Placement[] {
-  const { placements } = placeGuests(policy, { ...context, site: model.site }, reboots)
+  const { placements } = placeGuests(policy, { ...context, clusterState: model.clusterState }, reboots)
   const placedGuests = new Set(placements.filter(({ handling }) => handling !== 'blocked').map(({ guest }) => guest))
   model.remove(({ guest }) => !placedGuests.has(guest))
   return placements.filter(({ handling }) => handling === 'blocked')

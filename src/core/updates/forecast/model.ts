@@ -31,17 +31,25 @@ export class HostSimulator {
   readonly #node: string
   readonly #pendingUpgrade: PendingUpgrade
 
-  constructor({ site, facts, node }: InspectedHostContext, pendingUpgrade: PendingUpgrade) {
+  constructor({ clusterState, facts, node }: InspectedHostContext, pendingUpgrade: PendingUpgrade) {
     this.#node = node.node
     this.#pendingUpgrade = pendingUpgrade
     this.facts = { ...facts, packagesBusy: false, servicesDown: [] }
     this.#guests = new Map(
-      site.guests.map((guest) => [guest.guest, guest.locked ? { ...guest, locked: false, lock: undefined } : guest]),
+      clusterState.guests.map((guest) => [
+        guest.guest,
+        guest.locked ? { ...guest, locked: false, lock: undefined } : guest,
+      ]),
     )
     this.#clusterState = {
-      ...site,
-      ha: { ...site.ha, busy: undefined, disarmed: false, holding: site.ha.inUse ? site.ha.holding : [] },
-      nodes: site.nodes.map((clusterNode) => ({
+      ...clusterState,
+      ha: {
+        ...clusterState.ha,
+        busy: undefined,
+        disarmed: false,
+        nodesHoldingWatchdog: clusterState.ha.inUse ? clusterState.ha.nodesHoldingWatchdog : [],
+      },
+      nodes: clusterState.nodes.map((clusterNode) => ({
         ...clusterNode,
         online: true,
         inMaintenance: false,
@@ -50,7 +58,7 @@ export class HostSimulator {
     }
   }
 
-  get site(): UpdateClusterState {
+  get clusterState(): UpdateClusterState {
     if (this.#guestsChanged) this.#clusterState = { ...this.#clusterState, guests: [...this.#guests.values()] }
     this.#guestsChanged = false
     return this.#clusterState
@@ -58,7 +66,8 @@ export class HostSimulator {
 
   /** Removes the guests that an operator would have to deal with first. */
   remove(isBlocking: (guest: UpdateGuest) => boolean): void {
-    for (const { guest } of runningGuestsOnNode(this.site, this.#node).filter(isBlocking)) this.#guests.delete(guest)
+    for (const { guest } of runningGuestsOnNode(this.clusterState, this.#node).filter(isBlocking))
+      this.#guests.delete(guest)
     this.#guestsChanged = true
   }
 
@@ -121,8 +130,8 @@ export class HostSimulator {
           boot: { ...boot, runningKernel: boot.nextKernel },
           rebootReasons: [],
         }
-        const isHaReleased = findTwoNodePeer(this.site, this.#node) !== undefined
-        for (const { guest, onboot, ha, isStoppedInHa } of guestsOnNode(this.site, this.#node)) {
+        const isHaReleased = findTwoNodePeer(this.clusterState, this.#node) !== undefined
+        for (const { guest, onboot, ha, isStoppedInHa } of guestsOnNode(this.clusterState, this.#node)) {
           // While HA is disarmed, the boot also starts HA guests. Those that the update has shut down still have to be
           // started through HA.
           if (onboot && (!ha || (isStoppedInHa && isHaReleased))) this.#setGuest(guest, { running: true })
@@ -137,15 +146,15 @@ export class HostSimulator {
   #setHa(action: ClusterActionByKind<'quiet-ha' | 'arm-ha'>): number {
     const isRelease = action.do === 'quiet-ha'
     const change = action.method === 'disarm' ? { disarmed: isRelease } : { services: isRelease ? [] : action.services }
-    this.#clusterState = { ...this.site, ha: { ...this.site.ha, ...change, holding: [] } }
+    this.#clusterState = { ...this.clusterState, ha: { ...this.clusterState.ha, ...change, nodesHoldingWatchdog: [] } }
     return isRelease && action.method === 'ignore' ? LRM_IDLE_MS : 2 * COMMAND_DURATION_MS
   }
 
   #setMaintenance(inMaintenance: boolean, moves: readonly GuestMove[]): number {
-    const nodes = this.site.nodes.map((clusterNode) =>
+    const nodes = this.clusterState.nodes.map((clusterNode) =>
       clusterNode.node === this.#node ? { ...clusterNode, inMaintenance } : clusterNode,
     )
-    this.#clusterState = { ...this.site, nodes }
+    this.#clusterState = { ...this.clusterState, nodes }
     let durationMs = COMMAND_DURATION_MS
     for (const { guest, handling, target = this.#node } of moves) {
       if (handling === 'ha') durationMs += this.#migrate(guest, inMaintenance ? target : this.#node)

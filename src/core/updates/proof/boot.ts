@@ -32,13 +32,13 @@ export function awaitRecoveryTestBoot(editor: UpdateRunEditor, observation: Upda
   const operation = findTargetOperation(draft.state, host)
   if (operation !== undefined) abortUnsafeCut(editor, observation, operation)
   if (operation !== undefined || requestsForTarget(draft.state, host).some(isRecoveryTestCut))
-    return editor.rest('power-cycle', `${host} is being power-cycled.`)
+    return editor.waitWithoutDeadline('power-cycle', `${host} is being power-cycled.`)
   if (cut.hasBegun !== true) return handleUnstartedCut(editor, cut)
   if (editor.isTestInProgress && cut.onAt === undefined) {
     const { code = 'interrupted', sentence = 'The power cycle was interrupted.' } = cut.failure ?? {}
     return editor.finishTest(false, code, sentence)
   }
-  const inspected = observation.hosts[host]?.inspected
+  const inspected = observation.hosts[host]?.inspection
   if (inspected?.ok !== true)
     return awaitHostStart(editor, findHostPolicy(draft.state, host) as HostPolicy, inspected?.sentence)
   const hasBooted = inspected.facts.bootId !== reboot?.bootId
@@ -80,7 +80,7 @@ function measureBoot(editor: UpdateRunEditor, observation: UpdateObservation, cu
   const { times } = editor.proof
   const operation = findTargetOperation(draft.state, host)
   const sinceOnMs = measureElapsedMs(draft, cut.onAt ?? operation?.outlets[0]?.onSentAt)
-  const inspected = observation.hosts[host]?.inspected
+  const inspected = observation.hosts[host]?.inspection
   if (sinceOnMs === undefined || inspected?.ok !== true || inspected.facts.bootId === reboot?.bootId) return
   if (times.bootMs === undefined) {
     const downMs = measureElapsedMs(draft, cut.offAt ?? operation?.allOffAt)
@@ -128,7 +128,8 @@ function awaitHostStart(editor: UpdateRunEditor, host: HostPolicy, sshError = ''
   const { state, now } = editor.draft
   const { name, bootGraceMs } = host
   const { cut, wokenAt } = editor.proof
-  if (isKeptOffOnRequest(state, host)) return editor.rest('switched-off', `${name} is being kept off on request.`)
+  if (isKeptOffOnRequest(state, host))
+    return editor.waitWithoutDeadline('switched-off', `${name} is being kept off on request.`)
   const isOverdue = editor.isDeadlineExceeded(editor.host.since, bootGraceMs)
   const lastReplyAt = state.hostsNow[name]?.lastLifeAt
   const hasReplied = lastReplyAt !== undefined && isReached(cut?.onAt ?? editor.host.since, lastReplyAt)
@@ -144,9 +145,12 @@ function awaitHostStart(editor: UpdateRunEditor, host: HostPolicy, sshError = ''
     mac: resolveWakeOnLan(state.policy, host)?.mac,
   } as const
   if (isOverdue) return editor.stop('no-boot', describeMissingHost(editor, host, hasReplied ? sshError : undefined))
-  if (wokenAt === undefined) return editor.rest('booting', `${name} is booting.`)
+  if (wokenAt === undefined) return editor.waitWithoutDeadline('booting', `${name} is booting.`)
   if (!mayWake || editor.trySendAction(wakeAction) !== undefined)
-    editor.rest('booting', `${name} did not boot in ${formatDurationText(bootGraceMs)}, so Wake-on-LAN was tried.`)
+    editor.waitWithoutDeadline(
+      'booting',
+      `${name} did not boot in ${formatDurationText(bootGraceMs)}, so Wake-on-LAN was tried.`,
+    )
 }
 
 /** Describes the likely reason why a host has not come back. `sshError` is set if the host has replied to a probe. */
@@ -205,7 +209,7 @@ function hasBootedInTime(editor: UpdateRunEditor, { clusterStates }: UpdateObser
   const { bootGraceMs } = findHostPolicy(editor.draft.state, host) as HostPolicy
   const uptimeMs = 1_000 * (clusterStates[cluster]?.nodes.find((node) => node.host === host)?.uptimeS ?? 0)
   const matchesBootTime = (at: Instant | undefined) =>
-    at !== undefined && Math.abs(editor.sinceMs(at) - uptimeMs) <= bootGraceMs
+    at !== undefined && Math.abs(editor.elapsedMs(at) - uptimeMs) <= bootGraceMs
   return matchesBootTime(editor.proof.cut?.offAt) || matchesBootTime(editor.proof.cut?.onAt)
 }
 

@@ -32,11 +32,11 @@ export function powerCutBlockers(
   moves: readonly Pick<HostUpdate['guests'][number], 'guest' | 'handling'>[],
   now: Instant,
 ): Hold[] {
-  const { site, node, facts } = context
+  const { clusterState, node, facts } = context
   const { name } = host
-  const guests = moves.flatMap(({ guest }) => findGuestById(site, guest) ?? [])
-  const runsWatchdog = [...guests, ...runningGuestsOnNode(site, node.node)].some((guest) => guest.runsWatchdog)
-  const isTwoNodeCluster = site.nodes.length === 2 && site.margin.qdevice === 'none'
+  const guests = moves.flatMap(({ guest }) => findGuestById(clusterState, guest) ?? [])
+  const runsWatchdog = [...guests, ...runningGuestsOnNode(clusterState, node.node)].some((guest) => guest.runsWatchdog)
+  const isTwoNodeCluster = clusterState.nodes.length === 2 && clusterState.margin.qdevice === 'none'
   const guards = listPowerCutHolds(state, host, 'update', now).filter(
     (hold) => appliesToRecoveryTest(hold) && !(isTwoNodeCluster && hold.code === 'quorum-cost'),
   )
@@ -70,12 +70,12 @@ export function powerCutBlockers(
 
 /** Returns the storages that are served by the host itself, or by one of its guests that would be shut down. */
 function listServedStorages(
-  { site, facts }: InspectedHostContext,
+  { clusterState, facts }: InspectedHostContext,
   moves: Parameters<typeof powerCutBlockers>[3],
 ): readonly string[] {
   const shutdownMoves = moves.filter(({ handling }) => handling !== 'ha' && handling !== 'migrate')
   const guestStorages = shutdownMoves.flatMap(({ guest: id }) => {
-    const { name, addresses = [] } = findGuestById(site, id) ?? {}
+    const { name, addresses = [] } = findGuestById(clusterState, id) ?? {}
     return Object.entries(facts.storageServers ?? {})
       .filter(([, servers]) => servers.some((server) => addresses.includes(server)))
       .map(([storage]) => `${storage} from its guest ${name}`)

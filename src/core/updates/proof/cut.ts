@@ -45,18 +45,18 @@ export function preparePowerCut(editor: UpdateRunEditor, context: InspectedHostC
 
 function applyLoadVerdict(editor: UpdateRunEditor, verdict: LoadVerdict | undefined): void {
   if (verdict === undefined) return
-  const { says, sentence } = verdict
+  const { outcome, sentence } = verdict
   const { kind, acceptsRisk } = editor.proof
-  if (says === 'contradicts') {
+  if (outcome === 'contradicts') {
     markMappingSuspect(editor.draft, editor.host.host, sentence)
     return editor.finishTest(false, 'wrong-outlet', `${sentence} Nothing was switched.`)
   }
-  if (kind === 'load-test') return editor.finishTest(says === 'confirms', `load-${says}`, sentence)
-  if (says === 'unclear' && !acceptsRisk)
+  if (kind === 'load-test') return editor.finishTest(outcome === 'confirms', `load-${outcome}`, sentence)
+  if (outcome === 'unclear' && !acceptsRisk)
     return editor.finishTest(false, 'load-unclear', `${sentence} Nothing was switched. ${ACCEPT_RISK_ADVICE}`)
   editor.note(sentence)
   editor.draft.report('update-progress', sentence, { host: editor.host.host })
-  editor.setTestProgress({ load: undefined, evidence: says === 'confirms' ? 'load' : 'accepted' })
+  editor.setTestProgress({ load: undefined, evidence: outcome === 'confirms' ? 'load' : 'accepted' })
   editor.goToStep('rebooting')
 }
 
@@ -65,7 +65,7 @@ function applyLoadVerdict(editor: UpdateRunEditor, verdict: LoadVerdict | undefi
  * the next preparation step.
  */
 function isReadyForPowerCut(editor: UpdateRunEditor, context: InspectedHostContext): boolean {
-  const { host, site, node } = context
+  const { host, clusterState, node } = context
   // If a storage has become inactive since the guests left, one of those guests was probably serving it.
   const lostStorages = editor.host.storages.filter((name) => !node.storages.some(({ storage }) => storage === name))
   if (lostStorages.length > 0) {
@@ -75,7 +75,7 @@ function isReadyForPowerCut(editor: UpdateRunEditor, context: InspectedHostConte
     )
     return false
   }
-  if (site.ha.holding.includes(node.node)) {
+  if (clusterState.ha.nodesHoldingWatchdog.includes(node.node)) {
     editor.wait(
       'ha-not-released',
       `HA has not released its watchdog on ${host} yet.`,
@@ -85,7 +85,7 @@ function isReadyForPowerCut(editor: UpdateRunEditor, context: InspectedHostConte
   }
   if (!setNoout(editor, context)) return false
   if (editor.wasActionAccepted({ do: 'sync' })) {
-    if (editor.sinceMs(editor.run.lastAction?.askedAt ?? editor.host.since) < MAX_SYNC_AGE_MS) return true
+    if (editor.elapsedMs(editor.run.lastAction?.askedAt ?? editor.host.since) < MAX_SYNC_AGE_MS) return true
   }
   editor.send({ do: 'sync' })
   return false

@@ -8,7 +8,7 @@ const FLAT = [60, 61, 60, 60, 62, 61, 60]
 /** Judges the given watts of each outlet, which alternate between idle and load. */
 function verdict(watts: Record<string, readonly number[]>, tested = ['s/0'], fallbacks: string[] = []) {
   const samples = FLAT.map((_, at) => Object.fromEntries(Object.entries(watts).map(([key, all]) => [key, all[at]!])))
-  return evaluateLoadSamples('pve1', samples, tested, [...tested, ...fallbacks]).says
+  return evaluateLoadSamples('pve1', samples, tested, [...tested, ...fallbacks]).outcome
 }
 
 test.for([

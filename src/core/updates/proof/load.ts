@@ -27,7 +27,7 @@ type LoadProgress = NonNullable<ProofProgress['load']>
  * The result of a load test. `contradicts` means that another outlet's readings rose and fell with the load. `unclear`
  * means that the readings neither confirmed nor contradicted the mapping.
  */
-export type LoadVerdict = { readonly says: 'confirms' | 'contradicts' | 'unclear'; readonly sentence: string }
+export type LoadVerdict = { readonly outcome: 'confirms' | 'contradicts' | 'unclear'; readonly sentence: string }
 
 /** Reports whether all of the host's primary outlets have a power meter. */
 export function hasMeters({ devicesNow }: State, { levels: [primary = []] }: HostPolicy): boolean {
@@ -58,7 +58,7 @@ export function stepLoadTest(editor: UpdateRunEditor, load: LoadProgress): LoadV
     return void saveLoadProgress(editor, { ...load, pulses: load.pulses + 1 })
   const isOverdue = editor.isDeadlineExceeded(window.from, state.policy.deviceCheckMs + METER_WAIT_MS)
   return isMissed || isOverdue
-    ? { says: 'unclear', sentence: 'Timed out waiting for power meter readings.' }
+    ? { outcome: 'unclear', sentence: 'Timed out waiting for power meter readings.' }
     : undefined
 }
 
@@ -145,14 +145,14 @@ export function evaluateLoadSamples(
         ? `, not on ${formatList(unchangedOutlets)}`
         : ` as well as on ${formatList(testedOutlets)}`
     const sentence = `The load on ${host} showed up on outlet ${describe(unexpectedOutlets)}${comparison}. Check the cabling and the outlet configured for ${host}.`
-    return { says: 'contradicts', sentence }
+    return { outcome: 'contradicts', sentence }
   }
   if (unchangedOutlets.length > 0) {
     const sentence = `The power draw on outlet ${formatList(unchangedOutlets)} did not clearly follow the load on ${host}. It may be the wrong outlet, its meter may be too slow, or the host's own load may vary too much.`
-    return { says: 'unclear', sentence }
+    return { outcome: 'unclear', sentence }
   }
   const sentence = `The power draw on outlet ${describe(testedOutlets)} followed the load on ${host} ${LOAD_ROUNDS} times. No other metered outlet did.`
-  return { says: 'confirms', sentence }
+  return { outcome: 'confirms', sentence }
 }
 
 /**

@@ -42,7 +42,7 @@ export function findTestSkipReason(
   const migratedIds = new Set(
     moves.flatMap(({ guest, handling }) => (handling === 'ha' || handling === 'migrate' ? [guest] : [])),
   )
-  const autostartGuests = guestsOnNode(context.site, context.node.node).filter(
+  const autostartGuests = guestsOnNode(context.clusterState, context.node.node).filter(
     ({ guest, onboot, ha }) => onboot && !ha && !migratedIds.has(guest),
   )
   return autostartGuests.length === 0
@@ -64,17 +64,17 @@ export function startRecoveryTestIfDue(editor: UpdateRunEditor, context: HostCon
   const prefix = `The recovery of ${host.name} was not tested.`
   if (!isRecoveryTestDue(state, editor.policy, host, now) || update.notes.some((note) => note.startsWith(prefix)))
     return false
-  const { inspected } = context
+  const { inspection } = context
   const skipReason = run.hosts.some(({ proof }) => proof?.outcome?.ok === false)
     ? 'An earlier test in this update did not pass.'
-    : inspected.ok
-      ? findTestSkipReason(state, host, { ...context, facts: inspected.facts }, update.guests, now)
-      : inspected.sentence
+    : inspection.ok
+      ? findTestSkipReason(state, host, { ...context, facts: inspection.facts }, update.guests, now)
+      : inspection.sentence
   if (skipReason !== undefined) {
     editor.note(`${prefix} ${skipReason}`)
     return false
   }
-  const durationMs = estimatePowerCutMs(state, host.name) + estimateGuestMovesMs(context.site, update.guests)
+  const durationMs = estimatePowerCutMs(state, host.name) + estimateGuestMovesMs(context.clusterState, update.guests)
   editor.goToStep('rebooting', {
     proof: {
       kind: 'recovery-test',

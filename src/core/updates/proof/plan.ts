@@ -72,7 +72,7 @@ export function planOutletTest(input: OutletTestInput): { readonly plan: OutletT
     needsDrain(options) ? drainBlockers(input, context) : [],
     placementResult.objections,
   ])
-  const movesMs = needsDrain(options) ? 2 * estimateGuestMovesMs(context.site, placementResult.placements) : 0
+  const movesMs = needsDrain(options) ? 2 * estimateGuestMovesMs(context.clusterState, placementResult.placements) : 0
   const takesMs = movesMs + (runsLoadTest ? LOAD_TEST_MS : 0) + (cutsPower ? estimatePowerCutMs(state, host.name) : 0)
   const proof: ProofProgress = {
     kind,
@@ -163,21 +163,21 @@ function describeSteps(
   { kind, outlets, load }: ProofProgress,
   options: ProofOptions,
   { name, bootGraceMs }: HostPolicy,
-  { site }: InspectedHostContext,
+  { clusterState }: InspectedHostContext,
 ): string[] {
   const outlet = `outlet ${formatList(outlets)}`
   const cutsPower = kind === 'recovery-test'
-  const setsNoout = cutsPower && site.ceph?.noout === false
+  const setsNoout = cutsPower && clusterState.ceph?.noout === false
   const steps: [isNeeded: boolean, what: string][] = [
     [
       needsDrain(options),
-      `${site.ha.inUse ? `Put ${name} into HA maintenance, and move its` : 'Move the'} guests away.`,
+      `${clusterState.ha.inUse ? `Put ${name} into HA maintenance, and move its` : 'Move the'} guests away.`,
     ],
     [
       load !== undefined,
       `Put CPU load on ${name} ${LOAD_ROUNDS} times for ${formatDurationText(LOAD_PULSE_MS)}, and check that the power draw rises only on ${outlet}.`,
     ],
-    [cutsPower && site.ha.inUse, `Wait until HA has released its watchdog on ${name}.`],
+    [cutsPower && clusterState.ha.inUse, `Wait until HA has released its watchdog on ${name}.`],
     [cutsPower, setsNoout ? 'Set Ceph’s noout flag, and sync the file systems.' : 'Sync the file systems.'],
     [
       cutsPower,

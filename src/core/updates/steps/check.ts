@@ -41,7 +41,7 @@ export function isWindowOpen({ run, policy }: UpdateRunEditor, { minuteOfWeek }:
 export function awaitWindow(editor: UpdateRunEditor, observation: UpdateObservation): void {
   if (isWindowOpen(editor, observation)) return editor.goToStep('checking')
   const windows = formatList(editor.policy.windows.map(({ text }) => text))
-  editor.rest('window', `${editor.host.host} is waiting for the next update window: ${windows}.`)
+  editor.waitWithoutDeadline('window', `${editor.host.host} is waiting for the next update window: ${windows}.`)
 }
 
 export function checkHost(editor: UpdateRunEditor, context: InspectedHostContext): void {
@@ -66,13 +66,13 @@ export function checkHost(editor: UpdateRunEditor, context: InspectedHostContext
 
 /** Stores the result of the package check, if this observation includes one. */
 function recordPackageCheck(editor: UpdateRunEditor, context: InspectedHostContext): Hold[] {
-  const { checked, facts, host } = context
+  const { upgradeCheck, facts, host } = context
   // Another apt process makes the check fail, and leaves packages half-configured for a moment.
   if (facts.packagesBusy) return packageManagerBlockers(context)
-  if (checked === undefined) return []
-  if (!checked.ok) return [{ code: 'apt', sentence: checked.sentence, lasting: true }]
-  const { packages, problems } = checked.pending
-  const rebootReasons = [...new Set([...checked.pending.rebootReasons, ...listRebootReasons(facts)])]
+  if (upgradeCheck === undefined) return []
+  if (!upgradeCheck.ok) return [{ code: 'apt', sentence: upgradeCheck.sentence, lasting: true }]
+  const { packages, problems } = upgradeCheck.pending
+  const rebootReasons = [...new Set([...upgradeCheck.pending.rebootReasons, ...listRebootReasons(facts)])]
   const restartsCluster = packages.some(({ name }) => CLUSTER_PACKAGE_PATTERN.test(name))
   editor.setHost({ work: { at: editor.draft.now, packages: packages.length, rebootReasons, restartsCluster } }, host)
   return hostProblemBlockers(problems, rebootReasons.length > 0)

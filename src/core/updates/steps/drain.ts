@@ -14,7 +14,7 @@ export const DEFAULT_GUEST_SHUTDOWN_MS = 180_000
  * because HA chooses the targets during maintenance.
  */
 export function enterMaintenance(editor: UpdateRunEditor, context: HostContext): void {
-  if (!context.site.ha.inUse || context.node.inMaintenance) return editor.goToStep('draining')
+  if (!context.clusterState.ha.inUse || context.node.inMaintenance) return editor.goToStep('draining')
   const pendingMoves = planGuestMoves(editor, context)
   if (pendingMoves === undefined) return
   const manualMove = pendingMoves.find(
@@ -68,16 +68,16 @@ export function describeLastTaskFailure(guest: UpdateGuest | undefined): string 
 }
 
 /** Reports whether no guest is left that has to leave the host before a reboot. */
-export function isDrained({ host }: UpdateRunEditor, { site, node }: HostContext): boolean {
-  if (site.ha.inUse && !node.inMaintenance) return false
+export function isDrained({ host }: UpdateRunEditor, { clusterState, node }: HostContext): boolean {
+  if (clusterState.ha.inUse && !node.inMaintenance) return false
   const stopsWithHost = new Set(
     host.guests.filter(({ handling }) => handling === 'with-host').map(({ guest }) => guest),
   )
-  return runningGuestsOnNode(site, node.node).every(({ guest }) => stopsWithHost.has(guest))
+  return runningGuestsOnNode(clusterState, node.node).every(({ guest }) => stopsWithHost.has(guest))
 }
 
-export function findPlacedGuest({ site }: HostContext, { guest }: Placement): UpdateGuest | undefined {
-  return findGuestById(site, guest)
+export function findPlacedGuest({ clusterState }: HostContext, { guest }: Placement): UpdateGuest | undefined {
+  return findGuestById(clusterState, guest)
 }
 
 /**

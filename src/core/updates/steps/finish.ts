@@ -37,8 +37,12 @@ export function observeCanary(editor: UpdateRunEditor, context: InspectedHostCon
   }
   if (editor.host.observedBootId === undefined) editor.setHost({ observedBootId })
   if (editor.isBlockedBy(serviceBlockers(context))) return
-  if (editor.sinceMs(since) >= pauseMs) finishHost(editor)
-  else editor.rest('canary', `Monitoring ${host}, the first updated host, for ${formatDurationText(pauseMs)}.`)
+  if (editor.elapsedMs(since) >= pauseMs) finishHost(editor)
+  else
+    editor.waitWithoutDeadline(
+      'canary',
+      `Monitoring ${host}, the first updated host, for ${formatDurationText(pauseMs)}.`,
+    )
 }
 
 /**

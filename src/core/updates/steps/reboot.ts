@@ -30,7 +30,7 @@ export function usesKernelTrialBoot(policy: UpdatesPolicy, boot: BootFacts): boo
 }
 
 export function reboot(editor: UpdateRunEditor, context: InspectedHostContext): void {
-  const { facts, site } = context
+  const { facts, clusterState } = context
   const { bootId, boot } = facts
   // The host has already been rebooted by a person or a power failure, which also uses up a one-shot boot entry.
   if (editor.host.reboot !== undefined && editor.host.reboot.bootId !== bootId) return editor.goToStep('booting')
@@ -47,7 +47,7 @@ export function reboot(editor: UpdateRunEditor, context: InspectedHostContext): 
       bootId,
       kernel: boot.nextKernel,
       cycles: 0,
-      survivor: findTwoNodePeer(site, context.node.node),
+      survivor: findTwoNodePeer(clusterState, context.node.node),
     },
   }
   if (usesKernelTrialBoot(editor.policy, boot) && editor.host.trial !== 'set') {
@@ -66,8 +66,8 @@ export function reboot(editor: UpdateRunEditor, context: InspectedHostContext): 
  * Sets Ceph's `noout` flag, which prevents rebalancing while the host is down. Returns true once the flag is set, or if
  * it is not needed.
  */
-export function setNoout(editor: UpdateRunEditor, { site }: HostContext): boolean {
-  if (site.ceph?.noout !== false || editor.host.noout === 'set') return true
+export function setNoout(editor: UpdateRunEditor, { clusterState }: HostContext): boolean {
+  if (clusterState.ceph?.noout !== false || editor.host.noout === 'set') return true
   const action = { do: 'ceph-flags', set: true, flags: ['noout'] } as const
   const isSet = editor.wasActionAccepted(action)
   if (isSet) editor.setHost({ noout: 'set' })
@@ -85,9 +85,12 @@ export function guestsToKeepStopped(editor: UpdateRunEditor, context: HostContex
  * Returns the stopped guests that Proxmox starts at boot. Proxmox skips HA guests (`startall` in PVE/API2/Nodes.pm)
  * unless HA is ignoring them, which is the case during a reboot in a two-node cluster.
  */
-export function guestsStartedByReboot({ site, node }: Pick<HostContext, 'site' | 'node'>): readonly UpdateGuest[] {
-  const isHaReleased = findTwoNodePeer(site, node.node) !== undefined
-  return guestsOnNode(site, node.node).filter(
+export function guestsStartedByReboot({
+  clusterState,
+  node,
+}: Pick<HostContext, 'clusterState' | 'node'>): readonly UpdateGuest[] {
+  const isHaReleased = findTwoNodePeer(clusterState, node.node) !== undefined
+  return guestsOnNode(clusterState, node.node).filter(
     ({ running, onboot, ha }) => running === false && onboot && (!ha || isHaReleased),
   )
 }
@@ -96,7 +99,7 @@ export function guestsStartedByReboot({ site, node }: Pick<HostContext, 'site' |
 export function awaitBoot(editor: UpdateRunEditor, observation: UpdateObservation): void {
   const { host } = editor.host
   const rebootProgress = editor.host.reboot as RebootProgress
-  const inspected = observation.hosts[host]?.inspected
+  const inspected = observation.hosts[host]?.inspection
   if (inspected?.ok !== true) return handleHostUnreachable(editor, rebootProgress, inspected?.sentence ?? '')
   if (inspected.facts.bootId === rebootProgress.bootId) return handleNotRebooted(editor, rebootProgress)
   if (!hasRejoined(editor, observation)) return
@@ -129,10 +132,11 @@ export function findRejoinBlocker(editor: UpdateRunEditor, observation: UpdateOb
   const result = buildInspectedHostContext(editor.draft.state, observation, editor.host)
   if (!result.ok) return result
   const { context } = result
-  const { site, node } = context
+  const { clusterState, node } = context
   // Without corosync a node describes itself as a single node with quorum.
-  const isPeerMissing = reboot?.survivor !== undefined && !site.nodes.some((member) => member.node === reboot.survivor)
-  if (!node.online || areOtherNodesOffline(site, host) || isPeerMissing)
+  const isPeerMissing =
+    reboot?.survivor !== undefined && !clusterState.nodes.some((member) => member.node === reboot.survivor)
+  if (!node.online || areOtherNodesOffline(clusterState, host) || isPeerMissing)
     return { code: 'not-member', sentence: `${host} has booted, but has not rejoined the cluster.` }
   const [serviceBlocker] = serviceBlockers(context)
   if (serviceBlocker !== undefined) return serviceBlocker
@@ -156,7 +160,7 @@ function handleHostUnreachable(editor: UpdateRunEditor, rebootProgress: RebootPr
   const { draft, policy, run } = editor
   const { host, trial } = editor.host
   if (findTargetOperation(draft.state, host) !== undefined)
-    return editor.rest('power-cycle', `${host} is being power-cycled.`)
+    return editor.waitWithoutDeadline('power-cycle', `${host} is being power-cycled.`)
   const since = run.waiting?.since
   if (since === undefined || !editor.isDeadlineExceeded(since, policy.rebootDeadlineMs)) {
     return editor.wait('booting', `${host} is rebooting.`)

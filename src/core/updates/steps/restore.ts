@@ -42,7 +42,7 @@ export function startGuests(editor: UpdateRunEditor, context: HostContext): void
   if (context.node.isStartingGuests) return waitForOnboot(editor, context)
   if (startRecoveryTestIfDue(editor, context)) return
   if (!stopGuestsStartedByReboot(editor, context)) return
-  if (context.site.ha.busy === undefined) recordReturnedGuests(editor, context)
+  if (context.clusterState.ha.busy === undefined) recordReturnedGuests(editor, context)
   for (const move of listUnrestoredGuests(editor)) {
     const guest = findPlacedGuest(context, move)
     if (guest?.node === context.node.node && !guest.ha && !restoreGuest(editor, context, move, guest)) return
@@ -52,7 +52,7 @@ export function startGuests(editor: UpdateRunEditor, context: HostContext): void
 }
 
 function mayStillAutostartGuests(editor: UpdateRunEditor): boolean {
-  return Boolean(editor.host.keptStopped?.length) && editor.sinceMs(editor.host.since) < ONBOOT_WAIT_MS
+  return Boolean(editor.host.keptStopped?.length) && editor.elapsedMs(editor.host.since) < ONBOOT_WAIT_MS
 }
 
 function waitForOnboot(editor: UpdateRunEditor, { host }: HostContext): void {
@@ -63,9 +63,9 @@ function waitForOnboot(editor: UpdateRunEditor, { host }: HostContext): void {
  * Shuts down the guests that were stopped before the reboot and were started by it. Returns true if none of them is
  * running.
  */
-function stopGuestsStartedByReboot(editor: UpdateRunEditor, { site, node }: HostContext): boolean {
+function stopGuestsStartedByReboot(editor: UpdateRunEditor, { clusterState, node }: HostContext): boolean {
   for (const id of editor.host.keptStopped ?? []) {
-    const guest = findGuestById(site, id)
+    const guest = findGuestById(clusterState, id)
     const action = {
       do: 'stop-guest',
       node: node.node,
@@ -120,20 +120,20 @@ export function leaveMaintenance(editor: UpdateRunEditor, { node, host }: HostCo
 }
 
 export function returnGuests(editor: UpdateRunEditor, context: HostContext): void {
-  const { site } = context
+  const { clusterState } = context
   if (!stopGuestsStartedByReboot(editor, context)) return
-  if (site.ha.busy === undefined) recordReturnedGuests(editor, context)
+  if (clusterState.ha.busy === undefined) recordReturnedGuests(editor, context)
   for (const move of listUnrestoredGuests(editor)) {
     const guest = findPlacedGuest(context, move)
-    if (guest?.ha && site.ha.busy !== undefined) return editor.wait('ha-transition', site.ha.busy)
-    if (guest?.ha && site.ha.disarmed)
+    if (guest?.ha && clusterState.ha.busy !== undefined) return editor.wait('ha-transition', clusterState.ha.busy)
+    if (guest?.ha && clusterState.ha.disarmed)
       return editor.wait('ha-disarmed', `HA is disarmed, so it cannot bring ${move.name} back.`)
     if (guest === undefined) leaveGuestAsIs(editor, move, `${move.name} no longer exists.`)
     else if (!restoreGuest(editor, context, move, guest)) return
   }
   const willContinue = editor.run.abortedBy === undefined && editor.host.trouble === undefined
   if (mustRevertSetting(editor, 'noout')) {
-    if (willContinue && editor.isBlockedBy(cephBlockers(site))) return
+    if (willContinue && editor.isBlockedBy(cephBlockers(clusterState))) return
     const action = { do: 'ceph-flags', set: false, flags: ['noout'] } as const
     if (!editor.wasActionAccepted(action)) return editor.send(action)
     editor.setHost({ noout: undefined })
@@ -161,7 +161,7 @@ function listUnrestoredGuests({ host }: UpdateRunEditor): readonly GuestMove[] {
  */
 function restoreGuest(editor: UpdateRunEditor, context: HostContext, move: GuestMove, guest: UpdateGuest): boolean {
   const isOnOriginalNode = guest.node === context.node.node
-  const isNodeUp = context.site.nodes.some(({ node, online }) => node === guest.node && online)
+  const isNodeUp = context.clusterState.nodes.some(({ node, online }) => node === guest.node && online)
   if (!isNodeUp) return giveUpOnGuest(editor, move, `${guest.name} is on ${guest.node}, which is offline.`)
   // After an abort, an earlier migration or shutdown may not be visible yet.
   if (move.step === 'leaving' && editor.isSettling()) return false
@@ -184,7 +184,7 @@ function startGuestAgain(editor: UpdateRunEditor, move: GuestMove, guest: Update
 
 function migrateBack(editor: UpdateRunEditor, context: HostContext, move: GuestMove, guest: UpdateGuest): boolean {
   const { name, node, running, downMs: timeoutMs = DEFAULT_GUEST_SHUTDOWN_MS } = guest
-  if (guest.ha && editor.sinceMs(editor.host.since) < HA_FAILBACK_WAIT_MS) {
+  if (guest.ha && editor.elapsedMs(editor.host.since) < HA_FAILBACK_WAIT_MS) {
     editor.wait('ha-moving', `HA has not moved ${name} back to ${context.host} yet.`)
     return false
   }
@@ -212,9 +212,13 @@ function migrateBack(editor: UpdateRunEditor, context: HostContext, move: GuestM
 }
 
 /** Reports whether the named node has the new packages while the current host does not. */
-function hasNewerPackages({ run, host: currentUpdate }: UpdateRunEditor, { site }: HostContext, name: string): boolean {
+function hasNewerPackages(
+  { run, host: currentUpdate }: UpdateRunEditor,
+  { clusterState }: HostContext,
+  name: string,
+): boolean {
   if (currentUpdate.work?.packages === 0 || currentUpdate.upgrade?.state === 'done') return false
-  const host = site.nodes.find(({ node }) => node === name)?.host
+  const host = clusterState.nodes.find(({ node }) => node === name)?.host
   return run.hosts.some(
     (update) => update.host === host && (update.upgrade !== undefined || update.work?.packages === 0),
   )

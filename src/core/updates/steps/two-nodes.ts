@@ -13,15 +13,15 @@ type HaRelease = NonNullable<HostUpdate['haRelease']>
  * fences itself if its LRM holds the watchdog. Returns true if no LRM holds or can take the watchdog. Otherwise it asks
  * HA to release the watchdogs, or waits.
  */
-export function releaseWatchdogs(editor: UpdateRunEditor, { site, node }: HostContext): boolean {
-  if (findTwoNodePeer(site, node.node) === undefined) return true
-  const { disarmed, services, holding } = site.ha
-  if ((disarmed || services.length === 0) && holding.length === 0) return true
-  const release = chooseHaReleaseMethod(editor, site.ha)
+export function releaseWatchdogs(editor: UpdateRunEditor, { clusterState, node }: HostContext): boolean {
+  if (findTwoNodePeer(clusterState, node.node) === undefined) return true
+  const { disarmed, services, nodesHoldingWatchdog } = clusterState.ha
+  if ((disarmed || services.length === 0) && nodesHoldingWatchdog.length === 0) return true
+  const release = chooseHaReleaseMethod(editor, clusterState.ha)
   if (!disarmed && (release.method === 'disarm' || services.length > 0)) {
     editor.send({ do: 'quiet-ha', ...release }, { haRelease: release })
   } else {
-    const sentence = `HA has not released its watchdog on ${formatList(holding)} yet. With pve-ha-manager older than 5.1.3, this takes ten minutes.`
+    const sentence = `HA has not released its watchdog on ${formatList(nodesHoldingWatchdog)} yet. With pve-ha-manager older than 5.1.3, this takes ten minutes.`
     editor.wait('ha-not-released', sentence, LRM_IDLE_MS + editor.policy.waitDeadlineMs)
   }
   return false
@@ -29,7 +29,7 @@ export function releaseWatchdogs(editor: UpdateRunEditor, { site, node }: HostCo
 
 function chooseHaReleaseMethod(
   { host, run }: UpdateRunEditor,
-  { canDisarm, services }: HostContext['site']['ha'],
+  { canDisarm, services }: HostContext['clusterState']['ha'],
 ): HaRelease {
   const previousRelease = host.haRelease
   // The Proxmox API client refuses to disarm HA while one node still has an older version, such as after the first
@@ -59,10 +59,11 @@ export function rearmHa(editor: UpdateRunEditor): boolean {
   const decision = decideSettingRelease(otherOwners)
   const { isUndoing: _, ...release } = haRelease
   const action = { do: 'arm-ha', ...release } as const
-  if (decision.do === 'leave' || editor.wasActionAccepted(action)) {
+  if (decision.action === 'leave' || editor.wasActionAccepted(action)) {
     editor.setHost({ haRelease: undefined })
     editor.set({ turn: editor.run.turn + 1 })
-  } else if (decision.do === 'wait') editor.rest('ha-disarmed', `HA will stay disarmed for ${decision.reason}.`)
+  } else if (decision.action === 'wait')
+    editor.waitWithoutDeadline('ha-disarmed', `HA will stay disarmed for ${decision.reason}.`)
   else editor.send(action, { haRelease: { ...haRelease, isUndoing: true } })
   // The next step needs a new observation in which HA manages its guests again.
   return false

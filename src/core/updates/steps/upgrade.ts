@@ -54,20 +54,20 @@ function continueAfterUpgrade(editor: UpdateRunEditor, context: InspectedHostCon
 export function watchUpgrade(
   editor: UpdateRunEditor,
   progress: NonNullable<HostUpdate['upgrade']>,
-  { inspected }: HostObservation,
+  { inspection }: HostObservation,
 ): void {
   const { host } = editor.host
-  if (!inspected.ok) {
+  if (!inspection.ok) {
     if (progress.unreachableSince === undefined)
       editor.setHost({ upgrade: { ...progress, unreachableSince: editor.draft.now } })
     else if (editor.isDeadlineExceeded(progress.unreachableSince, UNREACHABLE_TIMEOUT_MS)) {
       const sentence = `${host} has been unreachable for ${formatDurationText(UNREACHABLE_TIMEOUT_MS)} during its upgrade. It will not be power-cycled, because dpkg may be running. Check its console.`
-      editor.stop('upgrade-unreachable', `${sentence} ${inspected.sentence}`)
+      editor.stop('upgrade-unreachable', `${sentence} ${inspection.sentence}`)
     }
     return
   }
   if (progress.unreachableSince !== undefined) editor.setHost({ upgrade: { ...progress, unreachableSince: undefined } })
-  const { state = 'running', sentence } = inspected.facts.upgrade ?? {}
+  const { state = 'running', sentence } = inspection.facts.upgrade ?? {}
   if (state === 'running') return handleUpgradeRunning(editor, progress, sentence)
   if (state === 'missing' && editor.isSettling()) return
   editor.setHost({ upgrade: { attempt: progress.attempt, since: progress.since, state } })
@@ -86,5 +86,5 @@ function handleUpgradeRunning(
   if (editor.isDeadlineExceeded(since, upgradeDeadlineMs)) {
     const sentence = `The upgrade of ${host} is still running after ${formatDurationText(upgradeDeadlineMs)}, in unit ${upgradeUnitName(editor.run, attempt)}. It will not be interrupted.`
     editor.stop('upgrade-overdue', `${sentence} ${statusText}`.trim())
-  } else editor.rest('upgrade-running', `${host} is installing packages. ${statusText}`.trim())
+  } else editor.waitWithoutDeadline('upgrade-running', `${host} is installing packages. ${statusText}`.trim())
 }

@@ -20,9 +20,9 @@ const BYPASS_ASSUME_MAINS_MS = 10 * 60_000
 export type InterpretedReading = {
   readonly reading: UpsReading
   /** The power source, or undefined if the status flags do not show it. */
-  readonly supply: UpsPowerSource | undefined
-  readonly tells: NonNullable<StoredUpsState['tells']>
-  readonly discharging: LiveUpsState['discharging']
+  readonly powerSource: UpsPowerSource | undefined
+  readonly workingSensors: NonNullable<StoredUpsState['tells']>
+  readonly dischargeStart: LiveUpsState['discharging']
 }
 
 /**
@@ -45,20 +45,20 @@ export function interpretReading(
   const workingSensors = detectWorkingSensors(raw, stored)
   const reading = dropImplausibleValues(raw, workingSensors)
   const hasInput = hasMainsInput(reading, workingSensors)
-  const discharging = findDischargeStart(reading, previous)
-  const isDraining = hasInput === undefined && isBatteryDraining(reading, stored, previous, discharging)
+  const dischargeStart = findDischargeStart(reading, previous)
+  const isDraining = hasInput === undefined && isBatteryDraining(reading, stored, previous, dischargeStart)
   return {
     reading,
-    supply: derivePowerSource(reading, stored, hasInput, isDraining),
-    tells: workingSensors,
-    discharging,
+    powerSource: derivePowerSource(reading, stored, hasInput, isDraining),
+    workingSensors,
+    dischargeStart,
   }
 }
 
 function detectWorkingSensors(
   { chargePercent = 0, inputVolts = 0 }: UpsReading,
   stored: StoredUpsState | undefined,
-): InterpretedReading['tells'] {
+): InterpretedReading['workingSensors'] {
   const previousSensors = stored?.tells ?? ((stored?.chargePercent ?? 0) > 0 ? (['charge'] as const) : [])
   const hasValue = { charge: chargePercent > 0, volts: inputVolts >= MIN_MAINS_VOLTS }
   const sensors = (['charge', 'volts'] as const).filter((name) => hasValue[name] || previousSensors.includes(name))
@@ -70,7 +70,7 @@ function detectWorkingSensors(
  * the low-battery flag `LB`, which is set long before a battery is empty. A runtime of 0 is dropped because many
  * drivers report 0 when they have no estimate (nutdrv_qx without `runtimecal`).
  */
-function dropImplausibleValues(raw: UpsReading, workingSensors: InterpretedReading['tells']): UpsReading {
+function dropImplausibleValues(raw: UpsReading, workingSensors: InterpretedReading['workingSensors']): UpsReading {
   const { chargePercent, runtimeMs, ...rest } = raw
   const isLow = raw.status.includes('LB')
   const isOnBattery = raw.status.includes('OB')
@@ -90,7 +90,7 @@ function dropImplausibleValues(raw: UpsReading, workingSensors: InterpretedReadi
 /** Reports whether mains is present at the input, or returns undefined if the UPS does not say. */
 function hasMainsInput(
   { status, inputVolts }: UpsReading,
-  workingSensors: InterpretedReading['tells'],
+  workingSensors: InterpretedReading['workingSensors'],
 ): boolean | undefined {
   if (status.includes('ACFAIL')) return false
   return inputVolts === undefined || !workingSensors.includes('volts') ? undefined : inputVolts >= MIN_MAINS_VOLTS

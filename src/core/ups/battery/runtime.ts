@@ -53,7 +53,7 @@ export type BatteryStatus = {
   readonly onBatteryMs: number
   readonly chargePercent?: number
   readonly runtimeMs?: number
-  readonly low: boolean
+  readonly isLow: boolean
 }
 
 /**
@@ -88,7 +88,7 @@ export function computeHostBattery(
     onBatteryMs: isRedundant ? Math.min(...durationsMs) : Math.max(...durationsMs),
     chargePercent,
     runtimeMs,
-    low: isRedundant ? batteries.every(({ low }) => low) : batteries.some(({ low }) => low),
+    isLow: isRedundant ? batteries.every(({ isLow }) => isLow) : batteries.some(({ isLow }) => isLow),
   }
 }
 
@@ -122,7 +122,7 @@ function computeUpsBattery(
     onBatteryMs: (usage?.onBatteryMs ?? 0) + currentPeriodMs,
     chargePercent: lastReading.chargePercent,
     runtimeMs,
-    low: row.low,
+    isLow: row.low,
   }
 }
 
@@ -143,7 +143,7 @@ export function findShutdownUrgency(
       sentence: `UPS ${unit} has signalled a forced shutdown and will cut the power`,
     }
   }
-  if (computeHostBattery(state, policy, outage, hostPlan, now)?.low !== true) return undefined
+  if (computeHostBattery(state, policy, outage, hostPlan, now)?.isLow !== true) return undefined
   return { triggerCode: 'low-battery', sentence: `the battery of ${formatList(hostPlan.units)} is low` }
 }
 

@@ -34,7 +34,7 @@ function nextLiveUpsState(
   interpreted: InterpretedReading | undefined,
   previous: LiveUpsState | undefined,
 ): LiveUpsState {
-  const hasUsableStatus = interpreted?.supply !== undefined
+  const hasUsableStatus = interpreted?.powerSource !== undefined
   const reading =
     interpreted === undefined || hasUsableStatus ? (interpreted?.reading ?? raw) : markUnclear(interpreted.reading)
   const heard = hasUsableStatus ? reading : previous?.heard
@@ -43,7 +43,7 @@ function nextLiveUpsState(
     reading,
     heard,
     ...(hasUsableStatus ? {} : { silentSince: previous?.silentSince ?? raw.at }),
-    discharging: interpreted?.discharging,
+    discharging: interpreted?.dischargeStart,
     told: previous?.told ?? [],
   }
 }
@@ -56,24 +56,26 @@ function markUnclear(reading: UpsReading): UpsReading {
 /** Stores the status of a UPS. If it does not show the power source, the last known source is kept. */
 function recordStatus(
   draft: Draft,
-  { reading, supply, tells }: InterpretedReading,
+  { reading, powerSource, workingSensors }: InterpretedReading,
   previous: StoredUpsState | undefined,
 ): void {
   const isLow = reading.status.includes('LB')
-  const fsd = classifyFsd(draft, reading, previous, supply)
-  if (supply === undefined && previous === undefined && fsd === 'none') return
-  const isSameSource = previous !== undefined && (supply === undefined || previous.supply === supply)
+  const fsd = classifyFsd(draft, reading, previous, powerSource)
+  if (powerSource === undefined && previous === undefined && fsd === 'none') return
+  const isSameSource = previous !== undefined && (powerSource === undefined || previous.supply === powerSource)
   const row: StoredUpsState = {
     unit: reading.ups,
-    supply: supply ?? previous?.supply ?? 'unknown',
+    supply: powerSource ?? previous?.supply ?? 'unknown',
     since: isSameSource ? previous.since : reading.at,
-    lastReplyAt: supply === undefined ? (previous?.lastReplyAt ?? reading.at) : reading.at,
-    restoredAt: supply === 'mains' && mayHaveLostPower(draft, previous) ? reading.at : previous?.restoredAt,
+    lastReplyAt: powerSource === undefined ? (previous?.lastReplyAt ?? reading.at) : reading.at,
+    restoredAt: powerSource === 'mains' && mayHaveLostPower(draft, previous) ? reading.at : previous?.restoredAt,
     low:
-      supply === undefined ? previous?.supply === 'battery' && (previous.low || isLow) : supply === 'battery' && isLow,
+      powerSource === undefined
+        ? previous?.supply === 'battery' && (previous.low || isLow)
+        : powerSource === 'battery' && isLow,
     fsd,
-    ...pickChargeAndRuntime(supply === undefined ? previous : reading),
-    ...(tells.length === 0 ? {} : { tells }),
+    ...pickChargeAndRuntime(powerSource === undefined ? previous : reading),
+    ...(workingSensors.length === 0 ? {} : { tells: workingSensors }),
   }
   reportUpsChanges(draft, row, previous, reading)
   if (previous === undefined || needsPersisting(row, previous)) draft.put('upsUnits', row.unit, row)
@@ -169,42 +171,42 @@ export type UpsProblem = Exclude<ReportedUpsProblem, 'silent' | 'not-awaited'>
 
 type UpsProblemDefinition = {
   readonly code: EventCode
-  readonly holds: (reading: UpsReading) => boolean
-  readonly say: (reading: UpsReading) => string
+  readonly isPresent: (reading: UpsReading) => boolean
+  readonly describe: (reading: UpsReading) => string
 }
 
 /** The problems that a UPS can report about itself. Each has its own alert. */
 export const UPS_PROBLEMS: Readonly<Record<UpsProblem, UpsProblemDefinition>> = {
   'replace-battery': {
     code: 'ups-replace-battery',
-    holds: ({ status }) => status.includes('RB'),
-    say: () => 'needs a new battery',
+    isPresent: ({ status }) => status.includes('RB'),
+    describe: () => 'needs a new battery',
   },
   overload: {
     code: 'ups-overload',
-    holds: ({ status }) => status.includes('OVER'),
-    say: () => 'is overloaded',
+    isPresent: ({ status }) => status.includes('OVER'),
+    describe: () => 'is overloaded',
   },
   bypass: {
     code: 'ups-bypass',
-    holds: ({ status }) => status.includes('BYPASS') && !status.includes('OB'),
-    say: () => 'is on bypass: a power failure would cut its load at once',
+    isPresent: ({ status }) => status.includes('BYPASS') && !status.includes('OB'),
+    describe: () => 'is on bypass: a power failure would cut its load at once',
   },
   off: {
     code: 'ups-off',
     // Some models report `OFF` on battery while they power everything, and some during calibration.
-    holds: ({ status }) => status.includes('OFF') && !status.includes('OB') && !status.includes('CAL'),
-    say: () => 'reports that its output is off',
+    isPresent: ({ status }) => status.includes('OFF') && !status.includes('OB') && !status.includes('CAL'),
+    describe: () => 'reports that its output is off',
   },
   alarm: {
     code: 'ups-alarm',
-    holds: ({ status, alarm }) => status.includes('ALARM') || alarm !== undefined,
-    say: ({ alarm }) => (alarm === undefined ? 'reports an alarm' : `has an alarm: ${trimPunctuation(alarm)}`),
+    isPresent: ({ status, alarm }) => status.includes('ALARM') || alarm !== undefined,
+    describe: ({ alarm }) => (alarm === undefined ? 'reports an alarm' : `has an alarm: ${trimPunctuation(alarm)}`),
   },
   'test-failed': {
     code: 'ups-test-failed',
-    holds: ({ testFailed }) => testFailed !== undefined,
-    say: ({ testFailed = '' }) => `failed its last self-test: ${trimPunctuation(testFailed)}`,
+    isPresent: ({ testFailed }) => testFailed !== undefined,
+    describe: ({ testFailed = '' }) => `failed its last self-test: ${trimPunctuation(testFailed)}`,
   },
 }
 
@@ -266,11 +268,11 @@ function reportStatusProblems(draft: Draft, liveState: LiveUpsState): ReportedUp
   const reading = getStatusReading(liveState) ?? liveState.heard
   if (reading === undefined) return []
   const activeProblems = (Object.keys(UPS_PROBLEMS) as UpsProblem[]).filter((problem) =>
-    UPS_PROBLEMS[problem].holds(reading),
+    UPS_PROBLEMS[problem].isPresent(reading),
   )
   for (const problem of activeProblems) {
-    const { code, say } = UPS_PROBLEMS[problem]
-    if (!liveState.told.includes(problem)) draft.report(code, `UPS ${liveState.unit} ${say(reading)}.`)
+    const { code, describe } = UPS_PROBLEMS[problem]
+    if (!liveState.told.includes(problem)) draft.report(code, `UPS ${liveState.unit} ${describe(reading)}.`)
   }
   return activeProblems
 }

@@ -46,7 +46,7 @@ function stepGuest(editor: OutageEditor, key: string, mayStart: boolean): void {
   if (guest === undefined || guest.step === 'running' || guest.step === 'given-up') return
   // A stop command that is still in flight may yet take effect.
   if (guest.step === 'stopping' && isInFlight(editor.draft, guest.attempt)) return
-  const clusterStatus = editor.site(guest.cluster)
+  const clusterStatus = editor.getClusterState(guest.cluster)
   const guestStatus = clusterStatus && indexGuestsById(clusterStatus.guests).get(guest.guest)
   const upSince = nodeUpSince(editor, guest)
   // Data from before the guest's node came up is stale.
@@ -106,7 +106,7 @@ function requestGuestStart(editor: OutageEditor, key: string, guest: GuestProgre
 
 function giveUpStartingGuest(editor: OutageEditor, key: string, guest: GuestProgress): void {
   editor.setGuest(key, { ...guest, step: 'given-up' })
-  const guestStatus = indexGuestsById(editor.site(guest.cluster)?.guests ?? []).get(guest.guest)
+  const guestStatus = indexGuestsById(editor.getClusterState(guest.cluster)?.guests ?? []).get(guest.guest)
   const error = (guestStatus && describeStartBlockingLock(guest, guestStatus)) ?? guest.attempt.lastError
   const errorSuffix = error === undefined ? '' : `: ${asClause(error)}`
   editor.report(

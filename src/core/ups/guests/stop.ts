@@ -25,7 +25,7 @@ const MIN_GUEST_SHUTDOWN_MS = 20_000
 export function recordClusterGuests(editor: OutageEditor, name: string): void {
   for (const host of editor.hosts()) {
     if (host.cluster !== name || host.stage < 0) continue
-    const lastRunningGuests = (editor.site(name)?.lastRunning ?? []).filter(({ node }) => node === host.node)
+    const lastRunningGuests = (editor.getClusterState(name)?.lastRunning ?? []).filter(({ node }) => node === host.node)
     const guests = [
       ...runningGuestsOfHost(editor.state, host.host),
       ...lastRunningGuests.map((guest) => ({ cluster: name, guest })),
@@ -57,7 +57,7 @@ export function markGuestsForShutdown(editor: OutageEditor, host: HostProgress):
 
 /** Skips guests whose state is unknown, such as on a node without quorum. They stop when their node shuts down. */
 function skipGuestsInUnknownState(editor: OutageEditor, host: HostProgress): void {
-  const clusterStatus = editor.site(host.cluster)
+  const clusterStatus = editor.getClusterState(host.cluster)
   for (const guest of editor.listHostGuests(host.host)) {
     if (guest.step !== 'running' || guest.shed) continue
     const guestStatus = clusterStatus?.guests.find((candidate) => candidate.guest === guest.guest)
@@ -175,7 +175,7 @@ function isTimeToForce(editor: OutageEditor, { heldUp, stopAskedAt, downMs, atte
 }
 
 function trustedGuestState(editor: OutageEditor, { cluster, guest }: GuestProgress): PowerPlanGuest | undefined {
-  const clusterStatus = editor.site(cluster)
+  const clusterStatus = editor.getClusterState(cluster)
   return clusterStatus?.trusted === true
     ? clusterStatus.guests.find((candidate) => candidate.guest === guest)
     : undefined
@@ -183,7 +183,7 @@ function trustedGuestState(editor: OutageEditor, { cluster, guest }: GuestProgre
 
 /** Tracks a guest that migrated during the shutdown. It now follows the stage of its new node. */
 function trackMigratedGuest(editor: OutageEditor, guest: GuestProgress, { node }: PowerPlanGuest): void {
-  const host = editor.site(guest.cluster)?.nodes.find((candidate) => candidate.node === node)?.host
+  const host = editor.getClusterState(guest.cluster)?.nodes.find((candidate) => candidate.node === node)?.host
   const step = guest.shed ? 'to-stop' : 'running'
   const resetFields = { attempt: INITIAL_ATTEMPT, stopAskedAt: undefined, heldUp: undefined }
   editor.setGuest(guestKey(guest), { ...guest, ...resetFields, node, host, step })
@@ -194,7 +194,7 @@ function trackMigratedGuest(editor: OutageEditor, guest: GuestProgress, { node }
  * request was lost.
  */
 function isGuestSeenStopped(editor: OutageEditor, { cluster, guest, attempt, stopAskedAt }: GuestProgress): boolean {
-  const clusterStatus = editor.site(cluster)
+  const clusterStatus = editor.getClusterState(cluster)
   const requestedAt = attempt.askedAt ?? stopAskedAt
   if (clusterStatus === undefined || requestedAt === undefined) return false
   const isAfterRequest = elapsedMs(requestedAt, clusterStatus.at) > 0

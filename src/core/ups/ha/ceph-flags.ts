@@ -24,7 +24,7 @@ export const LEGACY_CEPH_FLAGS = ['pause', 'nodown', 'nobackfill', 'norebalance'
 export function setNooutFlag(editor: OutageEditor, name: string): 'wait' | 'go' {
   const cluster = editor.cluster(name)
   const { ceph, cephAttempt } = cluster
-  const clusterStatus = editor.site(name)
+  const clusterStatus = editor.getClusterState(name)
   if (clusterStatus?.ceph !== true || ceph === 'set') return 'go'
   if (ceph === 'clear' && clusterStatus.cephFlags?.includes(NOOUT_FLAG) === true) return 'go'
   if (ceph === 'setting' && cephAttempt.attempts >= MAX_CEPH_FLAG_ATTEMPTS && cephAttempt.actionId === undefined)
@@ -84,14 +84,14 @@ export function clearCephFlags(editor: OutageEditor, name: string, waitForHealth
   if (ceph === 'clear') return true
   if (ceph !== 'clearing' && listLegacyCephFlags(cluster).length === 0) {
     const decision = decideSettingRelease(listSettingOwners(editor.state, name, 'noout', 'ups'))
-    if (decision.do === 'leave' && !isInFlight(editor.draft, cephAttempt)) {
+    if (decision.action === 'leave' && !isInFlight(editor.draft, cephAttempt)) {
       editor.setCluster(name, { ceph: 'clear', cephFlags: undefined, cephAttempt: INITIAL_ATTEMPT })
       return true
     }
-    const clusterStatus = editor.site(name)
+    const clusterStatus = editor.getClusterState(name)
     const isHealthy =
       clusterStatus?.trusted === true && clusterStatus.ceph && (clusterStatus.cephTroubles ?? []).length === 0
-    if (decision.do !== 'undo' || (waitForHealth && !isHealthy)) return false
+    if (decision.action !== 'undo' || (waitForHealth && !isHealthy)) return false
   }
   if (mayRetry(editor.draft, cephAttempt)) {
     const action = { do: 'ceph-flags', cluster: name, set: false, flags: cephFlagsToClear(cluster) } as const

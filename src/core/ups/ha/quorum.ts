@@ -8,22 +8,22 @@ export function wouldLoseQuorumWithout(
   cluster: string,
   leavingHosts: readonly HostProgress[],
 ): boolean {
-  const clusterStatus = editor.site(cluster)
+  const clusterStatus = editor.getClusterState(cluster)
   if (clusterStatus === undefined) return false
   const votes = countRemainingVotes(
     clusterStatus,
     leavingHosts.map(({ node }) => node),
   )
-  return votes === undefined || votes.left < votes.needed
+  return votes === undefined || votes.remaining < votes.required
 }
 
 /** Returns the votes left without these nodes. Offline nodes have no votes to lose, and a QDevice keeps its votes. */
 export function countRemainingVotes(
   { quorum, nodes }: PowerPlanCluster,
   leavingNodes: readonly string[],
-): { readonly left: number; readonly needed: number } | undefined {
+): { readonly remaining: number; readonly required: number } | undefined {
   if (quorum === undefined) return undefined
   let lostVotes = 0
   for (const { node, online, votes } of nodes) if (online && leavingNodes.includes(node)) lostVotes += votes
-  return { left: quorum.present - lostVotes, needed: quorum.needed }
+  return { remaining: quorum.present - lostVotes, required: quorum.needed }
 }

@@ -25,7 +25,7 @@ export type HaReleaseState = 'wait' | 'quiet' | 'holding' | 'refused'
  * losing quorum, and HA would move guests to nodes that are about to shut down.
  */
 export function releaseHaWatchdogs(editor: OutageEditor, name: string): HaReleaseState {
-  const clusterStatus = editor.site(name)
+  const clusterStatus = editor.getClusterState(name)
   if (isHaActiveAgain(editor.cluster(name), clusterStatus)) {
     editor.setCluster(name, { ha: 'armed', haSince: editor.now, haAttempt: INITIAL_ATTEMPT, haFollowedAt: undefined })
   }
@@ -110,7 +110,7 @@ function waitForIdleLrms(editor: OutageEditor, { cluster }: ClusterProgress, ign
 }
 
 function watchdogHolders(editor: OutageEditor, cluster: string): string {
-  const holders = editor.site(cluster)?.ha.holding ?? []
+  const holders = editor.getClusterState(cluster)?.ha.holding ?? []
   return holders.length === 0 ? 'the LRMs' : formatList(holders)
 }
 
@@ -172,7 +172,7 @@ export function recordServicesIgnored(editor: OutageEditor, name: string): void 
     haFollowedAt: editor.now,
     haAttempt: { ...INITIAL_ATTEMPT, askedAt: editor.now },
   })
-  if (editor.site(name)?.ha.disarmed === true) return
+  if (editor.getClusterState(name)?.ha.disarmed === true) return
   editor.report(
     'power-ha-letting-go',
     `HA in cluster ${name} has stopped managing its resources, but ${watchdogHolders(editor, name)} will keep the HA watchdog active for up to ${formatDurationText(LRM_IDLE_MS)} more. Until then, nodes will shut down all at once, unless the remaining nodes keep quorum.`,
@@ -197,13 +197,13 @@ export function armHa(editor: OutageEditor, name: string): boolean {
   const cluster = editor.cluster(name)
   // Any disarm attempt may have taken effect, regardless of its result.
   if (!mustRearmHa(cluster) || cluster.haMethod === undefined) return true
-  const clusterStatus = editor.site(name)
+  const clusterStatus = editor.getClusterState(name)
   if (clusterStatus?.trusted !== true) return false
   const decision = decideSettingRelease(
     cluster.haMethod === 'disarm' ? listSettingOwners(editor.state, name, 'ha-disarmed', 'ups') : [],
   )
-  if (decision.do === 'wait' || isStartingGuestsWhileHaFrozen(editor, cluster, clusterStatus)) return false
-  if (decision.do === 'leave') {
+  if (decision.action === 'wait' || isStartingGuestsWhileHaFrozen(editor, cluster, clusterStatus)) return false
+  if (decision.action === 'leave') {
     editor.setCluster(name, { ha: 'rearmed', haAttempt: INITIAL_ATTEMPT })
     editor.report(
       'power-ha-left',

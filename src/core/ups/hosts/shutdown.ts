@@ -123,7 +123,7 @@ function isWaitingForClusterStatus(editor: OutageEditor, host: HostProgress): bo
   // to a cluster, that cluster must be configured.
   const isClusterConfigured =
     getClusterFeeds(editor.state).peersConfigured.includes(cluster) || editor.cluster(cluster).haMethod !== undefined
-  if (editor.site(cluster) !== undefined || !isClusterConfigured) return false
+  if (editor.getClusterState(cluster) !== undefined || !isClusterConfigured) return false
   const waitedMs = Math.min(elapsedMs(since, editor.now), elapsedMs(getRoundState(editor.state).startedAt, editor.now))
   const remainingMs = isBatteryAlmostEmpty(editor, host) ? 0 : CLUSTER_STATUS_WAIT_MS - waitedMs
   if (remainingMs > 0) editor.draft.scheduleWakeIn(remainingMs)
@@ -169,7 +169,7 @@ function hasNodeStayingUp(editor: OutageEditor, cluster: string): boolean {
   const leavingHosts = new Set(editor.hosts().flatMap(({ stage, host }) => (stage >= 0 ? [host] : [])))
   return (
     editor
-      .site(cluster)
+      .getClusterState(cluster)
       ?.nodes.some(({ host, online }) => online && (host === undefined || !leavingHosts.has(host))) === true
   )
 }

@@ -42,8 +42,8 @@ export function msUntilUpsesHaveCapacity(edit: OutageEditor, host: HostProgress)
 }
 
 function msUntilUpsHasCapacity(edit: OutageEditor, host: HostProgress, unit: string): number {
-  const { fed = 1, started = [] } = hostStartsByUps(edit.outage.hosts).get(unit) ?? {}
-  const others = started.filter((other) => other.host !== host.host)
+  const { hostCount = 1, startedHosts = [] } = hostStartsByUps(edit.outage.hosts).get(unit) ?? {}
+  const others = startedHosts.filter((other) => other.host !== host.host)
   const load = getUpsLoadPercent(edit.state, edit.policy, unit, edit.now)
   // A power cycle starts the host only after the outlet's off time has passed.
   const pauseMs = host.hostPlan.startBy[host.startMethodIndex ?? 0] === 'outlet' ? edit.policy.outletHoldMs : 0
@@ -53,32 +53,35 @@ function msUntilUpsHasCapacity(edit: OutageEditor, host: HostProgress, unit: str
   if (load === undefined) return 0
   // The UPS powered all of these hosts before the failure, so a host may always start if no other host is booting.
   const isAnyBooting = others.some(hasStartAttempt)
-  const expectedLoadPercent = host.takesPercent ?? MAX_UPS_LOAD_PERCENT / fed
+  const expectedLoadPercent = host.takesPercent ?? MAX_UPS_LOAD_PERCENT / hostCount
   return isAnyBooting && load + BOOT_POWER_RATIO * expectedLoadPercent > MAX_UPS_LOAD_PERCENT ? LOAD_RECHECK_MS : 0
 }
 
-type UpsHostStarts = { readonly fed: number; readonly started: readonly HostProgress[] }
+type UpsHostStarts = { readonly hostCount: number; readonly startedHosts: readonly HostProgress[] }
 
 /**
  * Returns, for each UPS, the number of hosts that it powers and the recently started hosts that delay the next start.
  * Among the hosts that are already up, only the most recently started one is included.
  */
 const hostStartsByUps = memoizeByIdentity((hosts: PowerOutage['hosts']): ReadonlyMap<string, UpsHostStarts> => {
-  const found = new Map<string, { fed: number; started: HostProgress[]; up?: HostProgress }>()
+  const found = new Map<string, { hostCount: number; startedHosts: HostProgress[]; latestRunningHost?: HostProgress }>()
   for (const host of Object.values(hosts)) {
     for (const unit of host.hostPlan.units) {
-      const starts = found.get(unit) ?? { fed: 0, started: [] }
+      const starts = found.get(unit) ?? { hostCount: 0, startedHosts: [] }
       found.set(unit, starts)
-      starts.fed += 1
+      starts.hostCount += 1
       if (!isIdle(host)) {
-        if (hasStartAttempt(host) || host.switchedOnAt !== undefined) starts.started.push(host)
-      } else if (wasStartedLater(host, starts.up)) starts.up = host
+        if (hasStartAttempt(host) || host.switchedOnAt !== undefined) starts.startedHosts.push(host)
+      } else if (wasStartedLater(host, starts.latestRunningHost)) starts.latestRunningHost = host
     }
   }
   return new Map(
-    [...found].map(([unit, { fed, started, up }]) => [
+    [...found].map(([unit, { hostCount, startedHosts, latestRunningHost }]) => [
       unit,
-      { fed, started: up === undefined ? started : [...started, up] },
+      {
+        hostCount,
+        startedHosts: latestRunningHost === undefined ? startedHosts : [...startedHosts, latestRunningHost],
+      },
     ]),
   )
 })

@@ -73,7 +73,7 @@ export function lrmWaitMs(
     site,
     site.nodes.filter(isShutDown).map(({ node }) => node),
   )
-  return hasRemainingNodes && (votes === undefined || votes.left < votes.needed) ? LRM_IDLE_MS : 0
+  return hasRemainingNodes && (votes === undefined || votes.remaining < votes.required) ? LRM_IDLE_MS : 0
 }
 
 export type ShutdownEstimate = {

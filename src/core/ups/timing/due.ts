@@ -137,7 +137,7 @@ export type UpcomingStage = {
   readonly stage: StageProgress
   readonly queries: readonly StageDueInput[]
   /** The time until the stage is due, for a countdown. */
-  readonly inMs: number
+  readonly dueInMs: number
 }
 
 export function upcomingStages(state: State, outage: PowerOutage, now: Instant): readonly UpcomingStage[] {
@@ -160,7 +160,7 @@ export function upcomingStages(state: State, outage: PowerOutage, now: Instant):
     })
     if (due.length === 0) return []
     const queries = due.map(({ question: input }) => input)
-    return [{ index, stage, queries, inMs: Math.min(...due.map(({ inMs }) => inMs)) }]
+    return [{ index, stage, queries, dueInMs: Math.min(...due.map(({ inMs }) => inMs)) }]
   })
 }
 

@@ -30,7 +30,7 @@ async function send(
   own: Partial<AlertmanagerSettings> = {},
   message: Message = sampleMessage(),
 ): Promise<SendOutcome> {
-  return (await channel(servers, own)).send({ message, plain: false }, never)
+  return (await channel(servers, own)).send({ message, isPlainText: false }, never)
 }
 
 describe('pushing', () => {
@@ -108,24 +108,27 @@ describe('a cluster', () => {
     const am = await channel([a.server.url, b.server.url])
     const message = sampleMessage()
     for (let count = 0; count < 5; count += 1) {
-      expect(await am.send({ message, plain: false }, never)).toMatchObject({ ok: true, note: expect.any(String) })
+      expect(await am.send({ message, isPlainText: false }, never)).toMatchObject({
+        ok: true,
+        note: expect.any(String),
+      })
     }
     expect(b.server.requests).toHaveLength(5)
     const [slow] = am.servers
     expect(slow?.missed).toBeGreaterThan(0)
     await am.close()
-    await expect.poll(() => slow?.send({ message, plain: false }, never)).toMatchObject({ code: 'aborted' })
+    await expect.poll(() => slow?.send({ message, isPlainText: false }, never)).toMatchObject({ code: 'aborted' })
   })
 
   it('a push never throws, because the caller may not be awaiting it', async () => {
     const { server } = await alertmanager()
     const [only] = (await channel([server.url])).servers
     const message = sampleMessage({ alerts: [sampleAlert({ labels: null as never })] })
-    expect(await only?.send({ message, plain: false }, never)).toMatchObject({
+    expect(await only?.send({ message, isPlainText: false }, never)).toMatchObject({
       code: 'agent-failed',
       retryAdvice: 'later',
     })
-    expect(await only?.send({ message: sampleMessage(), plain: false }, never)).toEqual({ ok: true })
+    expect(await only?.send({ message: sampleMessage(), isPlainText: false }, never)).toEqual({ ok: true })
   })
 
   it('requests to each server are sent sequentially, because the last push wins', async () => {
@@ -136,7 +139,7 @@ describe('a cluster', () => {
     const [only] = (await channel([server.url])).servers
     const over = sampleAlert({ status: 'resolved', endsMs: sampleAlert().startsMs + 900_000 })
     const messages = [sampleMessage(), sampleMessage({ alerts: [over] })]
-    await Promise.all(messages.map((message) => only?.send({ message, plain: false }, never)))
+    await Promise.all(messages.map((message) => only?.send({ message, isPlainText: false }, never)))
     expect([...manners.alerts.values()].map(({ endsMs, startsMs }) => endsMs - startsMs)).toEqual([900_000])
   })
 
@@ -207,8 +210,14 @@ describe('a failing server', () => {
     open.push(server)
     const message = sampleMessage()
     const am = await channel([server.url])
-    expect(await am.send({ message, plain: false }, never)).toMatchObject({ code: 'rejected', retryAdvice: 'plain' })
-    expect(await am.send({ message, plain: true }, never)).toMatchObject({ code: 'rejected', retryAdvice: 'never' })
+    expect(await am.send({ message, isPlainText: false }, never)).toMatchObject({
+      code: 'rejected',
+      retryAdvice: 'plain',
+    })
+    expect(await am.send({ message, isPlainText: true }, never)).toMatchObject({
+      code: 'rejected',
+      retryAdvice: 'never',
+    })
   })
 
   it('a push ends when it is aborted', async () => {
@@ -216,7 +225,7 @@ describe('a failing server', () => {
     server.mode = 'hang'
     const abort = new AbortController()
     server.watch(() => abort.abort())
-    const sending = (await channel([server.url])).send({ message: sampleMessage(), plain: false }, abort.signal)
+    const sending = (await channel([server.url])).send({ message: sampleMessage(), isPlainText: false }, abort.signal)
     expect(await sending).toMatchObject({ code: 'aborted', mayHaveArrived: true })
   })
 })
@@ -227,7 +236,7 @@ describe('reading back', () => {
     const am = await channel([a.server.url, b.server.url])
     a.server.mode = 'error'
     const message = sampleMessage({ kind: 'drill', key: 'd"7\\\n' })
-    const sent = await am.send({ message, plain: false }, never)
+    const sent = await am.send({ message, isPlainText: false }, never)
     const ref = sent.ok ? (sent.ref ?? '') : ''
     expect(await am.readBack(ref, never)).toEqual({ ok: true, found: true })
     b.manners.alerts.clear()

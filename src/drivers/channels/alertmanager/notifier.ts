@@ -49,11 +49,11 @@ export class AlertmanagerNotifier implements Notifier {
 
   /** Sends the message. The returned `ref` identifies its first alert. */
   async send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
-    const { message, plain } = request
+    const { message, isPlainText } = request
     const [first] = toPostableAlerts(message, {
       nowMs: this.#dependencies.nowMs(),
       firingTtlMs: this.#settings.firingFor,
-      plain,
+      isMinimal: isPlainText,
     })
     if (first === undefined) return { ok: true }
     const readyBefore = this.servers.map(({ isReady }) => isReady)
@@ -84,7 +84,7 @@ export class AlertmanagerNotifier implements Notifier {
     try {
       const filter = encodeURIComponent(`alertname=${quoteMatcherValue(alertname)}`)
       const responses = await Promise.all(
-        this.servers.map((server) => server.ask(`/alerts?filter=${filter}`, { signal })),
+        this.servers.map((server) => server.request(`/alerts?filter=${filter}`, { signal })),
       )
       const lists = responses.map(parseFingerprints)
       if (lists.some((alerts) => alerts?.includes(fingerprint))) return { ok: true, found: true }
@@ -238,7 +238,7 @@ class AlertmanagerServer implements StatefulServer {
     return outcome
   }
 
-  ask(
+  request(
     path: string,
     call: Pick<HttpCall, 'method' | 'body' | 'headers' | 'signal'>,
   ): Promise<HttpResponse | HttpFailure> {
@@ -261,15 +261,15 @@ class AlertmanagerServer implements StatefulServer {
       : this.#toOutcome(response, request)
   }
 
-  #push({ message, plain }: SendRequest, signal: AbortSignal): Promise<HttpResponse | HttpFailure> {
+  #push({ message, isPlainText }: SendRequest, signal: AbortSignal): Promise<HttpResponse | HttpFailure> {
     const nowMs = this.#deps.nowMs() + this.#clockOffsetMs
     const alerts: readonly PostableAlert[] = toPostableAlerts(message, {
       nowMs,
       firingTtlMs: this.#settings.firingFor,
-      plain,
+      isMinimal: isPlainText,
     })
     const headers = { 'content-type': 'application/json' }
-    return this.ask('/alerts', { method: 'POST', body: JSON.stringify(alerts), headers, signal })
+    return this.request('/alerts', { method: 'POST', body: JSON.stringify(alerts), headers, signal })
   }
 
   /** Updates the estimate of the server's clock offset and reports whether it changed. */
@@ -282,17 +282,20 @@ class AlertmanagerServer implements StatefulServer {
     return Math.abs(this.#clockOffsetMs - before) >= CLOCK_TOLERANCE_MS
   }
 
-  #toOutcome(response: HttpResponse | HttpFailure, { plain }: SendRequest): SendOutcome {
+  #toOutcome(response: HttpResponse | HttpFailure, { isPlainText }: SendRequest): SendOutcome {
     if (!response.ok) return noResponseFailure(response)
     if (response.status === 200) return { ok: true }
     const { secrets } = buildCredentials(this.#settings)
-    return permanentIfAlreadyPlain(failureFromStatus(response, redactedExcerpt(response.text, secrets)), plain)
+    return permanentIfAlreadyPlain(failureFromStatus(response, redactedExcerpt(response.text, secrets)), isPlainText)
   }
 }
 
 /** Reports whether the failure was caused by the content of an alert rather than by the server. */
-function isCausedByAlert({ retryAdvice, code }: Extract<SendOutcome, { ok: false }>, { plain }: SendRequest): boolean {
-  return retryAdvice === 'plain' || (plain && (code === 'rejected' || code === 'too-large'))
+function isCausedByAlert(
+  { retryAdvice, code }: Extract<SendOutcome, { ok: false }>,
+  { isPlainText }: SendRequest,
+): boolean {
+  return retryAdvice === 'plain' || (isPlainText && (code === 'rejected' || code === 'too-large'))
 }
 
 /** Returns the authorization header and the secrets in it. Throws `SecretMissing` if a secret is unreadable. */

@@ -6,7 +6,7 @@ import { sanitizeLabels, toPostableAlerts } from './postable.ts'
 
 const NOW = Date.UTC(2026, 2, 1, 3, 0)
 const HOUR = 3_600_000
-const OPTIONS = { nowMs: NOW, firingTtlMs: 6 * HOUR, plain: false }
+const OPTIONS = { nowMs: NOW, firingTtlMs: 6 * HOUR, isMinimal: false }
 const only = (message: Parameters<typeof sampleMessage>[0], options = OPTIONS) => {
   const all = toPostableAlerts(sampleMessage(message), options)
   expect(all).toHaveLength(1)
@@ -30,14 +30,16 @@ describe('labels', () => {
   })
 
   it('invalid label names are sanitized without losing a value', () => {
-    expect(sanitizeLabels({ 'a.b': '1', a_b: '2', 'a-b': '3', '1': '4', '': '5', ü: '6', empty: '' })).toEqual({
-      a_b: '2',
-      a_b_2: '1',
-      a_b_3: '3',
-      _1: '4',
-      _: '5',
-      __2: '6',
-    })
+    expect(sanitizeLabels({ 'a.b': '1', a_b: '2', 'a-b': '3', '1': '4', '': '5', ü: '6', emptyAtMsByUps: '' })).toEqual(
+      {
+        a_b: '2',
+        a_b_2: '1',
+        a_b_3: '3',
+        _1: '4',
+        _: '5',
+        __2: '6',
+      },
+    )
     fc.assert(
       fc.property(
         fc.dictionary(fc.string({ unit: fc.constantFrom(...'aB1_.-"ä🔥') }), fc.string({ minLength: 1 })),
@@ -144,7 +146,7 @@ describe('posted alerts', () => {
 
   it('the plain form contains only the minimum', () => {
     const alert = sampleAlert({ summary: `long\n${'x'.repeat(500)}`, link: 'https://example.org/' })
-    const plain = only({ alerts: [alert] }, { ...OPTIONS, plain: true })
+    const plain = only({ alerts: [alert] }, { ...OPTIONS, isMinimal: true })
     expect(Object.keys(JSON.parse(JSON.stringify(plain)))).toEqual(['labels', 'annotations', 'startsAt', 'endsAt'])
     expect(plain.labels).toEqual(alert.labels)
     expect(Object.keys(plain.annotations)).toEqual(['summary'])

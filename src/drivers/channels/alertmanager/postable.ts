@@ -31,7 +31,7 @@ export type PostOptions = {
   /**
    * Whether to send a minimal alert that Alertmanager cannot reject. Such an alert has no URL and a single annotation.
    */
-  readonly plain: boolean
+  readonly isMinimal: boolean
 }
 
 /**
@@ -63,7 +63,7 @@ function drillOrTestAlert(labels: Labels, { title, sender }: Message, { nowMs }:
 function toPostableAlert(
   alert: MessageAlert,
   message: Message,
-  { nowMs, firingTtlMs, plain }: PostOptions,
+  { nowMs, firingTtlMs, isMinimal }: PostOptions,
 ): PostableAlert {
   const { status, state } = alert
   const isOneOff = state?.isMoment ?? status === 'notice'
@@ -73,13 +73,13 @@ function toPostableAlert(
   const isFiring = isOneOff || status === 'firing'
   // Alertmanager rejects an end before the start, and treats an end in the future as still firing.
   const endsMs = Math.max(startsMs, isFiring ? nowMs + forMs : Math.min(alert.endsMs ?? nowMs, nowMs))
-  const address = plain ? undefined : (safeWebUrl(alert.link) ?? safeWebUrl(alert.pageUrl))
+  const address = isMinimal ? undefined : (safeWebUrl(alert.link) ?? safeWebUrl(alert.pageUrl))
   const isLate = isOneOff && status === 'resolved'
   const summary = isLate ? `${alert.summary} (${formatAlertTimes(alert, message.timeZone)})` : alert.summary
   const labels = sanitizeLabels(alert.labels)
   return {
     labels: isOneOff ? withOccurrenceLabel(labels, toIsoTime(originalStartMs)) : labels,
-    annotations: plain
+    annotations: isMinimal
       ? { summary: truncate(oneLine(summary), MAX_PLAIN_SUMMARY_LENGTH) }
       : buildAnnotations({ ...alert, summary }),
     startsAt: toIsoTime(startsMs),

@@ -34,7 +34,7 @@ function channel(body: string, own: Partial<CommandSettings> = {}) {
   })
 }
 
-const rich: SendRequest = { message: sampleMessage(), plain: false }
+const rich: SendRequest = { message: sampleMessage(), isPlainText: false }
 const written = (name: string) => readFileSync(join(dir, name), 'utf8')
 
 describe('a program that works', () => {
@@ -63,7 +63,7 @@ describe('a program that works', () => {
   it('the program does not have to read its input, however large it is', async () => {
     const alerts = Array.from({ length: 500 }, () => sampleAlert({ description: 'x'.repeat(10_000) }))
     expect(
-      await (await channel('exit 0')).send({ message: sampleMessage({ alerts }), plain: false }, neverAborted),
+      await (await channel('exit 0')).send({ message: sampleMessage({ alerts }), isPlainText: false }, neverAborted),
     ).toEqual({
       ok: true,
     })
@@ -83,7 +83,7 @@ describe('a program that works', () => {
       title: 'a\u0000b\nc',
       alerts: [sampleAlert({ summary: 'x\u0000'.repeat(200_000) })],
     })
-    expect(await siren.send({ message, plain: false }, neverAborted)).toEqual({ ok: true })
+    expect(await siren.send({ message, isPlainText: false }, neverAborted)).toEqual({ ok: true })
     expect(written('title')).toBe('🔥 CRITICAL a b c')
   })
 })

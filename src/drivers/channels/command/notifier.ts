@@ -32,7 +32,7 @@ export class CommandNotifier implements Notifier {
     this.#settings = settings
   }
 
-  send({ message, plain }: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
+  send({ message, isPlainText }: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     return catchMissingSecret(async () => {
       const { command, timeout } = this.#settings
       const [program = '', ...args] = command
@@ -52,7 +52,7 @@ export class CommandNotifier implements Notifier {
       const outcome = await runChild({
         command: program,
         args,
-        stdin: `${serializePayload(message, plain)}\n`,
+        stdin: `${serializePayload(message, isPlainText)}\n`,
         timeoutMs: timeout,
         killGraceMs: KILL_GRACE_MS,
         maxOutputBytes: MAX_OUTPUT_BYTES,
@@ -69,7 +69,7 @@ export class CommandNotifier implements Notifier {
 }
 
 function classifyExit(outcome: ChildOutcome, secrets: readonly string[]): SendOutcome {
-  const { end } = outcome
+  const { termination } = outcome
   const buildFailure = (
     code: NotifyFailure,
     advice: 'later' | 'never',
@@ -79,8 +79,8 @@ function classifyExit(outcome: ChildOutcome, secrets: readonly string[]): SendOu
     const lastLine = lastOutputLine(outcome, secrets)
     return sendFailure(code, advice, lastLine === '' ? description : `${description}: ${lastLine}`, { mayHaveArrived })
   }
-  if (end.kind === 'not-started') {
-    return sendFailure(outcome.aborted ? 'aborted' : 'agent-failed', 'later', end.sentence)
+  if (termination.kind === 'not-started') {
+    return sendFailure(outcome.aborted ? 'aborted' : 'agent-failed', 'later', termination.sentence)
   }
   if (outcome.aborted) return buildFailure('aborted', 'later', 'the program was stopped before it finished', true)
   if (outcome.timedOut) {
@@ -91,13 +91,13 @@ function classifyExit(outcome: ChildOutcome, secrets: readonly string[]): SendOu
       true,
     )
   }
-  if (end.kind !== 'exited') {
-    const signalSuffix = end.kind === 'signalled' ? ` by ${end.signal}` : ''
+  if (termination.kind !== 'exited') {
+    const signalSuffix = termination.kind === 'signalled' ? ` by ${termination.signal}` : ''
     return buildFailure('agent-failed', 'later', `the program was killed${signalSuffix}`, true)
   }
-  if (end.exitCode === 0) return { ok: true }
-  const [code, advice] = FAILURE_BY_EXIT_CODE[end.exitCode] ?? ['agent-failed', 'later']
-  return buildFailure(code, advice, `the program exited with code ${end.exitCode}`, false)
+  if (termination.exitCode === 0) return { ok: true }
+  const [code, advice] = FAILURE_BY_EXIT_CODE[termination.exitCode] ?? ['agent-failed', 'later']
+  return buildFailure(code, advice, `the program exited with code ${termination.exitCode}`, false)
 }
 
 /** Linux limits an environment variable to 128 KiB. The full text is available on standard input. */

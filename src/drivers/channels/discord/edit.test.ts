@@ -38,7 +38,7 @@ describe('an edit', () => {
 
   it('a Discord edit can switch a message to the plain form', async () => {
     const ref = await sent()
-    await bench.send({ message: resolved, edit: ref, plain: true })
+    await bench.send({ message: resolved, edit: ref, isPlainText: true })
     expect(bench.manners.messages).toMatchObject([
       { edits: 1, embeds: [], content: expect.stringContaining('RESOLVED') },
     ])
@@ -104,11 +104,11 @@ describe('an edit', () => {
     [400, 50_035, true],
   ])(
     'an edit that is permanently rejected with status %i and code %i is sent as a new message',
-    async (status, code, plain) => {
+    async (status, code, isPlainText) => {
       const ref = await sent()
       bench.manners.reply = () => ({ status, body: JSON.stringify({ message: 'no', code }) })
-      expect(refusalIn(await bench.send({ edit: ref, plain }))).toMatchObject({ retryAdvice: 'anew' })
-      expect(refusalIn(await bench.send({ plain }))).toMatchObject({ retryAdvice: 'never' })
+      expect(refusalIn(await bench.send({ edit: ref, isPlainText }))).toMatchObject({ retryAdvice: 'anew' })
+      expect(refusalIn(await bench.send({ isPlainText }))).toMatchObject({ retryAdvice: 'never' })
     },
   )
 

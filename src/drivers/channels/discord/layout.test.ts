@@ -21,17 +21,19 @@ function shownAs(text: string): string {
 describe('the posts of a message', () => {
   it('Discord posts respect every limit, keep all alerts in order and are the same when resumed', () => {
     fc.assert(
-      fc.property(numberedMessage, fc.boolean(), (message, plain) => {
-        const parts = [...splitIntoPosts(0, { message, plain, mention: MENTION })]
+      fc.property(numberedMessage, fc.boolean(), (message, isPlainText) => {
+        const parts = [...splitIntoPosts(0, { message, isPlainText, mention: MENTION })]
         expect(parts.length).toBeGreaterThan(0)
         let from = 0
-        for (const [index, { alerts, body }] of parts.entries()) {
+        for (const [index, { alertCount, body }] of parts.entries()) {
           expect(formError({ ...body, embeds: [...body.embeds] })).toBeUndefined()
           expect(body.content.trim() !== '' || body.embeds.length > 0).toBe(true)
           if (index > 0)
-            expect([...splitIntoPosts(from, { message, plain, mention: MENTION })]).toEqual(parts.slice(index))
-          expect(findAlertMarkers(body)).toEqual(Array.from({ length: alerts }, (_, nth) => alertMarker(from + nth)))
-          from += alerts
+            expect([...splitIntoPosts(from, { message, isPlainText, mention: MENTION })]).toEqual(parts.slice(index))
+          expect(findAlertMarkers(body)).toEqual(
+            Array.from({ length: alertCount }, (_, nth) => alertMarker(from + nth)),
+          )
+          from += alertCount
         }
         expect(from).toBe(message.alerts.length)
       }),
@@ -52,9 +54,9 @@ describe('the posts of a message', () => {
 
   it('many long alerts take only a few Discord posts', () => {
     const alert = sampleAlert({ description: '*'.repeat(10_000), labels: { host: 'x'.repeat(2000) } })
-    const posts = (count: number, plain: boolean) => {
+    const posts = (count: number, isPlainText: boolean) => {
       const message = sampleMessage({ alerts: Array.from({ length: count }, () => alert) })
-      return [...splitIntoPosts(0, { message, plain, mention: [] })].length
+      return [...splitIntoPosts(0, { message, isPlainText, mention: [] })].length
     }
     expect([1, 5, 10, 100, 1000].map((count) => posts(count, false))).toEqual([1, 5, 5, 10, 100])
     expect(posts(100, true)).toBeLessThanOrEqual(25)
@@ -63,8 +65,8 @@ describe('the posts of a message', () => {
   it.each(MARKUP_INJECTIONS)('Discord posts show %j literally', (text) => {
     const alert = sampleAlert({ summary: `x ${text}`, description: text, labels: { [text]: text }, runbookUrl: text })
     const message = sampleMessage({ title: text, late: text, alerts: [alert] })
-    for (const plain of [false, true]) {
-      const [post] = splitIntoPosts(0, { message, plain, mention: [] })
+    for (const isPlainText of [false, true]) {
+      const [post] = splitIntoPosts(0, { message, isPlainText, mention: [] })
       const { content = '', embeds = [] } = post?.body ?? {}
       const [head = '', ...lines] = content.split('\n')
       expect(markupIn(head)).toBe('****')
@@ -89,7 +91,7 @@ describe('the posts of a message', () => {
   it('a link in a Discord post is rendered as a link and cannot inject markup', () => {
     const runbookUrl = 'https://example.org/a_b) [evil](https://evil.example/*'
     const message = sampleMessage({ alerts: [sampleAlert({ runbookUrl, link: 'https://example.org/g' })] })
-    const [post] = splitIntoPosts(0, { message, plain: false, mention: [] })
+    const [post] = splitIntoPosts(0, { message, isPlainText: false, mention: [] })
     expect(post?.body.embeds[0]?.description.split('\n').at(-1)).toBe(
       '[Runbook](https://example.org/a_b%29%20[evil]%28https://evil.example/%2A) · [Source](https://example.org/g)',
     )

@@ -23,14 +23,18 @@ export type Post = {
   readonly allowed_mentions: AllowedMentions
 }
 
-export type LayoutOptions = { readonly message: Message; readonly plain: boolean; readonly mention: readonly string[] }
+export type LayoutOptions = {
+  readonly message: Message
+  readonly isPlainText: boolean
+  readonly mention: readonly string[]
+}
 
 /**
  * Splits the alerts from index `from` onward into posts. Alerts are shortened more if there are many, but none is
  * omitted. A retry that starts at a later post groups the remaining alerts in the same way.
  */
 export function splitIntoPosts(from: number, layout: LayoutOptions): Iterable<MessagePart<Post>> {
-  return layout.plain ? plainTextPosts(from, layout) : embedPosts(from, layout)
+  return layout.isPlainText ? plainTextPosts(from, layout) : embedPosts(from, layout)
 }
 
 function* embedPosts(from: number, { message, mention }: LayoutOptions): Generator<MessagePart<Post>> {
@@ -43,7 +47,7 @@ function* embedPosts(from: number, { message, mention }: LayoutOptions): Generat
     measureSize: embedLength,
   })) {
     const { text, mentions } = renderHeading(message, mention, isFirst, false)
-    yield { alerts: group.length, body: { content: text, embeds: group, allowed_mentions: mentions } }
+    yield { alertCount: group.length, body: { content: text, embeds: group, allowed_mentions: mentions } }
     isFirst = false
   }
 }
@@ -63,7 +67,7 @@ function* plainTextPosts(from: number, { message, mention }: LayoutOptions): Gen
     measureSize: (text) => text.length + 2,
   })) {
     const content = [head.text, ...group].join('\n\n')
-    yield { alerts: group.length, body: { content, embeds: [], allowed_mentions: head.mentions } }
+    yield { alertCount: group.length, body: { content, embeds: [], allowed_mentions: head.mentions } }
     head = next
   }
 }
@@ -185,7 +189,7 @@ function fieldsLength(fields: readonly Field[]): number {
 
 /** Returns the line of links, or an empty string if it would leave too little room for the text. */
 function linkLine(alert: MessageAlert, max: number): string {
-  const links = alertLinks(alert).map(({ word: token, address }) => `[${token}](${address})`)
+  const links = alertLinks(alert).map(({ label: token, address }) => `[${token}](${address})`)
   const text = links.length === 0 ? '' : `\n${links.join(' · ')}`
   return text.length <= max ? text : ''
 }

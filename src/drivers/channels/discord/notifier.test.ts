@@ -88,7 +88,7 @@ describe('a message', () => {
     await send({ message: { ...evil, status: 'resolved' } })
     await send({ message: { ...evil, kind: 'digest' } })
     await send({ message: { ...evil, kind: 'drill' } })
-    await send({ message: { ...evil, kind: 'test', status: 'notice' }, plain: true })
+    await send({ message: { ...evil, kind: 'test', status: 'notice' }, isPlainText: true })
     const all = ['everyone', 'role:123456789012345678', 'user:223456789012345678']
     expect(manners.messages.map(({ pinged }) => pinged)).toEqual([all, [], [], [], all])
   })
@@ -106,8 +106,8 @@ describe('messages of every kind', () => {
     const { manners, send } = await bench()
     let seen = 0
     await fc.assert(
-      fc.asyncProperty(numberedMessage, fc.boolean(), async (message, plain) => {
-        expect(await send({ message, plain })).toMatchObject({ ok: true })
+      fc.asyncProperty(numberedMessage, fc.boolean(), async (message, isPlainText) => {
+        expect(await send({ message, isPlainText })).toMatchObject({ ok: true })
         expect(findAlertMarkers(manners.messages.slice(seen))).toEqual(message.alerts.map((_, nth) => alertMarker(nth)))
         seen = manners.messages.length
       }),
@@ -144,7 +144,7 @@ describe('service failures', () => {
     server.mode = 'hang'
     const abort = new AbortController()
     server.watch(() => abort.abort())
-    const outcome = await notifier.send({ message: sampleMessage(), plain: false }, abort.signal)
+    const outcome = await notifier.send({ message: sampleMessage(), isPlainText: false }, abort.signal)
     expect(refusalIn(outcome)).toMatchObject({ code: 'aborted', retryAdvice: 'later', mayHaveArrived: true })
   })
 
@@ -157,7 +157,7 @@ describe('service failures', () => {
     const webhook = { reveal: () => `${server.url}/api/webhooks/223704706495545344/hunter2-token` }
     if ('forum' in options) webhook.reveal = () => `${server.url}${manners.path}`
     const notifier = new DiscordNotifier('ops', { webhook, mention: [], timeout: 5000 })
-    const outcome = await notifier.send({ message: sampleMessage(), plain: false }, never)
+    const outcome = await notifier.send({ message: sampleMessage(), isPlainText: false }, never)
     expect(refusalIn(outcome)).toMatchObject({ code, retryAdvice, mayHaveArrived: false })
   })
 
@@ -178,7 +178,7 @@ describe('a rejected rich form', () => {
     const refusal = refusalIn(await send())
     expect(refusal).toMatchObject({ code: 'rejected', retryAdvice: 'plain' })
     expect(refusal.sentence).toBe('the server returned HTTP 400: Invalid Form Body (50035) {"embeds":1}')
-    expect(refusalIn(await send({ plain: true }))).toMatchObject({ code: 'rejected', retryAdvice: 'never' })
+    expect(refusalIn(await send({ isPlainText: true }))).toMatchObject({ code: 'rejected', retryAdvice: 'never' })
   })
 
   it('the plain form resumes at the alert that Discord rejected', async () => {
@@ -192,11 +192,11 @@ describe('a rejected rich form', () => {
     }
     const refusal = refusalIn(await send({ message }))
     expect(refusal.retryAdvice).toBe('plain')
-    expect(await send({ message, plain: true, ...(refusal.progress && { progress: refusal.progress }) })).toMatchObject(
-      {
-        ok: true,
-      },
-    )
+    expect(
+      await send({ message, isPlainText: true, ...(refusal.progress && { progress: refusal.progress }) }),
+    ).toMatchObject({
+      ok: true,
+    })
     const text = manners.messages.map(({ content, embeds }) => `${content} ${JSON.stringify(embeds)}`).join()
     for (const nth of [0, 1, 2]) expect(text.split(`alert ${nth}`).length).toBe(2)
     expect(server.requests.length).toBeLessThanOrEqual(4)
@@ -204,7 +204,7 @@ describe('a rejected rich form', () => {
 
   it('the plain Discord form has the same content as the rich form', async () => {
     const { manners, send } = await bench()
-    await send({ plain: true })
+    await send({ isPlainText: true })
     expect(manners.messages).toMatchObject([{ embeds: [] }])
     expect(manners.messages[0]?.content.split('\n')).toEqual([
       '**🔥 CRITICAL pve3 is down**',
@@ -225,7 +225,7 @@ describe('the webhook', () => {
     ['https://discord.com/channels/1/hunter2', 'hunter2'],
   ])('the invalid webhook %j is a retryable failure', async (text) => {
     const notifier = new DiscordNotifier('ops', { webhook: { reveal: () => text }, mention: [], timeout: 5000 })
-    const outcome = await notifier.send({ message: sampleMessage(), plain: false }, never)
+    const outcome = await notifier.send({ message: sampleMessage(), isPlainText: false }, never)
     expect(refusalIn(outcome)).toMatchObject({ code: 'rejected', retryAdvice: 'later' })
     expect(JSON.stringify(await notifier.readBack('{"alerts":1,"ids":["1"]}', never))).not.toContain('hunter2')
   })
@@ -233,7 +233,10 @@ describe('the webhook', () => {
   it('an unreadable webhook secret is a retryable failure', async () => {
     const settings = schema.parse({ webhook: { env: 'NO_SUCH_WEBHOOK' } })
     expect(settings.webhook).toBeInstanceOf(Secret)
-    const outcome = await new DiscordNotifier('ops', settings).send({ message: sampleMessage(), plain: false }, never)
+    const outcome = await new DiscordNotifier('ops', settings).send(
+      { message: sampleMessage(), isPlainText: false },
+      never,
+    )
     expect(refusalIn(outcome)).toMatchObject({
       code: 'secret-missing',
       retryAdvice: 'later',

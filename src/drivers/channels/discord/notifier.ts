@@ -70,25 +70,25 @@ export class DiscordNotifier implements Notifier {
   async close(): Promise<void> {}
 
   async #sendTo(webhook: Webhook, request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
-    const { message, plain, edit } = request
+    const { message, isPlainText, edit } = request
     const { mention, timeout } = this.#settings
     const previousProgress = readProgress(request.progress)
     const previousIds = readProgress(edit).ids
     const isSent = isAllSent(previousProgress, message.alerts.length)
-    const parts = isSent ? [] : splitIntoPosts(previousProgress.alerts, { message, plain, mention })
+    const parts = isSent ? [] : splitIntoPosts(previousProgress.alerts, { message, isPlainText, mention })
     const post = async (body: Post, index: number) => {
       const id = previousIds[index]
       if (id === undefined) return this.#client.post(webhook, body, signal)
       // Some edits can never succeed. For example, an archived thread is read-only until a new post reopens it
       // (resources/webhook).
-      return resendIfEditRejected(await this.#client.edit(webhook, id, body, signal), plain)
+      return resendIfEditRejected(await this.#client.edit(webhook, id, body, signal), isPlainText)
     }
-    const { progress, stopped } = await sendParts(parts, previousProgress, post, {
+    const { progress, failure } = await sendParts(parts, previousProgress, post, {
       timeLimitMs: timeout,
       signal,
       now: this.#now,
     })
-    if (stopped !== undefined) return failureWithProgress(permanentIfAlreadyPlain(stopped, plain), progress)
+    if (failure !== undefined) return failureWithProgress(permanentIfAlreadyPlain(failure, isPlainText), progress)
     // The edited message may need fewer posts than the original, so the surplus posts are deleted.
     for (const id of previousIds.slice(progress.ids.length)) {
       const deleteFailure = await this.#client.remove(webhook, id, signal)

@@ -15,7 +15,7 @@ const message = sampleMessage({
 describe('the Discord rate limit', () => {
   it('the rate limit is honoured between posts, and no post is sent twice', async () => {
     let now = 0
-    bench = await openWebhook({ bucket: { calls: 2, windowMs: 30_000, now: () => now } })
+    bench = await openWebhook({ bucket: { maxCalls: 2, windowMs: 30_000, now: () => now } })
     const { make, manners, send, server } = bench
     let progress: string | undefined
     const waits: number[] = []
@@ -38,7 +38,7 @@ describe('the Discord rate limit', () => {
   })
 
   it('the rate limit is honoured between messages', async () => {
-    bench = await openWebhook({ bucket: { calls: 1, windowMs: 30_000, now: () => bench.clock() } })
+    bench = await openWebhook({ bucket: { maxCalls: 1, windowMs: 30_000, now: () => bench.clock() } })
     const { pass, send, server } = bench
     expect(await send()).toMatchObject({ ok: true })
     expect(refusalIn(await send())).toMatchObject({ code: 'rate-limited', retryAfterMs: 30_000 })

@@ -107,9 +107,9 @@ function renderAlertHtml(alert: MessageAlert, message: Message): string {
     `<div style="margin:0 0 12px;padding:2px 0 2px 12px;border-left:4px solid #${colour.toString(16).padStart(6, '0')}">`,
     `<p style="margin:0;font-weight:600">${escapeHtml(`${severityLabel(alert)} ${alert.summary}`)}</p>`,
     ...linesWithoutLinks(alert, message).map((line) => `<p style="margin:4px 0 0">${escapeHtml(line)}</p>`),
-    ...alertLinks(alert).map(({ word, address }) => {
+    ...alertLinks(alert).map(({ label, address }) => {
       const url = escapeHtml(address)
-      return `<p style="margin:4px 0 0">${word}: <a href="${url}">${url}</a></p>`
+      return `<p style="margin:4px 0 0">${label}: <a href="${url}">${url}</a></p>`
     }),
     ...(labels.length === 0 ? [] : [`<p style="${MUTED_STYLE}">${labels.map(escapeHtml).join('<br>')}</p>`]),
     '</div>',

@@ -47,7 +47,7 @@ async function raw(act: Parameters<typeof listener>[0]): Promise<Listener> {
 type Try = { plain?: boolean; message?: Message; progress?: string; signal?: AbortSignal } & Partial<EmailSettings>
 
 async function send(port: number, security: EmailSettings['security'], own: Try = {}): Promise<SendOutcome> {
-  const { plain = false, message = sampleMessage(), progress, signal = never, ...settings } = own
+  const { plain: isPlainText = false, message = sampleMessage(), progress, signal = never, ...settings } = own
   const notifier = await emailDriver.create('mail', {
     host: '127.0.0.1',
     port,
@@ -58,7 +58,7 @@ async function send(port: number, security: EmailSettings['security'], own: Try 
     ...(security === 'none' ? {} : { tls: { fingerprint } }),
     ...settings,
   })
-  return notifier.send({ message, plain, ...(progress === undefined ? {} : { progress }) }, signal)
+  return notifier.send({ message, isPlainText, ...(progress === undefined ? {} : { progress }) }, signal)
 }
 
 const login = { user: 'watchdog', password: new InMemorySecret(PASSWORD) }
@@ -144,19 +144,28 @@ describe('delivery', () => {
   it('a temporarily rejected recipient gets the mail later, without a duplicate for the other', async () => {
     let answer: Manners['recipient'] = () => [451, '4.7.1 greylisted']
     const server = await mailServer('none', { recipient: (to) => (to.startsWith('ben') ? answer?.(to) : undefined) })
-    const rest = '["ben@example.org"]'
-    expect(await send(server.port, 'none')).toMatchObject({ ok: true, note: expect.stringMatching(/ for now /), rest })
-    expect(await send(server.port, 'none', { progress: rest })).toMatchObject({ ok: true, rest })
+    const remainingRecipients = '["ben@example.org"]'
+    expect(await send(server.port, 'none')).toMatchObject({
+      ok: true,
+      note: expect.stringMatching(/ for now /),
+      remainingRecipients,
+    })
+    expect(await send(server.port, 'none', { progress: remainingRecipients })).toMatchObject({
+      ok: true,
+      remainingRecipients,
+    })
     answer = undefined
-    const last = await send(server.port, 'none', { progress: rest })
+    const last = await send(server.port, 'none', { progress: remainingRecipients })
     expect(last).toEqual({ ok: true, ref: '<n42-mail@example.org>' })
     expect(server.mails.map(({ to }) => to)).toEqual([['anna@example.org'], ['ben@example.org']])
     expect(new Set(server.mails.map(({ raw }) => parseMail(raw).header('message-id'))).size).toBe(1)
     answer = () => [550, '5.1.1 who?']
-    const refused = await send(server.port, 'none', { progress: rest })
+    const refused = await send(server.port, 'none', { progress: remainingRecipients })
     expect(refused).toMatchObject({ ok: true, note: expect.stringContaining('ben@example.org') })
     expect(refused).not.toHaveProperty('rest')
-    expect(await send(server.port, 'none', { progress: rest, to: ['anna@example.org'] })).toEqual({ ok: true })
+    expect(await send(server.port, 'none', { progress: remainingRecipients, to: ['anna@example.org'] })).toEqual({
+      ok: true,
+    })
     expect(server.mails).toHaveLength(2)
   })
 

@@ -26,20 +26,20 @@ export class EmailNotifier implements Notifier {
   /**
    * Sends the message. `ref` is the Message-ID and is only informational. `progress` lists the remaining recipients.
    */
-  send({ message, plain, progress }: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
+  send({ message, isPlainText, progress }: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     return catchMissingSecret(async () => {
       const settings = this.#settings
       const pendingRecipients = remainingRecipients(progress)
       const to = settings.to.filter((address) => pendingRecipients?.includes(address) ?? true)
       if (to.length === 0) return { ok: true }
       const login = toLogin(settings)
-      const bytes = await composeMail(message, settings, plain)
+      const bytes = await composeMail(message, settings, isPlainText)
       const result = await runSmtpSession({ ...settings, to }, login, bytes, signal)
       const secrets = login === undefined ? [] : passwordEncodings(login)
       // If all remaining recipients are rejected, that is a failure only if no recipient got the message earlier.
-      const refused = result.ok || pendingRecipients !== undefined ? result.refused : undefined
+      const refused = result.ok || pendingRecipients !== undefined ? result.rejectedRecipients : undefined
       if (refused === undefined)
-        return classifySmtpFailure(result as SmtpFailure, { plain, timeoutMs: settings.timeout, secrets })
+        return classifySmtpFailure(result as SmtpFailure, { isPlainText, timeoutMs: settings.timeout, secrets })
       const note = describeRejectedRecipients(refused, settings.to.length, secrets)
       const retryRecipients = refused.filter(({ reply }) => isTemporary(reply)).map(({ recipient }) => recipient)
       const { messageId } = buildMessageIds(message, settings.from)
@@ -47,7 +47,7 @@ export class EmailNotifier implements Notifier {
         ok: true,
         ref: messageId,
         note,
-        ...(retryRecipients.length === 0 ? {} : { rest: JSON.stringify(retryRecipients) }),
+        ...(retryRecipients.length === 0 ? {} : { remainingRecipients: JSON.stringify(retryRecipients) }),
       }
     })
   }
@@ -89,7 +89,7 @@ async function runSmtpSession(
 ): Promise<SmtpSuccess | SmtpFailure> {
   const progress = { stage: 'connect' as SmtpStage, isBodySent: false }
   const pin = settings.tls === undefined || settings.security === 'none' ? undefined : loadPin(settings.tls)
-  if (pin?.ok === false) return { ok: false, ...progress, why: 'untrusted', sentence: pin.sentence }
+  if (pin?.ok === false) return { ok: false, ...progress, cause: 'untrusted', sentence: pin.sentence }
   const timeoutController = new AbortController()
   const timer = setTimeout(() => timeoutController.abort(), settings.timeout)
   const abortSignal = AbortSignal.any([signal, timeoutController.signal])
@@ -102,8 +102,8 @@ async function runSmtpSession(
     progress.stage = 'greeting'
     session = new SmtpSession(socket, settings, pin?.pin, abortSignal)
     await session.greet()
-    const refusal = session.refusal()
-    if (refusal !== undefined) return { ok: false, ...progress, why: 'untrusted', sentence: refusal }
+    const refusal = session.getRejectionReason()
+    if (refusal !== undefined) return { ok: false, ...progress, cause: 'untrusted', sentence: refusal }
     if (login !== undefined) {
       progress.stage = 'login'
       await session.login(login)
@@ -116,8 +116,8 @@ async function runSmtpSession(
     session.sendQuit()
     return result
   } catch (error) {
-    if (signal.aborted) return { ok: false, ...progress, why: 'stopped' }
-    if (timeoutController.signal.aborted) return { ok: false, ...progress, why: 'timeout' }
+    if (signal.aborted) return { ok: false, ...progress, cause: 'stopped' }
+    if (timeoutController.signal.aborted) return { ok: false, ...progress, cause: 'timeout' }
     return toSmtpFailure(error, progress)
   } finally {
     clearTimeout(timer)
@@ -167,10 +167,10 @@ class SmtpSession {
   }
 
   /** Returns why the connection cannot be trusted, or undefined if it can. */
-  refusal(): string | undefined {
+  getRejectionReason(): string | undefined {
     if (!this.#encrypted) return undefined
     const socket = this.#connection._socket
-    return socket instanceof TLSSocket ? this.#pin?.refusal(socket) : 'the connection is not encrypted'
+    return socket instanceof TLSSocket ? this.#pin?.getRejectionReason(socket) : 'the connection is not encrypted'
   }
 
   async login(login: Login): Promise<void> {
@@ -189,7 +189,10 @@ class SmtpSession {
     const info = await this.#runStep<SMTPConnection.SentMessageInfo | undefined>((done) =>
       this.#connection.send(envelope, body, (error, result) => done(error, result)),
     )
-    return { ok: true, refused: toRejectedRecipients((info?.rejectedErrors ?? []) as readonly LibraryRecipientError[]) }
+    return {
+      ok: true,
+      rejectedRecipients: toRejectedRecipients((info?.rejectedErrors ?? []) as readonly LibraryRecipientError[]),
+    }
   }
 
   /** Sends QUIT without waiting for the reply. */
@@ -231,7 +234,7 @@ type SmtpStage = (typeof SMTP_STAGES)[number]
 type SmtpFailure = {
   readonly ok: false
   readonly stage: SmtpStage
-  readonly why: 'stopped' | 'timeout' | 'untrusted' | 'broken'
+  readonly cause: 'stopped' | 'timeout' | 'untrusted' | 'broken'
   /** Whether the whole body was sent, including the terminating dot. */
   readonly isBodySent: boolean
   /** The error code from the system or the SMTP library, such as ECONNREFUSED or EAUTH. */
@@ -242,7 +245,7 @@ type SmtpFailure = {
   /** The command that the server replied to. */
   readonly command?: string
   /** The rejection of each recipient, if all of them were rejected. */
-  readonly refused?: readonly RejectedRecipient[]
+  readonly rejectedRecipients?: readonly RejectedRecipient[]
   /** The server's size limit, if the mail exceeds it. */
   readonly maxBytes?: number
   /** The description of a certificate problem. */
@@ -250,7 +253,7 @@ type SmtpFailure = {
 }
 
 type RejectedRecipient = { readonly recipient: string; readonly reply: string }
-type SmtpSuccess = { readonly ok: true; readonly refused: readonly RejectedRecipient[] }
+type SmtpSuccess = { readonly ok: true; readonly rejectedRecipients: readonly RejectedRecipient[] }
 
 type LibraryRecipientError = { readonly recipient?: string; readonly response?: string }
 
@@ -277,14 +280,14 @@ function toSmtpFailure(error: unknown, progress: Pick<SmtpFailure, 'stage' | 'is
   const maxBytes = code === 'EMESSAGE' ? /larger than allowed (\d+)/.exec(message ?? '')?.[1] : undefined
   return {
     ok: false,
-    why: code === 'ETIMEDOUT' && syscall === undefined ? 'timeout' : 'broken',
+    cause: code === 'ETIMEDOUT' && syscall === undefined ? 'timeout' : 'broken',
     ...progress,
     code: originalCode ?? code,
     ...(typeof response === 'string' ? { reply: response } : {}),
     ...(typeof responseCode === 'number' ? { replyCode: responseCode } : {}),
     ...(maxBytes === undefined ? {} : { maxBytes: Number(maxBytes) }),
     ...(typeof command === 'string' ? { command } : {}),
-    ...(rejectedErrors === undefined ? {} : { refused: toRejectedRecipients(rejectedErrors) }),
+    ...(rejectedErrors === undefined ? {} : { rejectedRecipients: toRejectedRecipients(rejectedErrors) }),
   }
 }
 
@@ -304,21 +307,25 @@ const STAGE_PHRASES: Readonly<Record<SmtpStage, string>> = {
 }
 
 /** The parameters of a delivery attempt, and the secrets to redact from the server's replies. */
-export type SmtpAttempt = { readonly plain: boolean; readonly timeoutMs: number; readonly secrets: readonly string[] }
+export type SmtpAttempt = {
+  readonly isPlainText: boolean
+  readonly timeoutMs: number
+  readonly secrets: readonly string[]
+}
 
 /**
  * Classifies a failed session. A 4yz reply is retried. A 5yz reply is permanent (RFC 5321, 4.2.1) only if it rejects
  * the message itself, because a login, greeting or certificate problem can be fixed while messages are queued.
  */
 function classifySmtpFailure(failure: SmtpFailure, attempt: SmtpAttempt): SendFailure {
-  const { stage, why, isBodySent, replyCode } = failure
+  const { stage, cause, isBodySent, replyCode } = failure
   const arrival = { mayHaveArrived: isBodySent }
-  if (why === 'stopped') return sendFailure('aborted', 'later', 'sending was cancelled', arrival)
-  if (why === 'timeout') {
+  if (cause === 'stopped') return sendFailure('aborted', 'later', 'sending was cancelled', arrival)
+  if (cause === 'timeout') {
     const sentence = `the mail server timed out after ${formatDurationText(attempt.timeoutMs)}, ${STAGE_PHRASES[stage]}`
     return sendFailure('timeout', 'later', sentence, arrival)
   }
-  if (why === 'untrusted')
+  if (cause === 'untrusted')
     return sendFailure('tls', 'later', failure.sentence ?? 'the mail server’s certificate is not trusted')
   return replyCode === undefined
     ? classifyConnectionError(failure, attempt)
@@ -327,7 +334,7 @@ function classifySmtpFailure(failure: SmtpFailure, attempt: SmtpAttempt): SendFa
 
 function classifyConnectionError(
   { stage, code = 'UNKNOWN', isBodySent, maxBytes }: SmtpFailure,
-  { plain }: SmtpAttempt,
+  { isPlainText }: SmtpAttempt,
 ): SendFailure {
   if (TLS_ERROR_PATTERN.test(code))
     return sendFailure('tls', 'later', `the secure connection to the mail server failed (${code})`)
@@ -337,7 +344,11 @@ function classifyConnectionError(
     return sendFailure('credentials-refused', 'later', 'the mail server offers no supported login method')
   if (code === 'EMESSAGE') {
     const max = maxBytes === undefined ? '' : ` of ${maxBytes.toLocaleString('en')} bytes`
-    return sendFailure('too-large', plain ? 'never' : 'plain', `the message exceeds the mail server’s size limit${max}`)
+    return sendFailure(
+      'too-large',
+      isPlainText ? 'never' : 'plain',
+      `the message exceeds the mail server’s size limit${max}`,
+    )
   }
   if (code === 'EPROTOCOL') {
     return sendFailure('malformed-answer', 'later', 'the mail server does not speak SMTP', {
@@ -353,10 +364,10 @@ function classifyConnectionError(
 function classifyReply(
   replyCode: number,
   { stage, reply = '', command }: SmtpFailure,
-  { plain, secrets }: SmtpAttempt,
+  { isPlainText, secrets }: SmtpAttempt,
 ): SendFailure {
   const message = `the mail server replied ${redactedExcerpt(reply, secrets)}`
-  const fallbackAdvice = plain ? 'never' : 'plain'
+  const fallbackAdvice = isPlainText ? 'never' : 'plain'
   if (command === 'STARTTLS') return sendFailure('tls', 'later', `STARTTLS is not available: ${message}`)
   if (stage === 'login') return sendFailure(replyCode < 500 ? 'server-error' : 'credentials-refused', 'later', message)
   if (stage === 'connect' || stage === 'greeting' || replyCode < 500)

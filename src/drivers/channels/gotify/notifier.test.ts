@@ -30,7 +30,7 @@ async function lab(options: GotifyOptions = {}, own: Partial<GotifySettings> = {
   return { manners, server, notifier, send: (request: SendRequest) => notifier.send(request, neverAborted) }
 }
 
-const rich = (message = sampleMessage()): SendRequest => ({ message, plain: false })
+const rich = (message = sampleMessage()): SendRequest => ({ message, isPlainText: false })
 const many = sampleMessage({
   alerts: Array.from({ length: 120 }, (_, index) =>
     sampleAlert({ summary: `alert ${index}.`, description: 'x'.repeat(4000) }),
@@ -88,7 +88,7 @@ describe('a message', () => {
 
   it('the plain Gotify form has no extras', async () => {
     const { manners, send } = await lab()
-    await send({ message: sampleMessage(), plain: true })
+    await send({ message: sampleMessage(), isPlainText: true })
     expect(manners.messages[0]).not.toHaveProperty('extras')
   })
 
@@ -100,9 +100,9 @@ describe('a message', () => {
   it("both Gotify forms respect the server's limits and lose no alert", async () => {
     const { manners, send } = await lab()
     await fc.assert(
-      fc.asyncProperty(hostileMessage, fc.boolean(), async (message, plain) => {
+      fc.asyncProperty(hostileMessage, fc.boolean(), async (message, isPlainText) => {
         manners.messages.length = 0
-        expect(await send({ message, plain })).toMatchObject({ ok: true })
+        expect(await send({ message, isPlainText })).toMatchObject({ ok: true })
         expect(
           missingAlertIndexes(
             manners.messages.map(({ message }) => message),

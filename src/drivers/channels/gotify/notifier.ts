@@ -17,7 +17,7 @@ import type { TextLimits, TextPart } from '../text-parts.ts'
 import type { GotifySettings } from './driver.ts'
 
 /** Gotify documents no limit. A MySQL backend stores up to 65,535 bytes, and longer text is impractical on a phone. */
-const LIMITS: TextLimits = { maxTitle: 180, maxText: 12_000, size: (text) => text.length }
+const LIMITS: TextLimits = { maxTitle: 180, maxText: 12_000, measure: (text) => text.length }
 const PLAIN_LIMITS: TextLimits = { ...LIMITS, maxText: 1000 }
 
 /** Sends messages as a Gotify application. See gotify.net/api-docs and gotify.net/docs/msgextras. */
@@ -39,12 +39,17 @@ export class GotifyNotifier implements Notifier {
     return catchMissingSecret(async () => {
       const { timeout } = this.#settings
       const token = this.#settings.token.reveal()
-      const { message, plain } = request
-      return await sendText(request, plain ? PLAIN_LIMITS : LIMITS, { timeLimitMs: timeout, signal }, async (part) => {
-        const body = JSON.stringify(buildMessageBody(message, part, plain))
-        const response = await this.#call('/message', token, signal, { body })
-        return response.ok ? toPostResult(response, token, plain) : noResponseFailure(response)
-      })
+      const { message, isPlainText } = request
+      return await sendText(
+        request,
+        isPlainText ? PLAIN_LIMITS : LIMITS,
+        { timeLimitMs: timeout, signal },
+        async (part) => {
+          const body = JSON.stringify(buildMessageBody(message, part, isPlainText))
+          const response = await this.#call('/message', token, signal, { body })
+          return response.ok ? toPostResult(response, token, isPlainText) : noResponseFailure(response)
+        },
+      )
     })
   }
 
@@ -104,8 +109,8 @@ function buildMessageBody(message: Message, part: TextPart, plain: boolean): obj
  * Returns the Gotify priority, from 0 to 10. Android plays a sound at 4 or higher and shows a pop-up at 8 or higher. If
  * a message is split into several posts, only the first one plays a sound.
  */
-function toPriority({ kind, status, severity }: Message, { first }: TextPart): number {
-  if (first > 0 || kind === 'drill') return 2
+function toPriority({ kind, status, severity }: Message, { startIndex }: TextPart): number {
+  if (startIndex > 0 || kind === 'drill') return 2
   const priority = { info: 2, warning: 5, critical: 8, emergency: 10 }[severity]
   return status === 'resolved' ? Math.min(priority, 4) : priority
 }

@@ -37,7 +37,7 @@ export const schema = z
 
 export type NtfySettings = InferSettings<typeof schema> & {
   /** Extra fields to send with every message. Only a short URL can set them. */
-  readonly also?: Readonly<Record<string, string>>
+  readonly extraFields?: Readonly<Record<string, string>>
 }
 
 const URL_FORMAT =
@@ -127,10 +127,14 @@ function fromUrl(url: URL): ShortUrlResult<NtfySettings> {
  * Returns the fields for the options that disable caching, disable Firebase or forward by email. It would be unsafe to
  * ignore these options.
  */
-function parseExtraFields(options: UrlOptions): Pick<NtfySettings, 'also'> {
+function parseExtraFields(options: UrlOptions): Pick<NtfySettings, 'extraFields'> {
   const disabledField = (name: 'cache' | 'firebase') =>
     options.getBoolean(name, true) === true ? {} : { [name]: 'no' }
   const email = options.get('email')
-  const also = { ...disabledField('cache'), ...disabledField('firebase'), ...(email === undefined ? {} : { email }) }
-  return Object.keys(also).length === 0 ? {} : { also }
+  const extraFields = {
+    ...disabledField('cache'),
+    ...disabledField('firebase'),
+    ...(email === undefined ? {} : { email }),
+  }
+  return Object.keys(extraFields).length === 0 ? {} : { extraFields }
 }

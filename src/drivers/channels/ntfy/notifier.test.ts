@@ -40,7 +40,7 @@ async function listening(server: Server): Promise<string> {
   return `https://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
-const plainOrNot = (message = sampleMessage(), plain = false): SendRequest => ({ message, plain })
+const plainOrNot = (message = sampleMessage(), isPlainText = false): SendRequest => ({ message, isPlainText })
 const many = sampleMessage({
   alerts: Array.from({ length: 60 }, (_, index) =>
     sampleAlert({ summary: `alert ${index}.`, description: 'x'.repeat(4000) }),
@@ -52,20 +52,20 @@ describe('outdated notifications', () => {
 
   it('an outdated notification is cleared after its resolution is sent, or silently on an update', async () => {
     const { manners, send } = await lab()
-    for (const update of [false, true]) {
-      const sent = await send(plainOrNot(sampleMessage({ key: `n-${update}` })))
+    for (const isSilentEdit of [false, true]) {
+      const sent = await send(plainOrNot(sampleMessage({ key: `n-${isSilentEdit}` })))
       const edit = sent.ok ? (sent.ref ?? '') : ''
-      await send({ ...plainOrNot(over), edit, update })
+      await send({ ...plainOrNot(over), edit, isSilentEdit })
     }
     expect(manners.messages).toHaveLength(3)
-    expect(manners.shown.map(({ title }) => title)).toEqual(['✅ RESOLVED pve3 is down'])
+    expect(manners.visibleMessages.map(({ title }) => title)).toEqual(['✅ RESOLVED pve3 is down'])
   })
 
   it('notifications are not cleared during a storm, when messages need the rate limit', async () => {
     const { server, send } = await lab()
     const sent = await send(plainOrNot())
     const edit = sent.ok ? (sent.ref ?? '') : ''
-    for (let time = 0; time < 30; time += 1) await send({ ...plainOrNot(over), edit, update: true })
+    for (let time = 0; time < 30; time += 1) await send({ ...plainOrNot(over), edit, isSilentEdit: true })
     expect(server.requests.filter(({ method }) => method === 'PUT')).toHaveLength(8)
   })
 
@@ -167,9 +167,9 @@ describe('a message', () => {
   it("both ntfy forms respect the server's limits and lose no alert", async () => {
     const { manners, send } = await lab({ titleLimit: 250 })
     await fc.assert(
-      fc.asyncProperty(hostileMessage, fc.boolean(), async (message, plain) => {
+      fc.asyncProperty(hostileMessage, fc.boolean(), async (message, isPlainText) => {
         manners.messages.length = 0
-        expect(await send({ message, plain })).toMatchObject({ ok: true })
+        expect(await send({ message, isPlainText })).toMatchObject({ ok: true })
         const sent = manners.messages.map(({ message }) => message)
         expect(missingAlertIndexes(sent, message)).toEqual([])
         expect(new Set(manners.messages.map(({ sequence_id, id }) => sequence_id ?? id)).size).toBe(sent.length)
@@ -191,8 +191,8 @@ describe('a message', () => {
   it('the plain form fits an ntfy server with a lower size limit', async () => {
     const { manners, send } = await lab({ messageLimit: 1024 })
     const message = sampleMessage({ alerts: [sampleAlert({ description: 'x'.repeat(9000) })] })
-    expect(await send({ message, plain: false })).toMatchObject({ ok: false, retryAdvice: 'plain' })
-    expect(await send({ message, plain: true })).toMatchObject({ ok: true })
+    expect(await send({ message, isPlainText: false })).toMatchObject({ ok: false, retryAdvice: 'plain' })
+    expect(await send({ message, isPlainText: true })).toMatchObject({ ok: true })
     expect(manners.messages).toHaveLength(1)
   })
 })
@@ -229,7 +229,7 @@ describe('a message of several posts', () => {
     const outcome = expectFailure(await send(plainOrNot()))
     expect(outcome).toMatchObject({ mayHaveArrived: true })
     expect(await send(plainOrNot())).toMatchObject({ ok: true })
-    expect(manners.shown).toHaveLength(1)
+    expect(manners.visibleMessages).toHaveLength(1)
   })
 })
 

@@ -58,23 +58,23 @@ export class NtfyNotifier implements Notifier {
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     return catchMissingSecret(async () => {
       const credentials = this.#credentials()
-      const { plain, edit, update } = request
-      if (edit !== undefined && update === true) {
+      const { isPlainText, edit, isSilentEdit } = request
+      if (edit !== undefined && isSilentEdit === true) {
         await this.#clearNotification(edit, credentials, signal)
         return { ok: true }
       }
       const message = withEscapedTitle(request.message)
-      const limits = plain ? PLAIN_LIMITS : LIMITS
+      const limits = isPlainText ? PLAIN_LIMITS : LIMITS
       const sendOptions = { timeLimitMs: this.#settings.timeout, signal }
       const outcome = await sendText({ ...request, message }, limits, sendOptions, async (part) => {
-        const publishOptions = { topic: credentials.topic, also: this.#settings.also, plain }
+        const publishOptions = { topic: credentials.topic, extraFields: this.#settings.extraFields, isPlainText }
         const response = await this.#call(
           '/',
           credentials,
           signal,
           JSON.stringify(buildPublishBody(message, part, publishOptions)),
         )
-        return response.ok ? toPostResult(response, credentials, plain) : noResponseFailure(response)
+        return response.ok ? toPostResult(response, credentials, isPlainText) : noResponseFailure(response)
       })
       if (outcome.ok && edit !== undefined) await this.#clearNotification(edit, credentials, signal)
       // The reference to a sent alert is returned only if it can be used to clear the notification later. Other kinds
@@ -191,7 +191,7 @@ const MAX_ACTIONS = 3
 const LIMITS: TextLimits = {
   maxTitle: 250,
   maxText: 4096,
-  size: (text) => Buffer.byteLength(JSON.stringify(text)) - 2,
+  measure: (text) => Buffer.byteLength(JSON.stringify(text)) - 2,
 }
 
 /** The fallback limits for a server that has a lower `message-size-limit` or has rejected the full message. */
@@ -204,11 +204,15 @@ const PLAIN_LIMITS: TextLimits = { ...LIMITS, maxText: 1000 }
 function buildPublishBody(
   message: Message,
   part: TextPart,
-  { topic, also, plain }: { readonly topic: string; readonly also?: NtfySettings['also']; readonly plain: boolean },
+  {
+    topic,
+    extraFields,
+    isPlainText,
+  }: { readonly topic: string; readonly extraFields?: NtfySettings['extraFields']; readonly isPlainText: boolean },
 ): object {
   const { title, text } = part
-  const baseFields = { ...also, topic, title, message: text, priority: toPriority(message, part) }
-  if (plain) return baseFields
+  const baseFields = { ...extraFields, topic, title, message: text, priority: toPriority(message, part) }
+  if (isPlainText) return baseFields
   const click = findClickUrl(part)
   const actions = runbookActions(part)
   return {
@@ -223,8 +227,8 @@ function buildPublishBody(
 /**
  * Returns the ntfy priority, from 1 to 5. If a message is split into several posts, only the first one plays a sound.
  */
-function toPriority({ kind, status, severity }: Message, { first }: TextPart): number {
-  if (first > 0 || kind === 'drill') return 2
+function toPriority({ kind, status, severity }: Message, { startIndex }: TextPart): number {
+  if (startIndex > 0 || kind === 'drill') return 2
   const priority = { info: 2, warning: 3, critical: 4, emergency: 5 }[severity]
   return status === 'resolved' ? Math.min(priority, 3) : priority
 }
@@ -233,8 +237,8 @@ function toPriority({ kind, status, severity }: Message, { first }: TextPart): n
  * Returns a sequence ID of at most 64 letters and digits. With it, a message that is resent after a lost response
  * replaces the first copy on the phone. Servers older than ntfy 2.16 ignore it.
  */
-function computeSequenceId({ key }: Message, { first }: TextPart): string {
-  return createHash('sha256').update(`${key} ${first}`).digest('hex').slice(0, 32)
+function computeSequenceId({ key }: Message, { startIndex }: TextPart): string {
+  return createHash('sha256').update(`${key} ${startIndex}`).digest('hex').slice(0, 32)
 }
 
 /**

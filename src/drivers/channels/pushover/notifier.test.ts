@@ -35,7 +35,7 @@ async function lab(options: PushoverOptions = {}, own: Partial<PushoverSettings>
   return { manners, server, notifier, send: (request: SendRequest) => notifier.send(request, neverAborted) }
 }
 
-const rich = (message: Message = sampleMessage()): SendRequest => ({ message, plain: false })
+const rich = (message: Message = sampleMessage()): SendRequest => ({ message, isPlainText: false })
 const many = sampleMessage({
   severity: 'emergency',
   alerts: Array.from({ length: 50 }, (_, index) =>
@@ -64,9 +64,9 @@ describe('repeating messages', () => {
     await send(rich(emergency))
     const edit = refOf(await send(rich(emergency)))
     expect(manners.repeatingEmergencies.size).toBe(2)
-    expect(await send({ ...rich(emergency), edit, update: true })).toEqual({ ok: true })
+    expect(await send({ ...rich(emergency), edit, isSilentEdit: true })).toEqual({ ok: true })
     expect([manners.repeatingEmergencies.size, manners.messages.length]).toEqual([0, 2])
-    expect(await send({ ...rich(emergency), edit, update: true })).toEqual({ ok: true })
+    expect(await send({ ...rich(emergency), edit, isSilentEdit: true })).toEqual({ ok: true })
   })
 
   it('a failed cancellation is retried before the resolution is sent', async () => {
@@ -167,16 +167,16 @@ describe('a message', () => {
       retryAdvice: 'plain',
       sentence: 'the server returned HTTP 400: sound name is invalid',
     })
-    expect(await send({ ...rich(), plain: true })).toMatchObject({ ok: true })
+    expect(await send({ ...rich(), isPlainText: true })).toMatchObject({ ok: true })
     expect(manners.messages[0]).not.toHaveProperty('sound')
   })
 
   it('both Pushover forms respect the limits and lose no alert', async () => {
     const { manners, send } = await lab({ monthlyLimit: Number.MAX_SAFE_INTEGER })
     await fc.assert(
-      fc.asyncProperty(hostileMessage, fc.boolean(), async (message, plain) => {
+      fc.asyncProperty(hostileMessage, fc.boolean(), async (message, isPlainText) => {
         manners.messages.length = 0
-        expect(await send({ message, plain })).toMatchObject({ ok: true })
+        expect(await send({ message, isPlainText })).toMatchObject({ ok: true })
         expect(
           missingAlertIndexes(
             manners.messages.map(({ message = '' }) => message),

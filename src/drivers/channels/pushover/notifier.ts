@@ -47,16 +47,16 @@ export class PushoverNotifier implements Notifier {
     return catchMissingSecret(async () => {
       const { timeout } = this.#settings
       const [token, user] = [this.#settings.token.reveal(), this.#settings.user.reveal()]
-      const { message, plain, edit, update, progress } = request
+      const { message, isPlainText, edit, isSilentEdit, progress } = request
       const cancelFailure = edit === undefined ? undefined : await this.#cancelRepeats(edit.split(' '), token, signal)
       if (cancelFailure !== undefined) return cancelFailure
-      if (update === true) return { ok: true }
+      if (isSilentEdit === true) return { ok: true }
       let isRepeated = false
       const ids = [...readProgress(progress).ids]
       const outcome = await sendText(request, TEXT_LIMITS, { timeLimitMs: timeout, signal }, async (part) => {
-        const form = buildFormFields(message, part, this.#settings, plain)
+        const form = buildFormFields(message, part, this.#settings, isPlainText)
         const response = await this.#call('messages.json', { token, user, ...form }, signal)
-        const result = response.ok ? toPostResult(response, [token, user], plain) : noResponseFailure(response)
+        const result = response.ok ? toPostResult(response, [token, user], isPlainText) : noResponseFailure(response)
         if (result.ok) ids.push(result.id)
         isRepeated ||= form.tags !== undefined
         return result
@@ -128,7 +128,7 @@ function quotaRetryDelayMs({ headers, retryAfterMs }: HttpResponse): number {
 }
 
 /** Pushover documents its limits in characters. Counting UTF-16 code units never gives a smaller number. */
-const TEXT_LIMITS: TextLimits = { maxTitle: 250, maxText: 1024, size: (text) => text.length }
+const TEXT_LIMITS: TextLimits = { maxTitle: 250, maxText: 1024, measure: (text) => text.length }
 
 /**
  * Builds the form fields, except for the token and user. The plain form omits optional fields, so that an unknown
@@ -171,8 +171,12 @@ function cancellationTag({ key }: Pick<Message, 'key'>): string {
  * Returns the Pushover priority, from -2 to 2. If a message is split into several posts, only the first one plays a
  * sound or has to be acknowledged.
  */
-function computePriority({ kind, status, severity }: Message, { first }: TextPart, settings: PushoverSettings): number {
-  if (first > 0 || kind === 'drill') return -1
+function computePriority(
+  { kind, status, severity }: Message,
+  { startIndex }: TextPart,
+  settings: PushoverSettings,
+): number {
+  if (startIndex > 0 || kind === 'drill') return -1
   if (status === 'resolved') return severity === 'info' ? -1 : 0
   if (status === 'firing' && kind !== 'test') {
     if (severity === 'emergency' && settings.untilAcknowledged !== 'never') return 2

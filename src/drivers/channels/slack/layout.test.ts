@@ -12,15 +12,17 @@ const MENTION = Array.from({ length: 10 }, (_, nth) => `group:S12345678901234567
 describe('the posts of a message', () => {
   it('Slack posts respect every limit and are the same when resumed', () => {
     fc.assert(
-      fc.property(numberedMessage, fc.boolean(), (message, plain) => {
-        const parts = [...splitIntoSlackPosts(0, { message, plain, mention: MENTION })]
+      fc.property(numberedMessage, fc.boolean(), (message, isPlainText) => {
+        const parts = [...splitIntoSlackPosts(0, { message, isPlainText, mention: MENTION })]
         let from = 0
-        for (const [index, { alerts, body }] of parts.entries()) {
+        for (const [index, { alertCount, body }] of parts.entries()) {
           expect(findSlackError(body)).toBeUndefined()
           if (body.blocks === undefined) expect(body.text.length).toBeLessThanOrEqual(4000)
           if (index > 0)
-            expect([...splitIntoSlackPosts(from, { message, plain, mention: MENTION })]).toEqual(parts.slice(index))
-          from += alerts
+            expect([...splitIntoSlackPosts(from, { message, isPlainText, mention: MENTION })]).toEqual(
+              parts.slice(index),
+            )
+          from += alertCount
         }
         expect(from).toBe(message.alerts.length)
       }),
@@ -38,7 +40,7 @@ describe('the posts of a message', () => {
       [300, 90],
     ] as const) {
       const message = sampleMessage({ alerts: Array.from({ length: count }, () => alert) })
-      const parts = [...splitIntoSlackPosts(0, { message, plain: false, mention: [] })]
+      const parts = [...splitIntoSlackPosts(0, { message, isPlainText: false, mention: [] })]
       for (const { body } of parts) expect(findSlackError(body)).toBeUndefined()
       expect(parts.length).toBeLessThanOrEqual(max)
     }
@@ -47,7 +49,7 @@ describe('the posts of a message', () => {
   it('many short alerts do not exceed the block limit of a Slack post', () => {
     const alerts = Array.from({ length: 100 }, () => sampleAlert({ description: '', timeline: [] }))
     const message = sampleMessage({ alerts, late: 'late' })
-    for (const { body } of splitIntoSlackPosts(0, { message, plain: false, mention: MENTION })) {
+    for (const { body } of splitIntoSlackPosts(0, { message, isPlainText: false, mention: MENTION })) {
       expect(findSlackError(body)).toBeUndefined()
       expect(body.blocks?.length).toBeGreaterThan(25)
     }
@@ -59,8 +61,8 @@ describe('the posts of a message', () => {
       late: text,
       alerts: [sampleAlert({ summary: `x ${text}`, description: text })],
     })
-    for (const plain of [false, true]) {
-      for (const { body } of splitIntoSlackPosts(0, { message, plain, mention: [] })) {
+    for (const isPlainText of [false, true]) {
+      for (const { body } of splitIntoSlackPosts(0, { message, isPlainText, mention: [] })) {
         expect(body.mrkdwn).toBe(false)
         const said = [body.text]
         for (const block of body.blocks ?? []) {

@@ -21,14 +21,18 @@ const MAX_DELAY_NOTE_LENGTH = 400
  */
 export type Post = { readonly text: string; readonly mrkdwn: false; readonly blocks?: readonly Block[] }
 
-export type LayoutOptions = { readonly message: Message; readonly plain: boolean; readonly mention: readonly string[] }
+export type LayoutOptions = {
+  readonly message: Message
+  readonly isPlainText: boolean
+  readonly mention: readonly string[]
+}
 
 /**
  * Splits the alerts from index `from` onward into posts. Alerts are shortened more if there are many, but none is
  * omitted. A retry that starts at a later post groups the remaining alerts in the same way.
  */
 export function splitIntoSlackPosts(startIndex: number, layout: LayoutOptions): Iterable<MessagePart<Post>> {
-  return layout.plain ? buildPlainTextPosts(startIndex, layout) : buildBlockPosts(startIndex, layout)
+  return layout.isPlainText ? buildPlainTextPosts(startIndex, layout) : buildBlockPosts(startIndex, layout)
 }
 
 function* buildBlockPosts(startIndex: number, layout: LayoutOptions): Generator<MessagePart<Post>> {
@@ -44,7 +48,7 @@ function* buildBlockPosts(startIndex: number, layout: LayoutOptions): Generator<
   })) {
     const body = group.flatMap((blocks, index) => (index === 0 ? blocks : [DIVIDER, ...blocks]))
     yield {
-      alerts: group.length,
+      alertCount: group.length,
       body: { text, mrkdwn: false, blocks: [...buildHeadingBlocks(layout, isFirst), ...body] },
     }
     isFirst = false
@@ -92,7 +96,7 @@ function* buildPlainTextPosts(startIndex: number, { message, mention }: LayoutOp
     size: availableLength,
     measureSize: (text) => text.length + 2,
   })) {
-    yield { alerts: group.length, body: { text: [heading, ...group].join('\n\n'), mrkdwn: false } }
+    yield { alertCount: group.length, body: { text: [heading, ...group].join('\n\n'), mrkdwn: false } }
     heading = continuedHeading
   }
 }
@@ -138,10 +142,10 @@ export function markupSection(text: string): Block {
   return { type: 'section', text: { type: 'mrkdwn', text, verbatim: true } }
 }
 
-function linksBlock(links: readonly { readonly word: string; readonly address: string }[]): Block {
-  const elements = links.map(({ word, address }) => {
+function linksBlock(links: readonly { readonly label: string; readonly address: string }[]): Block {
+  const elements = links.map(({ label, address }) => {
     // `&` is the only special character that an encoded URL can contain.
-    return { type: 'mrkdwn', text: `<${address.replaceAll('&', '&amp;')}|${word}>`, verbatim: true } as const
+    return { type: 'mrkdwn', text: `<${address.replaceAll('&', '&amp;')}|${label}>`, verbatim: true } as const
   })
   return { type: 'context', elements }
 }

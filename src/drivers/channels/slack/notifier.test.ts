@@ -16,7 +16,7 @@ afterEach(() => Promise.all(open.splice(0).map((server) => server.stop())))
 async function bench(options: SlackOptions = {}, settings: Record<string, unknown> = {}) {
   const manners = new SlackEmulator({
     service: 'T12345678/B12345678/hunter2hunter2hunter2xx',
-    bucket: { calls: 1000, windowMs: 1000, now: () => 0 },
+    bucket: { maxCalls: 1000, windowMs: 1000, now: () => 0 },
     ...options,
   })
   const server = await ChannelServer.open(manners)
@@ -25,7 +25,7 @@ async function bench(options: SlackOptions = {}, settings: Record<string, unknow
   const parsed = schema.omit({ webhook: true }).parse(settings)
   const notifier = new SlackNotifier('ops', { ...parsed, webhook })
   const send = (request: Partial<SendRequest> = {}) =>
-    notifier.send({ message: sampleMessage(), plain: false, ...request }, neverAborted)
+    notifier.send({ message: sampleMessage(), isPlainText: false, ...request }, neverAborted)
   return { manners, server, notifier, send }
 }
 
@@ -57,7 +57,7 @@ describe('a message', () => {
     expect(manners.messages).toEqual([
       {
         notification: '🔥 CRITICAL pve3 is down',
-        shown: [
+        visibleTexts: [
           '🔥 CRITICAL pve3 is down',
           'delivered 3 h late',
           [
@@ -79,7 +79,7 @@ describe('a message', () => {
     await send({ message: evil })
     await send({ message: { ...evil, status: 'resolved' } })
     await send({ message: { ...evil, kind: 'drill' } })
-    await send({ message: { ...evil, kind: 'test' }, plain: true })
+    await send({ message: { ...evil, kind: 'test' }, isPlainText: true })
     const all = ['here', '@U12345678', 'subteam^S12345678']
     expect(manners.messages.map(({ pinged }) => pinged)).toEqual([all, [], [], all])
   })
@@ -87,10 +87,10 @@ describe('a message', () => {
   it('Slack accepts any message, with every alert once and in order', async () => {
     const { manners, send } = await bench()
     await fc.assert(
-      fc.asyncProperty(numberedMessage, fc.boolean(), async (message, plain) => {
+      fc.asyncProperty(numberedMessage, fc.boolean(), async (message, isPlainText) => {
         manners.messages.length = 0
-        expect(await send({ message, plain })).toEqual({ ok: true })
-        expect(findAlertMarkers(manners.messages.map(({ shown }) => shown))).toEqual(
+        expect(await send({ message, isPlainText })).toEqual({ ok: true })
+        expect(findAlertMarkers(manners.messages.map(({ visibleTexts }) => visibleTexts))).toEqual(
           message.alerts.map((_, nth) => alertMarker(nth)),
         )
         expect(manners.messages.flatMap(({ pinged }) => pinged)).toEqual([])
@@ -121,18 +121,18 @@ describe('service failures', () => {
     ['channel_is_archived', 'not-found'],
     ['action_prohibited', 'credentials-refused'],
     ['no_team', 'not-found'],
-  ] as const)('the Slack error %s is permanent', async (gone, code) => {
-    const { send } = await bench({ gone })
+  ] as const)('the Slack error %s is permanent', async (channelError, code) => {
+    const { send } = await bench({ channelError })
     const refusal = refusalIn(await send())
     expect(refusal).toMatchObject({ code, retryAdvice: 'never' })
-    expect(refusal.sentence).toContain(gone)
+    expect(refusal.sentence).toContain(channelError)
   })
 
   it('a deleted Slack webhook is a permanent failure', async () => {
     const { server } = await bench()
     const webhook = new InMemorySecret(`${server.url}/services/T12345678/B12345678/hunter2hunter2old`)
     const outcome = await new SlackNotifier('ops', { webhook, mention: [], timeout: 5000 }).send(
-      { message: sampleMessage(), plain: false },
+      { message: sampleMessage(), isPlainText: false },
       neverAborted,
     )
     expect(refusalIn(outcome)).toMatchObject({
@@ -152,18 +152,18 @@ describe('service failures', () => {
     const { manners, send } = await bench()
     manners.reply = () => ({ status: 400, body: 'invalid_blocks' })
     expect(refusalIn(await send())).toMatchObject({ code: 'rejected', retryAdvice: 'plain' })
-    expect(refusalIn(await send({ plain: true }))).toMatchObject({ code: 'rejected', retryAdvice: 'never' })
+    expect(refusalIn(await send({ isPlainText: true }))).toMatchObject({ code: 'rejected', retryAdvice: 'never' })
   })
 
   it.each(['', 'not a url hunter2', 'ftp://hunter2/x'])('the invalid Slack webhook %j is rejected', async (text) => {
     const notifier = new SlackNotifier('ops', { webhook: new InMemorySecret(text), mention: [], timeout: 5000 })
-    const outcome = await notifier.send({ message: sampleMessage(), plain: false }, neverAborted)
+    const outcome = await notifier.send({ message: sampleMessage(), isPlainText: false }, neverAborted)
     expect(refusalIn(outcome)).toMatchObject({ code: 'rejected', retryAdvice: 'later' })
   })
 
   it('an unreadable Slack secret is a retryable failure', async () => {
     const notifier = new SlackNotifier('ops', schema.parse({ webhook: { env: 'NO_SUCH_WEBHOOK' } }))
-    const outcome = await notifier.send({ message: sampleMessage(), plain: false }, neverAborted)
+    const outcome = await notifier.send({ message: sampleMessage(), isPlainText: false }, neverAborted)
     expect(refusalIn(outcome)).toMatchObject({ code: 'secret-missing', retryAdvice: 'later' })
   })
 })
@@ -171,7 +171,7 @@ describe('service failures', () => {
 describe('a message of several posts', () => {
   it('Slack delivery resumes after a rate limit and posts nothing twice', async () => {
     let now = 0
-    const { manners, send } = await bench({ bucket: { calls: 1, windowMs: 7000, now: () => now } })
+    const { manners, send } = await bench({ bucket: { maxCalls: 1, windowMs: 7000, now: () => now } })
     let progress: string | undefined
     const waits: unknown[] = []
     for (let tries = 0; tries < 10; tries++) {
@@ -185,7 +185,7 @@ describe('a message of several posts', () => {
     }
     expect(waits).toEqual([7000, 7000])
     expect(manners.messages).toHaveLength(3)
-    expect(findAlertMarkers(manners.messages.map(({ shown }) => shown))).toEqual(
+    expect(findAlertMarkers(manners.messages.map(({ visibleTexts }) => visibleTexts))).toEqual(
       long.alerts.map((_, nth) => alertMarker(nth)),
     )
   })
@@ -198,8 +198,8 @@ describe('a message of several posts', () => {
     const refusal = refusalIn(await send({ message: long }))
     manners.reply = reply
     expect(refusal.retryAdvice).toBe('plain')
-    expect(await send({ message: long, plain: true, progress: refusal.progress ?? '' })).toEqual({ ok: true })
-    expect(findAlertMarkers(manners.messages.map(({ shown }) => shown))).toEqual(
+    expect(await send({ message: long, isPlainText: true, progress: refusal.progress ?? '' })).toEqual({ ok: true })
+    expect(findAlertMarkers(manners.messages.map(({ visibleTexts }) => visibleTexts))).toEqual(
       long.alerts.map((_, nth) => alertMarker(nth)),
     )
   })

@@ -24,7 +24,7 @@ export class SlackNotifier implements Notifier {
     this.#settings = settings
   }
 
-  send({ message, plain, progress }: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
+  send({ message, isPlainText, progress }: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     return catchMissingSecret(async () => {
       const { mention, timeout, webhook } = this.#settings
       const url = URL.parse(webhook.reveal().trim())
@@ -37,12 +37,12 @@ export class SlackNotifier implements Notifier {
       }
       const initialProgress = readProgress(progress)
       const isSent = isAllSent(initialProgress, message.alerts.length)
-      const parts = isSent ? [] : splitIntoSlackPosts(initialProgress.alerts, { message, plain, mention })
+      const parts = isSent ? [] : splitIntoSlackPosts(initialProgress.alerts, { message, isPlainText, mention })
       const options = { timeLimitMs: timeout, signal, now: () => performance.now() }
       const result = await sendParts(parts, initialProgress, (post) => this.#post(url, post, signal), options)
-      return result.stopped === undefined
+      return result.failure === undefined
         ? { ok: true }
-        : failureWithProgress(permanentIfAlreadyPlain(result.stopped, plain), result.progress)
+        : failureWithProgress(permanentIfAlreadyPlain(result.failure, isPlainText), result.progress)
     })
   }
 

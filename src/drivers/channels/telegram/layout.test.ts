@@ -20,13 +20,15 @@ describe('the posts of a message', () => {
       fc.property(numberedMessage, fc.boolean(), (message, plain) => {
         const parts = [...splitIntoTelegramPosts(0, message, plain)]
         let from = 0
-        for (const [index, { alerts, body }] of parts.entries()) {
+        for (const [index, { alertCount, body }] of parts.entries()) {
           const shown = shownBy(body)
           expect(shown.length).toBeGreaterThan(0)
           expect(shown.length).toBeLessThanOrEqual(4096)
-          expect(findAlertMarkers(shown)).toEqual(Array.from({ length: alerts }, (_, nth) => alertMarker(from + nth)))
+          expect(findAlertMarkers(shown)).toEqual(
+            Array.from({ length: alertCount }, (_, nth) => alertMarker(from + nth)),
+          )
           if (index > 0) expect([...splitIntoTelegramPosts(from, message, plain)]).toEqual(parts.slice(index))
-          from += alerts
+          from += alertCount
         }
         expect(from).toBe(message.alerts.length)
       }),

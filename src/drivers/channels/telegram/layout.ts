@@ -39,7 +39,7 @@ export function* splitIntoTelegramPosts(
     measureSize: (text) => format.measureSize(text) + 2,
   })) {
     const text = [heading, ...group].join('\n\n')
-    yield { alerts: group.length, body: plain ? { text } : { text, parse_mode: 'HTML' } }
+    yield { alertCount: group.length, body: plain ? { text } : { text, parse_mode: 'HTML' } }
     heading = continuedHeading
   }
 }
@@ -49,7 +49,7 @@ function renderAlert(alert: MessageAlert, message: Message, format: TextFormat, 
   const heading = titleContainsSummary(message)
     ? ''
     : `${format.bold(format.text(oneLine(`${severityLabel(alert)} ${alert.summary}`), MAX_HEADLINE_LENGTH))}\n`
-  const links = alertLinks(alert).map(({ word: label, address }) => format.link(label, address))
+  const links = alertLinks(alert).map(({ label, address }) => format.link(label, address))
   const row = links.length === 0 ? '' : `\n${links.join(format === HTML_FORMAT ? ' · ' : '\n')}`
   const remainingLength = max - format.measureSize(heading)
   const linksSuffix = format.measureSize(row) <= remainingLength / 2 ? row : ''

@@ -23,7 +23,7 @@ async function bench(options: TelegramOptions = {}, settings: Record<string, unk
   const manners = new TelegramEmulator({
     token: '123456:hunter2-bot',
     chats: { [A]: { topics: [7] }, [B]: {}, [C]: {} },
-    bucket: { calls: 1000, windowMs: 1000, now: clock },
+    bucket: { maxCalls: 1000, windowMs: 1000, now: clock },
     ...options,
   })
   const server = await ChannelServer.open(manners)
@@ -33,7 +33,7 @@ async function bench(options: TelegramOptions = {}, settings: Record<string, unk
   const make = () => new TelegramNotifier('ops', { ...parsed, token }, clock)
   const notifier = make()
   const send = (request: Partial<SendRequest> = {}, by = notifier) =>
-    by.send({ message: sampleMessage(), plain: false, ...request }, neverAborted)
+    by.send({ message: sampleMessage(), isPlainText: false, ...request }, neverAborted)
   const pass = (ms: number) => {
     now += ms
   }
@@ -104,7 +104,7 @@ describe('a message', () => {
   it('an @name in a URL does not mention anyone', async () => {
     const { manners, send } = await bench()
     const alerts = [sampleAlert({ link: 'https://example.org/@someone?by=@another' })]
-    for (const plain of [true, false]) await send({ message: sampleMessage({ alerts }), plain })
+    for (const isPlainText of [true, false]) await send({ message: sampleMessage({ alerts }), isPlainText })
     expect(manners.messages.map(({ called }) => called)).toEqual([[], []])
     expect(manners.messages[0]?.text).toContain('https://example.org/%40someone?by=%40another')
   })
@@ -113,8 +113,8 @@ describe('a message', () => {
     const { manners, send } = await bench()
     let seen = 0
     await fc.assert(
-      fc.asyncProperty(numberedMessage, fc.boolean(), async (message, plain) => {
-        expect(await send({ message, plain })).toMatchObject({ ok: true })
+      fc.asyncProperty(numberedMessage, fc.boolean(), async (message, isPlainText) => {
+        expect(await send({ message, isPlainText })).toMatchObject({ ok: true })
         const sent = manners.messages.slice(seen)
         seen = manners.messages.length
         expect(findAlertMarkers(sent.map(({ text }) => text))).toEqual(message.alerts.map((_, nth) => alertMarker(nth)))
@@ -173,7 +173,7 @@ describe('service failures', () => {
     const { manners, send } = await bench()
     manners.reply = () => ({ status: 400, body: '{"ok":false,"description":"Bad Request: can\'t parse entities"}' })
     expect(refusalIn(await send())).toMatchObject({ code: 'rejected', retryAdvice: 'plain' })
-    expect(refusalIn(await send({ plain: true }))).toMatchObject({ code: 'rejected', retryAdvice: 'never' })
+    expect(refusalIn(await send({ isPlainText: true }))).toMatchObject({ code: 'rejected', retryAdvice: 'never' })
   })
 
   it.each(['', 'hunter2', '123456:hunter2/../x', '123456 :hunter2'])(
@@ -182,7 +182,7 @@ describe('service failures', () => {
       const { server } = await bench()
       const settings = schema.omit({ token: true }).parse({ chats: A, apiUrl: server.url })
       const notifier = new TelegramNotifier('ops', { ...settings, token: new InMemorySecret(text) })
-      const outcome = await notifier.send({ message: sampleMessage(), plain: false }, neverAborted)
+      const outcome = await notifier.send({ message: sampleMessage(), isPlainText: false }, neverAborted)
       expect(refusalIn(outcome)).toMatchObject({ code: 'rejected', retryAdvice: 'later' })
       expect(server.requests).toEqual([])
     },
@@ -190,7 +190,7 @@ describe('service failures', () => {
 
   it('an unreadable Telegram token is a retryable failure', async () => {
     const notifier = new TelegramNotifier('ops', schema.parse({ token: { env: 'NO_SUCH_TOKEN' }, chats: 1 }))
-    const outcome = await notifier.send({ message: sampleMessage(), plain: false }, neverAborted)
+    const outcome = await notifier.send({ message: sampleMessage(), isPlainText: false }, neverAborted)
     expect(refusalIn(outcome)).toMatchObject({ code: 'secret-missing', retryAdvice: 'later' })
   })
 
@@ -238,7 +238,7 @@ describe('several chats', () => {
   it('each chat has its own rate limit', async () => {
     let now = 0
     const { make, manners, pass, send, server } = await bench(
-      { bucket: { calls: 1, windowMs: 20_000, now: () => now } },
+      { bucket: { maxCalls: 1, windowMs: 20_000, now: () => now } },
       { chats: [A, B] },
     )
     const notifier = make()
@@ -339,7 +339,9 @@ describe('an edit', () => {
     const ref = refIn(await send())
     manners.blockEdits(101, 'SOMETHING_NEW')
     expect(refusalIn(await send({ message: resolved, edit: ref }))).toMatchObject({ retryAdvice: 'plain' })
-    expect(refusalIn(await send({ message: resolved, edit: ref, plain: true }))).toMatchObject({ retryAdvice: 'anew' })
+    expect(refusalIn(await send({ message: resolved, edit: ref, isPlainText: true }))).toMatchObject({
+      retryAdvice: 'anew',
+    })
   })
 
   it('a Telegram edit with an invalid reference sends a new message', async () => {

@@ -26,7 +26,7 @@ import { type Post, splitIntoTelegramPosts } from './layout.ts'
 /** The delivery progress of a message in each chat. */
 type ProgressByChat = Readonly<Record<string, Progress>>
 
-type ChatFailure = { readonly chat: string; readonly refusal: PostFailure }
+type ChatFailure = { readonly chat: string; readonly failure: PostFailure }
 
 /** If sending fails for several chats, the retry strategy that comes first in this list is used. */
 const RETRY_ADVICE_PRIORITY = ['anew', 'later', 'plain', 'never'] as const
@@ -61,11 +61,11 @@ export class TelegramNotifier implements Notifier {
       let progressByChat: ProgressByChat = initialProgress
       const failures: ChatFailure[] = []
       for (const chat of this.#settings.chats) {
-        const { progress, stopped } = await this.#sendTo(chat, request, initialProgress[chat], original[chat], signal)
+        const { progress, failure } = await this.#sendTo(chat, request, initialProgress[chat], original[chat], signal)
         progressByChat = { ...progressByChat, [chat]: progress }
-        if (stopped !== undefined) failures.push({ chat, refusal: stopped })
+        if (failure !== undefined) failures.push({ chat, failure })
         // The service itself is failing, so the remaining chats would fail too.
-        if (stopped !== undefined && isServiceFailure(stopped)) break
+        if (failure !== undefined && isServiceFailure(failure)) break
       }
       return this.#combineOutcomes(progressByChat, failures, request)
     })
@@ -75,31 +75,31 @@ export class TelegramNotifier implements Notifier {
 
   async #sendTo(
     chat: string,
-    { message, plain }: SendRequest,
+    { message, isPlainText }: SendRequest,
     initialProgress = NO_PROGRESS,
     { ids: original } = NO_PROGRESS,
     signal: AbortSignal,
-  ): Promise<{ readonly progress: Progress; readonly stopped?: PostFailure }> {
+  ): Promise<{ readonly progress: Progress; readonly failure?: PostFailure }> {
     if (isAllSent(initialProgress, message.alerts.length)) return { progress: initialProgress }
     const rateLimitFailure = await waitForRateLimit((this.#rateLimitedUntil.get(chat) ?? 0) - this.#now(), signal)
-    if (rateLimitFailure !== undefined) return { progress: initialProgress, stopped: rateLimitFailure }
+    if (rateLimitFailure !== undefined) return { progress: initialProgress, failure: rateLimitFailure }
     const post = async (body: Post, index: number) => {
       const id = original[index]
       if (id === undefined) return this.#client.post(chat, body, signal)
       const edited = await this.#client.edit(chat, id, body, signal)
       // If the edit failed because the chat has blocked the bot, no new message is sent in its place. A new message
       // would be blocked too, and the other chats would get a duplicate.
-      return !edited.ok && edited.retryAdvice === 'never' ? edited : resendIfEditRejected(edited, plain)
+      return !edited.ok && edited.retryAdvice === 'never' ? edited : resendIfEditRejected(edited, isPlainText)
     }
     const options = { timeLimitMs: this.#settings.timeout, signal, now: this.#now }
     const result = await sendParts(
-      splitIntoTelegramPosts(initialProgress.alerts, message, plain),
+      splitIntoTelegramPosts(initialProgress.alerts, message, isPlainText),
       initialProgress,
       post,
       options,
     )
-    if (result.stopped !== undefined) {
-      const { code, retryAfterMs = 0 } = result.stopped
+    if (result.failure !== undefined) {
+      const { code, retryAfterMs = 0 } = result.failure
       if (code === 'rate-limited') this.#rateLimitedUntil.set(chat, this.#now() + retryAfterMs)
       return result
     }
@@ -111,16 +111,16 @@ export class TelegramNotifier implements Notifier {
   #combineOutcomes(
     progressByChat: ProgressByChat,
     failures: readonly ChatFailure[],
-    { message, plain }: SendRequest,
+    { message, isPlainText }: SendRequest,
   ): SendOutcome {
     const nonEmptyProgress = Object.fromEntries(Object.entries(progressByChat).filter(([, { ids }]) => ids.length > 0))
     const advice = RETRY_ADVICE_PRIORITY.find((candidate) =>
-      failures.some(({ refusal }) => refusal.retryAdvice === candidate),
+      failures.some(({ failure }) => failure.retryAdvice === candidate),
     )
-    const first = failures.find(({ refusal }) => refusal.retryAdvice === advice)
+    const first = failures.find(({ failure }) => failure.retryAdvice === advice)
     if (first === undefined) return { ok: true, ref: JSON.stringify(nonEmptyProgress) }
-    const retryDelaysMs = failures.flatMap(({ refusal }) => refusal.retryAfterMs ?? [])
-    const refusal = permanentIfAlreadyPlain(first.refusal, plain)
+    const retryDelaysMs = failures.flatMap(({ failure }) => failure.retryAfterMs ?? [])
+    const refusal = permanentIfAlreadyPlain(first.failure, isPlainText)
     const chatCount = this.#settings.chats.length
     const sentCount = Object.values(progressByChat).filter((progress) =>
       isAllSent(progress, message.alerts.length),
@@ -133,7 +133,7 @@ export class TelegramNotifier implements Notifier {
           : `${sentCount} of ${chatCount} chats received the message; chat ${first.chat}: ${refusal.sentence}`,
       // The shortest delay is enough, because chats with a longer rate limit are skipped on the retry.
       ...(retryDelaysMs.length === 0 ? {} : { retryAfterMs: Math.min(...retryDelaysMs) }),
-      mayHaveArrived: failures.some(({ refusal: { mayHaveArrived } }) => mayHaveArrived),
+      mayHaveArrived: failures.some(({ failure: { mayHaveArrived } }) => mayHaveArrived),
       ...(advice === 'anew' || Object.keys(nonEmptyProgress).length === 0
         ? {}
         : { progress: JSON.stringify(nonEmptyProgress) }),

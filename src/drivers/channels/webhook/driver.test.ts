@@ -77,7 +77,7 @@ describe('a short URL', () => {
     const query = 'template=JSON&titleKey=subject&messagekey=text&$chat=s3cret&title=x&method=put&__title=mine&__x=1'
     const { found, address, form, method } = read(`generic://h/hook?${query}`)
     expect([address, method]).toEqual(['https://h/hook?title=mine&__x=1', 'PUT'])
-    expect(form).toMatchObject({ only: true, titleKey: 'subject', messageKey: 'text' })
+    expect(form).toMatchObject({ omitsStandardPayload: true, titleKey: 'subject', messageKey: 'text' })
     expect(JSON.stringify(found)).not.toContain('s3cret')
   })
 

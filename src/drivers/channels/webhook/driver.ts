@@ -61,11 +61,11 @@ export type BodyFormat = {
    * Whether to omit the standard payload and send only the title, the message and the extra fields, as shoutrrr does
    * with `template=json`.
    */
-  readonly only: boolean
+  readonly omitsStandardPayload: boolean
   readonly titleKey?: string | undefined
   readonly messageKey?: string | undefined
   /** Additional body fields. Each value is treated as a secret. */
-  readonly extra: Readonly<Record<string, Revealable>>
+  readonly extraFields: Readonly<Record<string, Revealable>>
 }
 
 export type WebhookSettings = InferSettings<typeof schema> & {
@@ -96,12 +96,12 @@ const FORBIDDEN_URL_HEADERS =
   /^(?:content-length|host|connection|transfer-encoding|expect|upgrade|te|trailer|x-watchdog-.*)$/i
 
 /**
- * The parameters of a short URL, grouped by purpose. `kept` holds those of the target URL in their original encoding.
+ * The parameters of a short URL, grouped by purpose. `targetParams` holds those of the target URL in their original encoding.
  */
 type ClassifiedQuery = {
-  readonly kept: readonly string[]
+  readonly targetParams: readonly string[]
   readonly headers: ReadonlyMap<string, string>
-  readonly extra: ReadonlyMap<string, string>
+  readonly extraFields: ReadonlyMap<string, string>
   readonly options: ReadonlyMap<string, string>
 }
 
@@ -114,11 +114,11 @@ type ClassifiedQuery = {
 export function fromUrl(url: URL): ShortUrlResult<WebhookSettings> {
   const { protocol, host } = url
   if (host === '') return invalidShortUrl('the host is missing; expected generic://HOST/PATH')
-  const { kept, headers, extra, options } = classifyQuery(url.search)
+  const { targetParams, headers, extraFields, options } = classifyQuery(url.search)
   const disableTls = parseYesNo(options.get('disabletls') ?? 'no') === true
   const scheme = protocol === 'generic+http:' || (protocol === 'generic:' && disableTls) ? 'http' : 'https'
   const user = url.username === '' && url.password === '' ? '' : `${url.username}:${url.password}@`
-  const address = `${scheme}://${user}${host}${url.pathname}${kept.length === 0 ? '' : `?${kept.join('&')}`}`
+  const address = `${scheme}://${user}${host}${url.pathname}${targetParams.length === 0 ? '' : `?${targetParams.join('&')}`}`
   if (!URL.canParse(address)) return invalidShortUrl('the URL is not valid; expected generic://HOST/PATH')
   const method = METHODS.find((candidate) => candidate === (options.get('method') || 'POST').toUpperCase())
   if (method === undefined) return invalidShortUrl(`method must be one of ${METHODS.join(', ')}`)
@@ -133,7 +133,7 @@ export function fromUrl(url: URL): ShortUrlResult<WebhookSettings> {
   ) {
     return invalidShortUrl('a header (@NAME=VALUE) cannot be sent: it is reserved or contains invalid characters')
   }
-  const form = parseBodyFormat(options, extra)
+  const form = parseBodyFormat(options, extraFields)
   return {
     ok: true,
     settings: {
@@ -147,9 +147,9 @@ export function fromUrl(url: URL): ShortUrlResult<WebhookSettings> {
 }
 
 function classifyQuery(search: string): ClassifiedQuery {
-  const kept: string[] = []
+  const targetParams: string[] = []
   const headers = new Map<string, string>()
-  const extra = new Map<string, string>()
+  const extraFields = new Map<string, string>()
   const options = new Map<string, string>()
   /** If a name is repeated, its first value wins. */
   const setIfAbsent = (target: Map<string, string>, name: string, value: string) => {
@@ -158,13 +158,13 @@ function classifyQuery(search: string): ClassifiedQuery {
   for (const part of search.slice(1).split('&')) {
     const [name = '', value = ''] = [...new URLSearchParams(part)][0] ?? []
     if (/^@./.test(name)) setIfAbsent(headers, toHeaderName(name.slice(1)), value)
-    else if (/^\$./.test(name)) setIfAbsent(extra, name.slice(1), value)
+    else if (/^\$./.test(name)) setIfAbsent(extraFields, name.slice(1), value)
     else if (CHANNEL_URL_PARAMETERS.includes(name.toLowerCase())) setIfAbsent(options, name.toLowerCase(), value)
     else if (name.startsWith('__') && CHANNEL_URL_PARAMETERS.includes(name.slice(2).toLowerCase()))
-      kept.push(part.replace('__', ''))
-    else if (part !== '') kept.push(part)
+      targetParams.push(part.replace('__', ''))
+    else if (part !== '') targetParams.push(part)
   }
-  return { kept, headers, extra, options }
+  return { targetParams, headers, extraFields, options }
 }
 
 /** Converts a name such as `acceptLanguage` to `accept-language`. A name that contains a dash is only lowercased. */
@@ -173,14 +173,17 @@ function toHeaderName(name: string): string {
   return dashed.toLowerCase()
 }
 
-function parseBodyFormat(options: ClassifiedQuery['options'], extra: ClassifiedQuery['extra']): BodyFormat | undefined {
-  const only = (options.get('template') ?? '') !== ''
+function parseBodyFormat(
+  options: ClassifiedQuery['options'],
+  extra: ClassifiedQuery['extraFields'],
+): BodyFormat | undefined {
+  const omitsStandardPayload = (options.get('template') ?? '') !== ''
   const [titleKey, messageKey] = [options.get('titlekey') || undefined, options.get('messagekey') || undefined]
-  if (!only && titleKey === undefined && messageKey === undefined && extra.size === 0) return undefined
+  if (!omitsStandardPayload && titleKey === undefined && messageKey === undefined && extra.size === 0) return undefined
   return {
-    only,
-    titleKey: titleKey ?? (only ? 'title' : undefined),
-    messageKey: messageKey ?? (only ? 'message' : undefined),
-    extra: Object.fromEntries([...extra].map(([name, value]) => [name, new InMemorySecret(value)])),
+    omitsStandardPayload,
+    titleKey: titleKey ?? (omitsStandardPayload ? 'title' : undefined),
+    messageKey: messageKey ?? (omitsStandardPayload ? 'message' : undefined),
+    extraFields: Object.fromEntries([...extra].map(([name, value]) => [name, new InMemorySecret(value)])),
   }
 }

@@ -35,7 +35,7 @@ async function byShortUrl(query: string, options: WebhookOptions = {}) {
   return { server, manners, send: (request: SendRequest) => notifier.send(request, neverAborted) }
 }
 
-const rich = (message: Message = sampleMessage()): SendRequest => ({ message, plain: false })
+const rich = (message: Message = sampleMessage()): SendRequest => ({ message, isPlainText: false })
 
 describe('a short URL', () => {
   it('the headers and extra fields of a short URL are sent with the standard payload', async () => {
@@ -90,7 +90,7 @@ describe('a message', () => {
     expect(JSON.stringify(JSON.parse(server.requests[0]?.text ?? ''), null, 2)).toBe(
       JSON.stringify(JSON.parse(golden), null, 2),
     )
-    expect(manners.deliveries.get('n42-mail')?.times).toBe(1)
+    expect(manners.deliveries.get('n42-mail')?.receivedCount).toBe(1)
   })
 
   it('a webhook message has a delivery key that lets the receiver deduplicate', async () => {
@@ -99,7 +99,7 @@ describe('a message', () => {
     server.requestsLeftInMode = 1
     expect(await send(rich())).toMatchObject({ ok: false, mayHaveArrived: true })
     expect(await send(rich())).toEqual({ ok: true })
-    expect([...manners.deliveries.values()]).toMatchObject([{ key: 'n42-mail', times: 2 }])
+    expect([...manners.deliveries.values()]).toMatchObject([{ key: 'n42-mail', receivedCount: 2 }])
   })
 
   it('a webhook message is shortened if the receiver rejects its size', async () => {
@@ -107,12 +107,12 @@ describe('a message', () => {
     const message = sampleMessage({ alerts: [sampleAlert({ description: 'x'.repeat(5000) })] })
     expect(await send(rich(message))).toMatchObject({ code: 'too-large', retryAdvice: 'plain' })
     const short = await lab({ maxBodyBytes: 3500 })
-    expect(await short.send({ message, plain: true })).toEqual({ ok: true })
+    expect(await short.send({ message, isPlainText: true })).toEqual({ ok: true })
     expect(short.manners.deliveries.get('n42-mail')?.payload).toMatchObject({
       alerts: [{ timeline: [], annotations: {} }],
     })
     expect(manners.deliveries.size).toBe(0)
-    expect(await send({ message: sampleMessage({ title: 'x'.repeat(5000) }), plain: true })).toEqual({ ok: true })
+    expect(await send({ message: sampleMessage({ title: 'x'.repeat(5000) }), isPlainText: true })).toEqual({ ok: true })
   })
 
   it('arbitrary text arrives at the webhook unchanged', async () => {
@@ -120,9 +120,9 @@ describe('a message', () => {
       signingSecret: new InMemorySecret('k'),
     }))
     await fc.assert(
-      fc.asyncProperty(hostileMessage, fc.boolean(), async (message, plain) => {
+      fc.asyncProperty(hostileMessage, fc.boolean(), async (message, isPlainText) => {
         manners.deliveries.clear()
-        expect(await send({ message, plain })).toEqual({ ok: true })
+        expect(await send({ message, isPlainText })).toEqual({ ok: true })
         const alerts = manners.deliveries.get(message.key)?.payload.alerts as { summary: string }[]
         const begins = (summary: string) => summary.toWellFormed().slice(0, 200)
         expect(alerts.map(({ summary }) => begins(summary))).toEqual(

@@ -32,7 +32,7 @@ export class WebhookNotifier implements Notifier {
     this.#settings = settings
   }
 
-  send({ message, plain }: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
+  send({ message, isPlainText }: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     return catchMissingSecret(async () => {
       const { timeout, tls, method, form } = this.#settings
       const secrets: string[] = []
@@ -45,7 +45,10 @@ export class WebhookNotifier implements Notifier {
       }
       const url = reveal(this.#settings.url)
       secrets.push(...secretUrlParts(url))
-      const body = form === undefined ? serializePayload(message, plain) : buildCustomBody(form, message, plain, reveal)
+      const body =
+        form === undefined
+          ? serializePayload(message, isPlainText)
+          : buildCustomBody(form, message, isPlainText, reveal)
       const headers = { ...this.#buildHeaders(reveal, body), 'x-watchdog-delivery': message.key }
       const response = await httpCall({
         url,
@@ -58,7 +61,7 @@ export class WebhookNotifier implements Notifier {
       })
       if (!response.ok) return noResponseFailure(response)
       if (response.status >= 200 && response.status < 300) return { ok: true }
-      return permanentIfAlreadyPlain(failureFromStatus(response, extractErrorText(response, secrets)), plain)
+      return permanentIfAlreadyPlain(failureFromStatus(response, extractErrorText(response, secrets)), isPlainText)
     })
   }
 
@@ -107,7 +110,7 @@ const SHORT_FORM_TEXT_LENGTH = 2000
  * would send. The message text repeats the title, because such a receiver may display nothing else.
  */
 function buildCustomBody(
-  { only, titleKey, messageKey, extra }: BodyFormat,
+  { omitsStandardPayload, titleKey, messageKey, extraFields }: BodyFormat,
   message: Message,
   plain: boolean,
   reveal: (value: Revealable) => string,
@@ -117,9 +120,9 @@ function buildCustomBody(
   const fields = [
     ...(titleKey === undefined ? [] : [[titleKey, title]]),
     ...(messageKey === undefined ? [] : [[messageKey, plain ? truncate(text, SHORT_FORM_TEXT_LENGTH) : text]]),
-    ...Object.entries(extra).map(([name, value]) => [name, reveal(value)]),
+    ...Object.entries(extraFields).map(([name, value]) => [name, reveal(value)]),
   ]
-  const payload = only ? {} : (JSON.parse(serializePayload(message, plain)) as object)
+  const payload = omitsStandardPayload ? {} : (JSON.parse(serializePayload(message, plain)) as object)
   return JSON.stringify(Object.fromEntries([...Object.entries(payload), ...fields]))
 }
 

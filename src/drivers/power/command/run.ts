@@ -66,27 +66,27 @@ const configuredArgv = (command: CommandSettings['command'], action: CommandActi
   Array.isArray(command) ? command : (command[action] ?? [])
 
 function classifyRun(outcome: ChildOutcome, action: CommandAction, secrets: readonly string[]): CommandRun {
-  const { end } = outcome
-  const started = end.kind !== 'not-started'
+  const { termination } = outcome
+  const started = termination.kind !== 'not-started'
   const mayHaveTakenEffect = started && (action === 'off' || action === 'on')
   const error = (code: DeviceErrorCode, sentence: string): CommandRun => {
     const lastLine = lastOutputLine(outcome, secrets)
     return { error: { code, sentence: lastLine === '' ? sentence : `${sentence}: ${lastLine}`, mayHaveTakenEffect } }
   }
   if (outcome.aborted) return error('aborted', `the ${action} command was stopped before it finished`)
-  if (!started) return error('agent-failed', end.sentence)
+  if (!started) return error('agent-failed', termination.sentence)
   if (outcome.timedOut) {
     return error('timeout', `the ${action} command timed out after ${formatDurationText(outcome.durationMs)}`)
   }
-  if (end.kind !== 'exited') {
+  if (termination.kind !== 'exited') {
     return error(
       'agent-failed',
-      `the ${action} command was killed${end.kind === 'signalled' ? ` by ${end.signal}` : ''}`,
+      `the ${action} command was killed${termination.kind === 'signalled' ? ` by ${termination.signal}` : ''}`,
     )
   }
-  if (end.exitCode !== 0) {
-    const code = ERROR_BY_EXIT_CODE[end.exitCode] ?? 'agent-failed'
-    return error(code, `the ${action} command failed with exit code ${end.exitCode}`)
+  if (termination.exitCode !== 0) {
+    const code = ERROR_BY_EXIT_CODE[termination.exitCode] ?? 'agent-failed'
+    return error(code, `the ${action} command failed with exit code ${termination.exitCode}`)
   }
   if (outcome.truncated)
     return error(

@@ -206,12 +206,12 @@ export class FenceDevice implements PowerDevice {
       // Agents are installed in sbin, which is not in an ordinary user's PATH.
       env: { PATH: [process.env.PATH ?? '/usr/bin:/bin', '/usr/sbin', '/sbin'].join(':') },
     })
-    const switches = action === 'on' || action === 'off'
+    const switchesPower = action === 'on' || action === 'off'
     if (outlet !== '' && parseUnknownOptions(outcome.stderr).includes(plugOption)) {
       const sentence = `${basename(agent)} does not recognize the option ${plugOption}, so no outlet can be selected: set plugOption`
-      return { error: { code: 'refused', sentence, mayHaveTakenEffect: switches } }
+      return { error: { code: 'refused', sentence, mayHaveTakenEffect: switchesPower } }
     }
-    return { agent, action, outcome, secrets: input.secrets, switches }
+    return { agent, action, outcome, secrets: input.secrets, switchesPower }
   }
 }
 
@@ -227,6 +227,6 @@ function isUnlistedOutletNumber(outlet: string, listedOutlets: readonly OutletRe
 }
 
 function succeeded(run: AgentRun): boolean {
-  const { end, timedOut, aborted } = run.outcome
-  return end.kind === 'exited' && end.exitCode === 0 && !timedOut && !aborted
+  const { termination, timedOut, aborted } = run.outcome
+  return termination.kind === 'exited' && termination.exitCode === 0 && !timedOut && !aborted
 }

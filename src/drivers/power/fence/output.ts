@@ -11,11 +11,11 @@ const MAX_OUTLETS = 1024
  * and a false OFF would count as verified, so this returns undefined if the output contradicts the exit code.
  */
 export function parseOutletState(outcome: ChildOutcome): OutletReading['state'] | undefined {
-  if (outcome.end.kind !== 'exited' || outcome.timedOut || outcome.aborted) return undefined
+  if (outcome.termination.kind !== 'exited' || outcome.timedOut || outcome.aborted) return undefined
   const printedState = /\bstatus:\s*(on|off|unknown)\b/i.exec(outcome.stdout)?.[1]?.toLowerCase()
-  if (printedState === 'unknown') return [0, 2].includes(outcome.end.exitCode) ? 'unknown' : undefined
-  if (outcome.end.exitCode === 0) return printedState === 'off' ? undefined : 'on'
-  if (outcome.end.exitCode !== 2 || printedState === 'on') return undefined
+  if (printedState === 'unknown') return [0, 2].includes(outcome.termination.exitCode) ? 'unknown' : undefined
+  if (outcome.termination.exitCode === 0) return printedState === 'off' ? undefined : 'on'
+  if (outcome.termination.exitCode !== 2 || printedState === 'on') return undefined
   if (printedState === 'off') return 'off'
   const output = `${outcome.stdout}\n${outcome.stderr}`
   return /usage|error|invalid|unknown|unrecognized|traceback|not found|fail/i.test(output) ? undefined : 'off'
@@ -47,7 +47,7 @@ export type AgentRun = {
   readonly outcome: ChildOutcome
   readonly secrets: readonly string[]
   /** Whether the action switches power. Only such an action can have taken effect despite a failure. */
-  readonly switches: boolean
+  readonly switchesPower: boolean
 }
 
 /** The exit codes of fencing.py and the ClusterLabs API. For `status`, 2 means OFF and is handled separately. */
@@ -66,36 +66,43 @@ const ERROR_BY_EXIT_CODE: Readonly<Record<number, DeviceErrorCode>> = {
 }
 
 /** Most agents exit with 1 for any error, so the error is classified by their message. */
-const ERROR_BY_MESSAGE: readonly { readonly says: RegExp; readonly code: DeviceErrorCode; readonly hint?: string }[] = [
-  { says: /have to set login password|correct privileges/i, code: 'credentials-refused' },
+const ERROR_BY_MESSAGE: readonly {
+  readonly pattern: RegExp
+  readonly code: DeviceErrorCode
+  readonly hint?: string
+}[] = [
+  { pattern: /have to set login password|correct privileges/i, code: 'credentials-refused' },
   // The SNMP agents print Net-SNMP's error, followed by the usage hint.
   {
-    says: /Returned \d+: .*(?:Timeout|Unknown host)/,
+    pattern: /Returned \d+: .*(?:Timeout|Unknown host)/,
     code: 'unreachable',
     hint: 'check the address and the SNMP community: PDUs do not respond if the community is wrong',
   },
-  { says: /Authentication failure|Unknown user name|Decryption error|authorizationError/, code: 'credentials-refused' },
   {
-    says: /Reason: \(?(?:noAccess|notWritable|noSuchName|readOnly)/,
+    pattern: /Authentication failure|Unknown user name|Decryption error|authorizationError/,
+    code: 'credentials-refused',
+  },
+  {
+    pattern: /Reason: \(?(?:noAccess|notWritable|noSuchName|readOnly)/,
     code: 'refused',
     hint: 'check that the outlet exists, and that the community or user has write access',
   },
-  { says: /Cannot run command \S*snmp(?:get|set|walk)/, code: 'agent-failed', hint: 'install the package snmp' },
+  { pattern: /Cannot run command \S*snmp(?:get|set|walk)/, code: 'agent-failed', hint: 'install the package snmp' },
   {
-    says: /in eaton_set_device.*KeyError/s,
+    pattern: /in eaton_set_device.*KeyError/s,
     code: 'protocol-unsupported',
     hint: 'the agent does not support this model: for an ePDU G3 or later, use the nut driver',
   },
-  { says: /Please use '-h' for usage|^usage:|Unrecognised action/im, code: 'refused' },
-  { says: /Connection timed out|Timed out waiting to power/i, code: 'timeout' },
+  { pattern: /Please use '-h' for usage|^usage:|Unrecognised action/im, code: 'refused' },
+  { pattern: /Connection timed out|Timed out waiting to power/i, code: 'timeout' },
   {
-    says: /Unable to connect\/login/i,
+    pattern: /Unable to connect\/login/i,
     code: 'unreachable',
     hint: 'the agent cannot distinguish a wrong password from a connection failure',
   },
-  { says: /Connection lost|Connection refused|No route to host|Network is unreachable/i, code: 'unreachable' },
+  { pattern: /Connection lost|Connection refused|No route to host|Network is unreachable/i, code: 'unreachable' },
   {
-    says: /Unable to obtain correct plug status/i,
+    pattern: /Unable to obtain correct plug status/i,
     code: 'agent-failed',
     hint: 'the cause may be a wrong password, a wrong outlet or a connection failure',
   },
@@ -107,29 +114,32 @@ const OPTION_ERROR_PATTERN =
 
 /** Converts a failed agent run to a device error. */
 export function toAgentError(run: AgentRun): DeviceError {
-  const { end } = run.outcome
+  const { termination } = run.outcome
   const label = `${basename(run.agent)} (${run.action})`
-  if (end.kind === 'not-started') {
-    const code = end.code === 'ABORTED' ? 'aborted' : 'agent-failed'
-    return { code, sentence: agentNotStartedMessage(run.agent, end), mayHaveTakenEffect: false }
+  if (termination.kind === 'not-started') {
+    const code = termination.code === 'ABORTED' ? 'aborted' : 'agent-failed'
+    return { code, sentence: agentNotStartedMessage(run.agent, termination), mayHaveTakenEffect: false }
   }
   const errorLine = agentErrorLine(run.outcome, run.secrets)
-  const error = (code: DeviceErrorCode, sentence: string, mayHaveTakenEffect = run.switches): DeviceError => {
+  const error = (code: DeviceErrorCode, sentence: string, mayHaveTakenEffect = run.switchesPower): DeviceError => {
     return { code, sentence: errorLine === '' ? sentence : `${sentence}: ${errorLine}`, mayHaveTakenEffect }
   }
   if (run.outcome.aborted) return error('aborted', `${label} was stopped before it finished`)
   if (run.outcome.timedOut) {
     return error('timeout', `${label} timed out after ${formatDurationText(run.outcome.durationMs)}`)
   }
-  if (end.kind !== 'exited') {
-    return error('agent-failed', `${label} was killed${end.kind === 'signalled' ? ` by ${end.signal}` : ''}`)
+  if (termination.kind !== 'exited') {
+    return error(
+      'agent-failed',
+      `${label} was killed${termination.kind === 'signalled' ? ` by ${termination.signal}` : ''}`,
+    )
   }
   const output = `${run.outcome.stdout}\n${run.outcome.stderr}`
-  const knownError = ERROR_BY_MESSAGE.find(({ says }) => says.test(output))
-  const code = ERROR_BY_EXIT_CODE[end.exitCode] ?? knownError?.code ?? 'agent-failed'
+  const knownError = ERROR_BY_MESSAGE.find(({ pattern }) => pattern.test(output))
+  const code = ERROR_BY_EXIT_CODE[termination.exitCode] ?? knownError?.code ?? 'agent-failed'
   const hint = knownError?.hint === undefined ? '' : ` (${knownError.hint})`
-  const mayHaveLanded = run.switches && !OPTION_ERROR_PATTERN.test(output)
-  return error(code, `${label} failed with exit code ${end.exitCode}${hint}`, mayHaveLanded)
+  const mayHaveLanded = run.switchesPower && !OPTION_ERROR_PATTERN.test(output)
+  return error(code, `${label} failed with exit code ${termination.exitCode}${hint}`, mayHaveLanded)
 }
 
 function agentNotStartedMessage(agent: string, end: { readonly code: string; readonly sentence: string }): string {

@@ -12,14 +12,14 @@ const SNMP_V3_OPTIONS = { snmp_version: '3', snmp_sec_level: 'authNoPriv', snmp_
 export const setup: DeviceSetup<FenceSettings> = {
   name: 'pdu',
   login: {
-    variable: 'PDU_PASSWORD',
-    secret: 'password',
-    needed: 'on-demand',
+    secretVariable: 'PDU_PASSWORD',
+    secretKind: 'password',
+    requirement: 'on-demand',
     hint: 'Set PDU_PASSWORD to an SNMP community with write access, or to the password of the user given with --username.',
   },
   outletNumberingHint:
     'Outlets are numbered as the fence agent lists them. On APC and Eaton PDUs, the numbers start at 1.',
-  async section({ address, port, username, secret, overrides }) {
+  async buildConfigSection({ address, port, username, secret, overrides }) {
     const { agent } = overrides
     if (typeof agent !== 'string') {
       return failed(

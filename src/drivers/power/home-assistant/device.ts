@@ -59,7 +59,7 @@ class HomeAssistantProtocol implements DeviceProtocol {
    * power-off sent before a restart.
    */
   #hasSeenChange = false
-  #unconfirmedCommand: { readonly shown: EntityState; reports: number } | undefined
+  #unconfirmedCommand: { readonly stateBeforeCommand: EntityState; confirmingReadings: number } | undefined
 
   constructor(settings: HomeAssistantSettings) {
     this.#settings = settings
@@ -97,7 +97,7 @@ class HomeAssistantProtocol implements DeviceProtocol {
     const [domain] = this.#settings.entity.split('.')
     const sent = await this.#callService(`${domain}/turn_${state}`, call)
     if (this.#lastState !== undefined && (sent.ok || sent.error.mayHaveTakenEffect)) {
-      const pendingCommand = { shown: this.#lastState, reports: 0 }
+      const pendingCommand = { stateBeforeCommand: this.#lastState, confirmingReadings: 0 }
       if (this.#lastState.state !== state) this.#unconfirmedCommand = pendingCommand
       else if (state === 'on' && !this.#hasSeenChange && (this.#lastWatts ?? 0) >= MIN_RUNNING_WATTS)
         this.#unconfirmedCommand ??= pendingCommand
@@ -118,11 +118,13 @@ class HomeAssistantProtocol implements DeviceProtocol {
     this.#hasSeenChange ||= hasSwitched || isNewValue
     const pendingCommand = this.#unconfirmedCommand
     if (pendingCommand === undefined) return
-    if (isNewValue && entityState.state === (watts >= MIN_LOAD_WATTS ? 'on' : 'off')) pendingCommand.reports += 1
+    if (isNewValue && entityState.state === (watts >= MIN_LOAD_WATTS ? 'on' : 'off'))
+      pendingCommand.confirmingReadings += 1
     // If there is no power sensor, an operator can confirm the state only by reloading the integration in Home
     // Assistant, which changes `last_changed`.
-    const isReloaded = this.#lastWatts === undefined && entityState.last_changed !== pendingCommand.shown.last_changed
-    if (hasSwitched || isReloaded || pendingCommand.reports >= READINGS_NEEDED_TO_CONFIRM)
+    const isReloaded =
+      this.#lastWatts === undefined && entityState.last_changed !== pendingCommand.stateBeforeCommand.last_changed
+    if (hasSwitched || isReloaded || pendingCommand.confirmingReadings >= READINGS_NEEDED_TO_CONFIRM)
       this.#unconfirmedCommand = undefined
   }
 

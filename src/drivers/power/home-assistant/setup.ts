@@ -21,12 +21,12 @@ const SENSOR_SUFFIXES = ['power', 'current_consumption', 'active_power', 'energy
 export const setup: DeviceSetup<ApiSettings> = {
   name: 'plug',
   login: {
-    variable: 'HOME_ASSISTANT_TOKEN',
-    secret: 'token',
-    needed: 'always',
+    secretVariable: 'HOME_ASSISTANT_TOKEN',
+    secretKind: 'token',
+    requirement: 'always',
     hint: 'Set HOME_ASSISTANT_TOKEN to a long-lived access token.',
   },
-  section: async ({ address, port = DEFAULT_PORT, secret }) => ({
+  buildConfigSection: async ({ address, port = DEFAULT_PORT, secret }) => ({
     ok: true,
     value: [
       {

@@ -124,7 +124,7 @@ export function broadcastDiscover(options: BroadcastOptions): Promise<DeviceOutc
   const { broadcastAddress: address, port = 9999, portV2 = DISCOVERY_PORT_V2 } = options
   return searchByUdp<DiscoveredKasaDevice>({
     ...options,
-    what: 'Kasa devices',
+    targetDescription: 'Kasa devices',
     address,
     queries: [
       { port, datagram: xorEncrypt(buildSysinfoMessage().text) },

@@ -23,7 +23,7 @@ describe('cancellation', () => {
   test('an abort during a reading has switched nothing', async () => {
     const controller = new AbortController()
     bench.device.alwaysFail('request', 'no-reply')
-    bench.device.answer = () => {
+    bench.device.respond = () => {
       controller.abort()
       return undefined
     }
@@ -37,7 +37,7 @@ describe('cancellation', () => {
   test('an abort during an OFF means that it may have taken effect', async () => {
     const controller = new AbortController()
     bench.device.script('request', 'ok', 'no-reply')
-    bench.device.answer = (message) => {
+    bench.device.respond = (message) => {
       if (JSON.stringify(message).includes('set_relay_state')) controller.abort()
       return undefined
     }
@@ -52,7 +52,7 @@ describe('cancellation', () => {
     bench.device.alwaysFail('handshake1', 'hang-up')
     bench.onSleep = () => controller.abort()
     expect(expectFailure(await connect(bench).turnOff('0', controller.signal)).code).toBe('aborted')
-    expect(bench.slept).toEqual([250])
+    expect(bench.sleepDurationsMs).toEqual([250])
   })
 
   test('an aborted call neither waits for the request in flight nor blocks the next one', async () => {
@@ -60,7 +60,7 @@ describe('cancellation', () => {
     const first = new AbortController()
     const arrived = Promise.withResolvers<void>()
     bench.device.script('request', 'no-reply')
-    bench.device.answer = () => {
+    bench.device.respond = () => {
       arrived.resolve()
       return undefined
     }
@@ -91,7 +91,7 @@ describe('the timer inside the device', () => {
 
   /** Like a real device, the fake holds one rule per outlet. */
   function withTimers(rules: Rules, more: { lists?: boolean; forgets?: boolean } = {}): void {
-    bench.device.answer = (message) => {
+    bench.device.respond = (message) => {
       const { context, count_down: asked } = message as Record<string, Record<string, unknown> | undefined>
       const id = (context?.child_ids as string[] | undefined)?.[0] ?? ''
       if (asked?.delete_all_rules !== undefined) {
@@ -132,7 +132,7 @@ describe('the timer inside the device', () => {
   })
 
   test('arming fails if the rule table stays full', async () => {
-    bench.device.answer = (message) =>
+    bench.device.respond = (message) =>
       message.count_down === undefined
         ? undefined
         : { count_down: { delete_all_rules: { err_code: 0 }, add_rule: { err_code: -10, err_msg: 'table is full' } } }

@@ -18,7 +18,7 @@ describe('sessions', () => {
     expect(await client.turnOff('2', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
     const outcome = await client.readAll(signal())
     expect(outcome.ok && outcome.value.map(({ watts }) => watts)).toEqual([1, 2, 3, 4, 5, 6])
-    expect(bench.slept).toEqual([])
+    expect(bench.sleepDurationsMs).toEqual([])
     expect(listCommandsWithoutOutlet(bench)).toEqual([])
   })
 
@@ -81,13 +81,13 @@ describe('sessions', () => {
   test('a duplicated reply counts as one reply', async () => {
     bench.device.alwaysFail('request', 'doubled')
     expect(await connect(bench).turnOff('1', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
-    expect(bench.slept).toEqual([])
+    expect(bench.sleepDurationsMs).toEqual([])
   })
 
   test('an attempt with an unknown outcome is remembered when the next one is rejected', async () => {
     bench.device.script('request', 'ok', 'hang-up')
     let asked = 0
-    bench.device.answer = (message) => {
+    bench.device.respond = (message) => {
       if (!JSON.stringify(message).includes('set_relay_state')) return undefined
       asked += 1
       return asked === 1 ? undefined : { system: { set_relay_state: { err_code: -3 } } }
@@ -105,7 +105,7 @@ describe('timeouts', () => {
     const error = expectFailure(await connect(bench, { timeout: 500 }).turnOff('1', signal()))
     expect(error).toMatchObject({ code: 'timeout', mayHaveTakenEffect: true })
     expect(error.sentence).toContain('within 1 s')
-    expect(bench.slept).toEqual([1000, 1000])
+    expect(bench.sleepDurationsMs).toEqual([1000, 1000])
     expect(bench.device.states[1]).toBe(0)
   })
 
@@ -134,7 +134,7 @@ describe('credentials', () => {
   test('a throttled handshake is not a wrong password', async () => {
     bench.device.script('handshake1', 'mismatch', 'mismatch', 'mismatch')
     expect(await connect(bench).identify(signal())).toMatchObject({ ok: true })
-    expect(bench.slept).toEqual([1000, 2000, 4000])
+    expect(bench.sleepDurationsMs).toEqual([1000, 2000, 4000])
   })
 
   test('wrong credentials are reported only after several spaced handshakes', async () => {
@@ -142,7 +142,7 @@ describe('credentials', () => {
     const error = expectFailure(await connect(bench).turnOff('0', signal()))
     expect(error).toMatchObject({ code: 'credentials-refused', mayHaveTakenEffect: false })
     expect(error.sentence).toContain('4 handshakes')
-    expect(bench.slept).toEqual([1000, 2000, 4000])
+    expect(bench.sleepDurationsMs).toEqual([1000, 2000, 4000])
     expect(bench.device.handshakes).toBe(4)
   })
 
@@ -181,7 +181,7 @@ describe('protocol detection', () => {
     await bench.device.openKlap()
     expect(await client.turnOn('4', signal())).toMatchObject({ ok: true, value: { state: 'on' } })
     expect(await client.identify(signal())).toMatchObject({ value: { transport: 'klap-v2' } })
-    expect(bench.slept).toEqual([])
+    expect(bench.sleepDurationsMs).toEqual([])
     expect(listCommandsWithoutOutlet(bench)).toEqual([])
   })
 
@@ -222,7 +222,7 @@ describe('protocol detection', () => {
     bench.device.script('legacy', 'ok', deed)
     const client = connect(bench, { transport: 'legacy' })
     expect(await client.turnOff('0', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
-    expect(bench.slept).toEqual([250])
+    expect(bench.sleepDurationsMs).toEqual([250])
   })
 
   test('a duplicated legacy reply counts as one reply', async () => {

@@ -3,7 +3,7 @@ import type { RequestQueue } from './request-queue.ts'
 
 /** The handle for one outlet's countdown timer. */
 export type Countdown = {
-  readonly line: RequestQueue
+  readonly queue: RequestQueue
   readonly timers: Dialect['timers']
   readonly target: OutletTarget
 }
@@ -17,13 +17,13 @@ const deviceResponded = (result: TimerResult): boolean => result.ok || result.er
 
 /** Deletes all countdown rules and then adds the new one. */
 async function replaceRule(
-  { line, timers, target }: Countdown,
+  { queue, timers, target }: Countdown,
   seconds: number,
   signal: AbortSignal,
 ): Promise<TimerResult> {
-  const cleared = await line.ask(timers.clear(target), signal)
+  const cleared = await queue.send(timers.clear(target), signal)
   if (!deviceResponded(cleared) || (!cleared.ok && cleared.code === 'not-supported')) return cleared as TimerResult
-  return line.ask(timers.add(target, seconds), signal)
+  return queue.send(timers.add(target, seconds), signal)
 }
 
 /**
@@ -31,21 +31,21 @@ async function replaceRule(
  * trusted.
  */
 async function verifyTimerRule(
-  { line, timers, target }: Countdown,
+  { queue, timers, target }: Countdown,
   shouldExist: boolean,
   signal: AbortSignal,
 ): Promise<TimerResult> {
-  const listResult = await line.ask(timers.list(target), signal)
+  const listResult = await queue.send(timers.list(target), signal)
   if (!listResult.ok) {
     const isListUnsupported = listResult.errorCode !== undefined || listResult.code === 'malformed-answer'
     return isListUnsupported ? SUCCESS : { ...listResult, mayHaveTakenEffect: true }
   }
   const ruleExists = timers.hasTurnOnRule(listResult.value)
   if (ruleExists === undefined || ruleExists === shouldExist) return SUCCESS
-  const what = shouldExist
+  const description = shouldExist
     ? 'the device accepted the timer, but does not list it'
     : 'the device confirmed that its timers were deleted, but still lists one'
-  return { ok: false, code: 'refused', what, mayHaveTakenEffect: true }
+  return { ok: false, code: 'refused', description, mayHaveTakenEffect: true }
 }
 
 /**
@@ -60,7 +60,7 @@ export async function armTimer(countdown: Countdown, seconds: number, signal: Ab
 }
 
 export async function disarmTimer(countdown: Countdown, signal: AbortSignal): Promise<TimerResult> {
-  const cleared = await countdown.line.ask(countdown.timers.clear(countdown.target), signal)
+  const cleared = await countdown.queue.send(countdown.timers.clear(countdown.target), signal)
   return cleared.ok ? verifyTimerRule(countdown, false, signal) : cleared
 }
 
@@ -73,7 +73,7 @@ export async function rearmTimerIfCancelled(
   seconds: number,
   signal: AbortSignal,
 ): Promise<TimerResult> {
-  const listResult = await countdown.line.ask(countdown.timers.list(countdown.target), signal)
+  const listResult = await countdown.queue.send(countdown.timers.list(countdown.target), signal)
   return listResult.ok && countdown.timers.hasTurnOnRule(listResult.value) === false
     ? armTimer(countdown, seconds, signal)
     : listResult

@@ -66,7 +66,7 @@ describe('reading', () => {
   })
 
   test('a failing meter omits the watts of only that outlet', async () => {
-    bench.device.answer = (message) =>
+    bench.device.respond = (message) =>
       JSON.stringify(message).includes(`${bench.device.deviceId}01"]},"emeter"`)
         ? { emeter: { get_realtime: { err_code: -14, err_msg: 'entry not exist' } } }
         : undefined
@@ -78,14 +78,14 @@ describe('reading', () => {
     bench.device.sysinfo = () => ({ ...bench.device.stripSysinfo(), feature: 'TIM' })
     const outcome = await connect(bench).readAll(signal())
     expect(outcome.ok && outcome.value[0]).toEqual({ outlet: '0', state: 'on', alias: 'socket 0' })
-    expect(bench.device.asked).toHaveLength(1)
+    expect(bench.device.receivedRequests).toHaveLength(1)
   })
 
   test('an unsupported meter is requested only once', async () => {
-    bench.device.answer = (message) =>
+    bench.device.respond = (message) =>
       message.emeter === undefined ? undefined : { emeter: { err_code: -1, err_msg: 'module not support' } }
     expect(await connect(bench).readAll(signal())).toMatchObject({ ok: true })
-    expect(bench.device.asked).toHaveLength(2)
+    expect(bench.device.receivedRequests).toHaveLength(2)
   })
 
   test('a nonsensical reply is reported as malformed', async () => {
@@ -118,7 +118,7 @@ describe('switching', () => {
   })
 
   test('a false acknowledgement shows in the state that is read back', async () => {
-    bench.device.answer = (message) =>
+    bench.device.respond = (message) =>
       JSON.stringify(message).includes('set_relay_state') ? { system: { set_relay_state: { err_code: 0 } } } : undefined
     expect(await connect(bench).turnOff('0', signal())).toMatchObject({ ok: true, value: { state: 'on' } })
   })
@@ -128,7 +128,7 @@ describe('switching', () => {
     [-1, 'module not support', 'not-supported'],
     [-3, 'invalid argument', 'refused'],
   ])('the error %i (%s) is reported as %s, and nothing was switched', async (errorCode, words, code) => {
-    bench.device.answer = (message) =>
+    bench.device.respond = (message) =>
       JSON.stringify(message).includes('set_relay_state')
         ? { system: { set_relay_state: { err_code: errorCode, err_msg: words } } }
         : undefined
@@ -138,7 +138,7 @@ describe('switching', () => {
   })
 
   test('a device that disappears after acknowledging leaves the outcome unknown', async () => {
-    bench.device.answer = (message) => {
+    bench.device.respond = (message) => {
       if (!JSON.stringify(message).includes('set_relay_state')) return undefined
       bench.device.alwaysFail('request', 'hang-up')
       return { system: { set_relay_state: { err_code: 0 } } }
@@ -163,7 +163,7 @@ describe('switching', () => {
   test('requests are sent one at a time', async () => {
     let inFlight = 0
     let most = 0
-    bench.device.answer = () => {
+    bench.device.respond = () => {
       inFlight += 1
       most = Math.max(most, inFlight)
       queueMicrotask(() => (inFlight -= 1))
@@ -208,7 +208,7 @@ describe('a plug', () => {
   test('a plug that is replaced by a strip between attempts never gets a command without a context', async () => {
     bench.device.sysinfo = plug
     bench.device.script('request', 'ok', { status: 403 })
-    bench.device.answer = (message) => {
+    bench.device.respond = (message) => {
       if (JSON.stringify(message).includes('set_relay_state')) bench.device.sysinfo = () => bench.device.stripSysinfo()
       return undefined
     }

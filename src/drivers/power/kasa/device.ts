@@ -93,7 +93,7 @@ export class KasaDevice implements PowerDevice {
         deviceId: info.deviceId,
         model: info.model,
         firmware: info.firmware,
-        transport: info.via,
+        transport: info.transport,
         outlets: info.outlets.map((outlet) => toOutletReading(outlet)),
       }
       return { ok: true, value: identity }
@@ -104,7 +104,7 @@ export class KasaDevice implements PowerDevice {
     return this.#call('reading its outlets', signal, async (within) => {
       const snapshot = await this.#readSnapshot(within)
       if (!snapshot.ok) return snapshot
-      const readings = await this.#reader.meter(snapshot.value, snapshot.value.outlets, within)
+      const readings = await this.#reader.readMeters(snapshot.value, snapshot.value.outlets, within)
       return signal.aborted ? failed('aborted', 'the call was cancelled', false) : { ok: true, value: readings }
     })
   }
@@ -114,7 +114,7 @@ export class KasaDevice implements PowerDevice {
       const found = await this.#readAndFindOutlet(outlet, within)
       if (!found.ok) return found
       await this.#rearmTimer(found.value, within)
-      const [reading] = await this.#reader.meter(found.value.info, [found.value.outlet], within)
+      const [reading] = await this.#reader.readMeters(found.value.info, [found.value.outlet], within)
       return signal.aborted
         ? failed('aborted', 'the call was cancelled', false)
         : { ok: true, value: reading as OutletReading }
@@ -163,7 +163,7 @@ export class KasaDevice implements PowerDevice {
   /** Aborts all calls that are in flight. */
   async close(): Promise<void> {
     this.#closeController.abort()
-    this.#queue.forget()
+    this.#queue.discardSessions()
   }
 
   /** Runs one call within its time budget, and adds the device and the operation to the message of any failure. */
@@ -176,9 +176,9 @@ export class KasaDevice implements PowerDevice {
     const deadline = startDeadline(budgetMs, [signal, this.#closeController.signal])
     const result = await run(deadline.signal).finally(() => deadline.end())
     if (result.ok) return result
-    const { code, what, mayHaveTakenEffect } = result
+    const { code, description, mayHaveTakenEffect } = result
     const timedOut = code === 'aborted' && deadline.expired()
-    const reason = timedOut ? `timed out after ${formatDurationText(budgetMs)}` : what
+    const reason = timedOut ? `timed out after ${formatDurationText(budgetMs)}` : description
     const sentence = `${this.name} (kasa at ${this.#settings.address}), ${operation}: ${reason}`
     return { ok: false, error: { code: timedOut ? 'timeout' : code, sentence, mayHaveTakenEffect } }
   }
@@ -201,7 +201,7 @@ export class KasaDevice implements PowerDevice {
   }
 
   #createCountdown({ info, outlet }: FoundOutlet): Countdown {
-    return { line: this.#queue, timers: info.dialect.timers, target: outlet.target }
+    return { queue: this.#queue, timers: info.dialect.timers, target: outlet.target }
   }
 
   /**
@@ -224,7 +224,11 @@ export class KasaDevice implements PowerDevice {
   async #readBack(outlet: string, signal: AbortSignal): Promise<KasaResult<OutletReading>> {
     const after = await this.#readAndFindOutlet(outlet, signal)
     if (!after.ok)
-      return failed(after.code, `the command was accepted, but the result could not be verified: ${after.what}`, true)
+      return failed(
+        after.code,
+        `the command was accepted, but the result could not be verified: ${after.description}`,
+        true,
+      )
     await this.#rearmTimer(after.value, signal)
     // The meter is not read, because it lags behind the relay and would delay the result.
     return { ok: true, value: toOutletReading(after.value.outlet) }
@@ -245,10 +249,10 @@ export class KasaDevice implements PowerDevice {
     )
     if (switched.ok || switched.code !== 'aborted' || !deadline.expired()) return switched
     const within = formatDurationText(withinMs)
-    const what = switched.mayHaveTakenEffect
+    const description = switched.mayHaveTakenEffect
       ? `no response to the power-off command within ${within}`
       : `the power-off command could not be sent within ${within}, and will not be sent later: nothing was switched`
-    return { ...switched, code: 'timeout', what }
+    return { ...switched, code: 'timeout', description }
   }
 
   #recentSnapshot(): DeviceSnapshot | undefined {
@@ -279,8 +283,8 @@ export class KasaDevice implements PowerDevice {
       cachedOutlet?.ok === true &&
       cachedOutlet.value.target.kind === 'child'
     ) {
-      const sent = await this.#queue.ask(
-        snapshot.dialect.relay(cachedOutlet.value.target, state),
+      const sent = await this.#queue.send(
+        snapshot.dialect.buildRelayRequest(cachedOutlet.value.target, state),
         signal,
         MAX_TRIES,
         mayLeave,
@@ -293,11 +297,11 @@ export class KasaDevice implements PowerDevice {
       const found = await this.#readAndFindOutlet(outlet, signal)
       if (!found.ok) return { ...found, mayHaveTakenEffect }
       const { target } = found.value.outlet
-      const message = found.value.info.dialect.relay(target, state)
-      if (target.kind === 'plug' && attempt > 1) this.#queue.forget()
+      const message = found.value.info.dialect.buildRelayRequest(target, state)
+      if (target.kind === 'plug' && attempt > 1) this.#queue.discardSessions()
       const sent = await (target.kind === 'plug'
         ? this.#queue.sendOnce(message, signal, mayLeave)
-        : this.#queue.ask(message, signal, MAX_TRIES, mayLeave))
+        : this.#queue.send(message, signal, MAX_TRIES, mayLeave))
       if (sent.ok) return sent
       mayHaveTakenEffect ||= sent.mayHaveTakenEffect
       const isFinal = target.kind === 'child' || sent.errorCode !== undefined || sent.code === 'aborted'

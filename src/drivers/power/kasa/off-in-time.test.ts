@@ -15,7 +15,7 @@ afterEach(() => {
 /** Makes each handshake and each reply advance the client's clock. */
 function takesItsTime(handshakeMs: number, answerMs: number): void {
   const { device } = bench
-  const monoMs = () => device.handshakes * handshakeMs + device.asked.length * answerMs
+  const monoMs = () => device.handshakes * handshakeMs + device.receivedRequests.length * answerMs
   Object.defineProperty(bench, 'monoMs', { configurable: true, get: monoMs })
 }
 
@@ -101,7 +101,7 @@ describe('an OFF', () => {
     const client = connect(bench)
     await client.identify(signal())
     let refused = 0
-    bench.device.answer = (message) => {
+    bench.device.respond = (message) => {
       if (!JSON.stringify(message).includes('set_relay_state') || refused > 0) return undefined
       refused += 1
       return { system: { set_relay_state: { err_code: -14, err_msg: 'entry not exist' } } }
@@ -142,7 +142,7 @@ describe('on a bad network', () => {
 
   test('no OFF is sent if two lost requests use up its deadline', async () => {
     const { strip, client, isOn } = await open('klap')
-    strip.plan({ kind: 'lose-command', how: 'silence', of: 'other', count: 2 })
+    strip.scheduleFault({ kind: 'lose-command', failureMode: 'silence', appliesTo: 'other', count: 2 })
     expect(expectFailure(await client.turnOff('0', signal(), 500))).toMatchObject({
       code: 'timeout',
       mayHaveTakenEffect: false,
@@ -156,7 +156,7 @@ describe('on a bad network', () => {
     async (transport) => {
       const { strip, client, isOn } = await open(transport)
       expect(await client.identify(signal())).toMatchObject({ ok: true })
-      strip.plan({ kind: 'held-command', delayMs: 3000, count: 1 })
+      strip.scheduleFault({ kind: 'held-command', delayMs: 3000, count: 1 })
       expect(expectFailure(await client.turnOff('0', signal(), 1000))).toMatchObject({
         code: 'timeout',
         mayHaveTakenEffect: true,

@@ -11,7 +11,7 @@ import type { TransportKind, TransportLabel } from './transports/exchange.ts'
 const MAX_METER_ATTEMPTS = 2
 
 /** The state of a device from one reading. */
-export type DeviceSnapshot = Sysinfo & { readonly via: TransportLabel; readonly dialect: Dialect }
+export type DeviceSnapshot = Sysinfo & { readonly transport: TransportLabel; readonly dialect: Dialect }
 
 export const toOutletReading = ({ outlet, state, alias, faults }: Outlet, watts?: number): OutletReading => ({
   outlet,
@@ -43,21 +43,25 @@ export class DeviceReader {
     let transportKind: TransportKind = 'klap'
     const buildInfoRequest = (kind: TransportKind) => {
       transportKind = kind
-      return this.#dialects[kind].greeting()
+      return this.#dialects[kind].buildInfoRequest()
     }
-    let response = await this.#queue.ask(buildInfoRequest, signal)
+    let response = await this.#queue.send(buildInfoRequest, signal)
     if (!response.ok && response.isProtocolMismatch === true) {
       this.#dialects[transportKind] = this.#dialects[transportKind] === iotDialect ? smartDialect : iotDialect
-      response = await this.#queue.ask(buildInfoRequest, signal)
+      response = await this.#queue.send(buildInfoRequest, signal)
     }
     if (!response.ok) return response
     const dialect = this.#dialects[transportKind]
-    const sysinfo = await dialect.describe(response.value, (message) => this.#queue.ask(message, signal))
-    return sysinfo.ok ? { ok: true, value: { ...sysinfo.value, via: response.via, dialect } } : sysinfo
+    const sysinfo = await dialect.readSysinfo(response.value, (message) => this.#queue.send(message, signal))
+    return sysinfo.ok ? { ok: true, value: { ...sysinfo.value, transport: response.transport, dialect } } : sysinfo
   }
 
   /** Returns the outlets' readings with their watts. The watts are omitted for a meter that fails. */
-  async meter(snapshot: DeviceSnapshot, outlets: readonly Outlet[], signal: AbortSignal): Promise<OutletReading[]> {
+  async readMeters(
+    snapshot: DeviceSnapshot,
+    outlets: readonly Outlet[],
+    signal: AbortSignal,
+  ): Promise<OutletReading[]> {
     const meters = new Set(snapshot.hasEnergyMeter ? snapshot.dialect.meters : [])
     const readings: OutletReading[] = []
     for (const outlet of outlets) readings.push(toOutletReading(outlet, await this.#readWatts(outlet, meters, signal)))
@@ -70,9 +74,9 @@ export class DeviceReader {
    */
   async #readWatts({ target }: Outlet, meters: Set<Meter>, signal: AbortSignal): Promise<number | undefined> {
     for (const meter of meters) {
-      const result = await this.#queue.ask(meter.message(target), signal, MAX_METER_ATTEMPTS)
+      const result = await this.#queue.send(meter.message(target), signal, MAX_METER_ATTEMPTS)
       if (result.ok) {
-        const watts = meter.watts(result.value)
+        const watts = meter.parseWatts(result.value)
         if (watts !== undefined) return watts
       } else if (result.errorCode === undefined) meters.clear()
       else if (result.code === 'not-supported') meters.delete(meter)

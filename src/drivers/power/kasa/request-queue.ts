@@ -28,7 +28,9 @@ const MAX_AUTH_FAILURES = AUTH_RETRY_DELAYS_MS.length + 1
  */
 type MessageSource = KasaRequest | ((kind: TransportKind) => KasaRequest)
 
-export type QueryResult = { readonly ok: true; readonly value: JsonObject; readonly via: TransportLabel } | QueryFailure
+export type QueryResult =
+  | { readonly ok: true; readonly value: JsonObject; readonly transport: TransportLabel }
+  | QueryFailure
 
 const NO_RESPONSE_CAUSES: readonly FailureCause[] = ['refused', 'timeout', 'disconnected']
 const NON_RETRYABLE_CAUSES: readonly FailureCause[] = ['aborted', 'late', 'denied']
@@ -50,17 +52,17 @@ const ERROR_CODE_BY_CAUSE: Record<FailureCause, DeviceErrorCode> = {
 
 type DeviceReply = {
   readonly ok: true
-  readonly answer: Exclude<ParsedReply, { kind: 'busy' }>
-  readonly via: TransportLabel
+  readonly reply: Exclude<ParsedReply, { kind: 'busy' }>
+  readonly transport: TransportLabel
 }
 
 /** Converts a device's reply to a result. `mayHaveLanded` says whether an earlier attempt may have taken effect. */
-function toQueryResult({ answer, via }: DeviceReply, changes: boolean, mayHaveLanded: boolean): QueryResult {
-  if (answer.kind === 'answer') return { ok: true, value: answer.value, via }
-  if (answer.kind === 'malformed') {
-    return { ...failed('malformed-answer', answer.odd, changes), isProtocolMismatch: answer.isProtocolMismatch }
+function toQueryResult({ reply, transport }: DeviceReply, changes: boolean, mayHaveLanded: boolean): QueryResult {
+  if (reply.kind === 'answer') return { ok: true, value: reply.value, transport }
+  if (reply.kind === 'malformed') {
+    return { ...failed('malformed-answer', reply.reason, changes), isProtocolMismatch: reply.isProtocolMismatch }
   }
-  const { code, errorCode, words } = answer
+  const { code, errorCode, message: words } = reply
   const message = `the device rejected the request with error ${errorCode}${words === '' ? '' : ` (${words})`}`
   return { ...failed(code, message, mayHaveLanded), errorCode }
 }
@@ -82,19 +84,19 @@ export class RequestQueue {
     this.#runtime = runtime
   }
 
-  forget(): void {
-    this.#detector.forget()
+  discardSessions(): void {
+    this.#detector.discardSessions()
   }
 
   /** Prepares a session so that the next message can be sent immediately. This is best effort. */
   async prepareSession(signal: AbortSignal): Promise<void> {
-    const release = await this.#lock.take(signal)
+    const release = await this.#lock.acquire(signal)
     if (typeof release === 'string') return
     await this.#detector.prepareSession(signal).finally(release)
   }
 
   /** Sends `message` with at most `maxTries` attempts, and stops as soon as `canSend` returns false. */
-  ask(message: MessageSource, signal: AbortSignal, maxTries = MAX_TRIES, canSend = alwaysSend): Promise<QueryResult> {
+  send(message: MessageSource, signal: AbortSignal, maxTries = MAX_TRIES, canSend = alwaysSend): Promise<QueryResult> {
     return this.#withLock(signal, () => this.#sendWithRetries(message, signal, maxTries, canSend))
   }
 
@@ -102,11 +104,11 @@ export class RequestQueue {
   sendOnce(message: KasaRequest, signal: AbortSignal, canSend = alwaysSend): Promise<QueryResult> {
     return this.#withLock(signal, async () => {
       const result = await this.#exchange(message, signal, canSend)
-      if (result.ok) return toQueryResult(result, message.changes, false)
+      if (result.ok) return toQueryResult(result, message.isWrite, false)
       // A single failed authentication does not prove that the credentials are wrong, because the device may be
       // throttling handshakes.
       const code = result.cause === 'mismatch' ? 'refused' : ERROR_CODE_BY_CAUSE[result.cause]
-      return { ok: false, code, what: result.what, mayHaveTakenEffect: message.changes && result.sent }
+      return { ok: false, code, description: result.description, mayHaveTakenEffect: message.isWrite && result.wasSent }
     })
   }
 
@@ -121,21 +123,21 @@ export class RequestQueue {
       if (NO_RESPONSE_CAUSES.includes(result.cause)) this.#wakeDevice()
       return result
     }
-    const answer = buildMessage(result.kind).read(result.reply)
-    if (answer.kind !== 'busy') return { ok: true, answer, via: result.via }
-    this.forget()
-    return requestFailure('session-lost', `the device is busy or has closed the session (error ${answer.errorCode})`)
+    const reply = buildMessage(result.kind).read(result.reply)
+    if (reply.kind !== 'busy') return { ok: true, reply, transport: result.transport }
+    this.discardSessions()
+    return requestFailure('session-lost', `the device is busy or has closed the session (error ${reply.errorCode})`)
   }
 
   async #withLock(signal: AbortSignal, action: () => Promise<QueryResult>): Promise<QueryResult> {
-    const release = await this.#lock.take(signal)
+    const release = await this.#lock.acquire(signal)
     if (release === 'aborted')
-      return { ok: false, code: 'aborted', what: 'the call was cancelled', mayHaveTakenEffect: false }
+      return { ok: false, code: 'aborted', description: 'the call was cancelled', mayHaveTakenEffect: false }
     if (release === 'crowded') {
       return {
         ok: false,
         code: 'refused',
-        what: 'too many requests are already queued for this device',
+        description: 'too many requests are already queued for this device',
         mayHaveTakenEffect: false,
       }
     }
@@ -152,21 +154,21 @@ export class RequestQueue {
     maxTries: number,
     canSend: SendGuard,
   ): Promise<QueryResult> {
-    const changes = typeof message !== 'function' && message.changes
+    const changes = typeof message !== 'function' && message.isWrite
     const counts = { failures: 0, mismatches: 0 }
     let mayHaveTakenEffect = false
     let sessionRenewed = false
     for (;;) {
       const result = await this.#exchange(message, signal, canSend)
       if (result.ok) return toQueryResult(result, changes, mayHaveTakenEffect)
-      mayHaveTakenEffect ||= changes && result.sent
-      const fail = (cause: FailureCause, what: string): QueryFailure => ({
+      mayHaveTakenEffect ||= changes && result.wasSent
+      const fail = (cause: FailureCause, description: string): QueryFailure => ({
         ok: false,
         code: ERROR_CODE_BY_CAUSE[cause],
-        what,
+        description,
         mayHaveTakenEffect,
       })
-      if (NON_RETRYABLE_CAUSES.includes(result.cause)) return fail(result.cause, result.what)
+      if (NON_RETRYABLE_CAUSES.includes(result.cause)) return fail(result.cause, result.description)
       // If the session expired since the last request, the first retry does not count as an attempt.
       if (result.reusedSession === true && result.cause !== 'timeout' && !sessionRenewed) {
         sessionRenewed = true
@@ -175,8 +177,8 @@ export class RequestQueue {
       if (result.cause === 'mismatch') counts.mismatches += 1
       else counts.failures += 1
       if (counts.mismatches >= MAX_AUTH_FAILURES)
-        return fail('mismatch', `${counts.mismatches} handshakes failed: ${result.what}`)
-      if (counts.failures >= maxTries) return fail(result.cause, result.what)
+        return fail('mismatch', `${counts.mismatches} handshakes failed: ${result.description}`)
+      if (counts.failures >= maxTries) return fail(result.cause, result.description)
       await this.#runtime.sleep(retryDelayMs(result, counts.mismatches), signal)
       if (signal.aborted) return fail('aborted', 'the call was cancelled')
     }

@@ -6,15 +6,15 @@ import type { KasaSettings } from './driver.ts'
 export const setup: DeviceSetup<KasaSettings> = {
   name: 'strip',
   login: {
-    variable: 'KASA_PASSWORD',
+    secretVariable: 'KASA_PASSWORD',
     usernameVariable: 'KASA_USERNAME',
-    secret: 'password',
-    needed: 'with-username',
+    secretKind: 'password',
+    requirement: 'with-username',
     hint: 'Use --username to specify the TP-Link account that the device is linked to.',
   },
   outletNumberingHint: 'Outlet numbers start at 0, so the socket labelled 1 on the strip is outlet 0.',
   label: (outlet) => `Plug ${Number(outlet) + 1}`,
-  section: async ({ address, port, username, secret }) => ({
+  buildConfigSection: async ({ address, port, username, secret }) => ({
     ok: true,
     value: [
       { key: 'address', value: address },

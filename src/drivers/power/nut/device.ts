@@ -112,7 +112,7 @@ class NutProtocol implements DeviceProtocol {
   async #loadVariablesAndCommands(upsd: NutConnection, shouldLogIn: boolean): Promise<DeviceOutcome<void>> {
     const { upsName } = this.#settings
     // upsd checks a password only when it is used, and LOGIN is the only use that does not affect the device.
-    const login = shouldLogIn ? await upsd.ask('LOGIN', upsName) : undefined
+    const login = shouldLogIn ? await upsd.sendCommand('LOGIN', upsName) : undefined
     if (login?.ok === false && login.code === 'access-denied') {
       return failed(
         'credentials-refused',
@@ -148,7 +148,7 @@ class NutProtocol implements DeviceProtocol {
   #sendInstantCommand(call: DeviceCall, ...args: readonly string[]): Promise<DeviceOutcome<void>> {
     return this.#withConnection(call, async (upsd) => {
       if (call.canSend?.() === false) return failed('timeout', 'the command could not be sent in time')
-      const result = await upsd.ask('INSTCMD', this.#settings.upsName, ...args)
+      const result = await upsd.sendCommand('INSTCMD', this.#settings.upsName, ...args)
       // If the connection is still open, upsd replied with ERR and did not forward the command.
       return result.ok ? SUCCESS_OUTCOME : toDeviceFailure(result, upsd.closed)
     })

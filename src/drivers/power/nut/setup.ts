@@ -8,14 +8,14 @@ const TIMEOUT_MS = 10_000
 export const setup: DeviceSetup = {
   name: 'pdu',
   login: {
-    variable: 'NUT_PASSWORD',
-    secret: 'password',
-    needed: 'with-username',
+    secretVariable: 'NUT_PASSWORD',
+    secretKind: 'password',
+    requirement: 'with-username',
     hint: 'Specify a user from upsd.users with --username.',
   },
   outletNumberingHint: 'Outlet numbers start at 1, as in NUT: outlet.1 is outlet 1.',
   /** The address is `NAME@SERVER`, as for upsc. The name may be omitted if the server has only one device. */
-  async section({ address, port, username, secret, overrides }) {
+  async buildConfigSection({ address, port, username, secret, overrides }) {
     if (username === undefined)
       return failed('credentials-refused', 'upsd requires a user name and password to switch outlets.')
     const at = address.indexOf('@')

@@ -165,11 +165,11 @@ class RedfishProtocol implements DeviceProtocol {
 
   async #authenticatedRequest(resource: string, call: DeviceCall, body?: string): Promise<DeviceOutcome<HttpResponse>> {
     const authorization = basicAuthorization(this.#settings.username, this.#settings.password.reveal())
-    const backoffReason = this.#loginBackoff.holds(authorization)
+    const backoffReason = this.#loginBackoff.getBlockReason(authorization)
     if (backoffReason !== undefined) return failed('credentials-refused', backoffReason)
     const response = await this.#request(resource, call, { Authorization: authorization }, body)
-    if (response.ok && response.value.status === 401) this.#loginBackoff.refused(authorization)
-    else if (response.ok && response.value.status < 300) this.#loginBackoff.accepted()
+    if (response.ok && response.value.status === 401) this.#loginBackoff.recordRejection(authorization)
+    else if (response.ok && response.value.status < 300) this.#loginBackoff.recordSuccess()
     return response
   }
 

@@ -9,13 +9,13 @@ const SEARCH_TARGET = 'urn:dmtf-org:service:redfish-rest:1'
 export const setup: DeviceSetup = {
   name: 'bmc',
   login: {
-    variable: 'BMC_PASSWORD',
+    secretVariable: 'BMC_PASSWORD',
     usernameVariable: 'BMC_USERNAME',
-    secret: 'password',
-    needed: 'with-username',
+    secretKind: 'password',
+    requirement: 'with-username',
     hint: 'Specify a BMC user with --username.',
   },
-  async section({ address, port, username, secret, overrides }) {
+  async buildConfigSection({ address, port, username, secret, overrides }) {
     if ((username ?? overrides.username) === undefined)
       return failed('credentials-refused', 'Redfish requires a username and password.')
     // An invalid address is reported later, by schema validation.
@@ -44,7 +44,7 @@ async function search({ bindAddress, ssdp, waitMs }: DiscoveryNetwork): Promise<
   const { address, port } = ssdp
   const request = `M-SEARCH * HTTP/1.1\r\nHOST: ${address}:${port}\r\nMAN: "ssdp:discover"\r\nMX: 1\r\nST: ${SEARCH_TARGET}\r\n\r\n`
   return searchByUdp({
-    what: 'Redfish services',
+    targetDescription: 'Redfish services',
     bindAddress,
     address,
     waitMs,

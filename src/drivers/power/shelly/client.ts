@@ -24,7 +24,7 @@ export class ShellyClient {
   }
 
   /** Sends a GET request, or a POST request if `body` is given. */
-  async ask<T>(path: string, schema: z.ZodType<T>, call: DeviceCall, body?: object): Promise<DeviceOutcome<T>> {
+  async request<T>(path: string, schema: z.ZodType<T>, call: DeviceCall, body?: object): Promise<DeviceOutcome<T>> {
     let response = await this.#send(path, call, body)
     if (this.#settings.password === undefined)
       return parseJsonResponse(response, schema, call, 'the device requires a login: set `password`')

@@ -78,7 +78,7 @@ class ShellyProtocol implements DeviceProtocol {
   }
 
   async inspect(call: DeviceCall, onlyOutlet?: string): Promise<DeviceOutcome<DeviceIdentity>> {
-    const info = await this.#client.ask('/shelly', deviceInfoSchema, call)
+    const info = await this.#client.request('/shelly', deviceInfoSchema, call)
     if (!info.ok) return info
     const { mac, gen, type, model = type ?? 'Shelly', fw, ver: firmware = fw } = info.value
     this.#generation = gen === 1 ? GEN_1_API : GEN_2_API

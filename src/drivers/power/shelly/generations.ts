@@ -70,11 +70,11 @@ const gen1ConfigSchema = nameSchema
   })
 
 export const GEN_1_API: GenerationApi = {
-  relays: (client, call) => client.ask('/status', gen1StatusSchema, call),
-  setup: (client, call) => client.ask('/settings', gen1ConfigSchema, call),
+  relays: (client, call) => client.request('/status', gen1StatusSchema, call),
+  setup: (client, call) => client.request('/settings', gen1ConfigSchema, call),
   set: (client, { outlet, state, autoOnDelaySeconds }, call) => {
     const timer = autoOnDelaySeconds === undefined ? '' : `&timer=${autoOnDelaySeconds}`
-    return client.ask(`/relay/${outlet}?turn=${state}${timer}`, gen1RelaySchema, call)
+    return client.request(`/relay/${outlet}?turn=${state}${timer}`, gen1RelaySchema, call)
   },
 }
 
@@ -90,7 +90,7 @@ async function callRpc(
   call: DeviceCall,
   params?: object,
 ): Promise<DeviceOutcome<Components>> {
-  const response = await client.ask('/rpc', rpcResponseSchema, call, { id: 1, method, params })
+  const response = await client.request('/rpc', rpcResponseSchema, call, { id: 1, method, params })
   if (!response.ok) return response
   if ('result' in response.value) return { ok: true, value: response.value.result }
   const { code, message } = response.value.error

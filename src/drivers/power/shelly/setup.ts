@@ -11,13 +11,13 @@ const PROBE_TIMEOUT_MS = 5000
 export const setup: DeviceSetup = {
   name: 'shelly',
   login: {
-    variable: 'SHELLY_PASSWORD',
-    secret: 'password',
-    needed: 'on-demand',
+    secretVariable: 'SHELLY_PASSWORD',
+    secretKind: 'password',
+    requirement: 'on-demand',
     hint: 'Set SHELLY_PASSWORD to the password of the device.',
   },
   outletNumberingHint: 'Outlet numbers start at 0. Use outlet 0 for a plug or for output O1 of a relay.',
-  async section(target) {
+  async buildConfigSection(target) {
     const { address, username, secret, overrides } = target
     const { port, https, tls, generation } = await detectWebInterface(target)
     const value = [

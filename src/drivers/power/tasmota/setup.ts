@@ -4,13 +4,13 @@ import { searchMdns } from '../mdns.ts'
 export const setup: DeviceSetup = {
   name: 'tasmota',
   login: {
-    variable: 'TASMOTA_PASSWORD',
-    secret: 'password',
-    needed: 'on-demand',
+    secretVariable: 'TASMOTA_PASSWORD',
+    secretKind: 'password',
+    requirement: 'on-demand',
     hint: 'Set TASMOTA_PASSWORD to the web password of the device.',
   },
   outletNumberingHint: 'Outlet numbers start at 1, as in Tasmota: Power1 is outlet 1.',
-  section: async ({ address, port, username, secret }) => ({
+  buildConfigSection: async ({ address, port, username, secret }) => ({
     ok: true,
     value: [
       { key: 'address', value: address },

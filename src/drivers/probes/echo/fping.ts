@@ -147,7 +147,8 @@ function runFping(
 
 const formatWholeMs = (ms: number) => `${Math.max(10, Math.floor(ms))}`
 
-const isNotInstalled = ({ end }: ChildOutcome) => end.kind === 'not-started' && end.code === 'ENOENT'
+const isNotInstalled = ({ termination }: ChildOutcome) =>
+  termination.kind === 'not-started' && termination.code === 'ENOENT'
 
 /** Parses lines of the form `ADDRESS : 0.04` and `ADDRESS : -`, which fping pads to align the colons. */
 export function parseFpingSummary(stderr: string): Map<string, number> {
@@ -207,19 +208,19 @@ function parseSendErrors(stderr: string): Map<string, string> {
  * unreachable, 2 if some were not found, 3 for invalid arguments, and 4 if a system call failed.
  */
 function findUnreliableReason(
-  { end, stderr, timedOut, aborted }: ChildOutcome,
+  { termination, stderr, timedOut, aborted }: ChildOutcome,
   unansweredCount: number,
 ): string | undefined {
   if (aborted) return 'the check was cancelled'
   if (timedOut) return 'fping hung and was killed'
-  if (end.kind === 'not-started') return end.sentence
-  if (end.kind === 'unkillable') return 'fping hung and could not be killed'
-  if (end.kind === 'signalled') return `fping was killed by ${end.signal} during the check`
-  if (end.exitCode === 1 || end.exitCode === 2) return undefined
-  if (end.exitCode === 0)
+  if (termination.kind === 'not-started') return termination.sentence
+  if (termination.kind === 'unkillable') return 'fping hung and could not be killed'
+  if (termination.kind === 'signalled') return `fping was killed by ${termination.signal} during the check`
+  if (termination.exitCode === 1 || termination.exitCode === 2) return undefined
+  if (termination.exitCode === 0)
     return unansweredCount === 0 ? undefined : 'fping reported unreachable hosts but exited with code 0'
   const reason = firstLine(stderr)
-  return `fping failed with exit code ${end.exitCode}${reason === '' ? '' : `: ${reason}`}`
+  return `fping failed with exit code ${termination.exitCode}${reason === '' ? '' : `: ${reason}`}`
 }
 
 /** Returns the first line of an external program's error output, shortened and limited to printable characters. */

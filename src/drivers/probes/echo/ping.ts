@@ -22,7 +22,12 @@ export async function runPings(
 ): Promise<EchoReport | 'missing'> {
   const seconds = Math.max(1, Math.ceil(timeoutMs / 1000))
   const waitSeconds = Math.min(seconds, Math.floor((budgetMs - PROCESS_OVERHEAD_MS) / 1000))
-  const report: PingResults = { rttMsByAddress: new Map(), unanswered: new Set(), unsent: new Map(), missing: false }
+  const report: PingResults = {
+    rttMsByAddress: new Map(),
+    unanswered: new Set(),
+    unsent: new Map(),
+    isProgramMissing: false,
+  }
   if (waitSeconds < seconds / 2) {
     return { ...report, unreliableReason: 'the probe interval is too short for ping; install fping', waitedMs: 0 }
   }
@@ -39,7 +44,7 @@ export async function runPings(
       worker,
     ),
   )
-  if (report.missing) return 'missing'
+  if (report.isProgramMissing) return 'missing'
   return {
     ...report,
     unreliableReason: signal.aborted ? 'the check was cancelled' : undefined,
@@ -51,7 +56,7 @@ type PingResults = {
   readonly rttMsByAddress: Map<string, number>
   readonly unanswered: Set<string>
   readonly unsent: Map<string, string>
-  missing: boolean
+  isProgramMissing: boolean
 }
 
 async function pingOne(
@@ -64,12 +69,12 @@ async function pingOne(
 ): Promise<void> {
   const args = ['-n', '-q', '-c', '1', '-w', `${seconds}`, address]
   const child = await runChild({ command: 'ping', args, timeoutMs, killGraceMs: 50, reapTimeoutMs: 100, signal, env })
-  if (child.end.kind === 'not-started') {
-    if (child.end.code === 'ENOENT') report.missing = true
-    else report.unsent.set(address, child.end.sentence)
+  if (child.termination.kind === 'not-started') {
+    if (child.termination.code === 'ENOENT') report.isProgramMissing = true
+    else report.unsent.set(address, child.termination.sentence)
     return
   }
-  const code = child.end.kind === 'exited' ? child.end.exitCode : undefined
+  const code = child.termination.kind === 'exited' ? child.termination.exitCode : undefined
   if (code === 0 && /\b1 (packets )?received\b/.test(child.stdout)) {
     report.rttMsByAddress.set(address, Number.parseFloat(/= ([\d.]+)\//.exec(child.stdout)?.[1] ?? '0'))
     return

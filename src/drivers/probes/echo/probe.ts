@@ -140,5 +140,5 @@ type LookupFailure = Extract<LookupResult, { ok: false }>
 function toLookupFailureResult(id: string, failure: LookupFailure | undefined): ProbeResult {
   const detail = failure?.sentence ?? 'could not resolve the hostname'
   const noSuchName = failure?.noSuchName === true ? { noSuchName: true } : {}
-  return { id, says: 'probe-broken', proves: 'none', durationMs: 0, detail, ...noSuchName }
+  return { id, outcome: 'probe-broken', proves: 'none', durationMs: 0, detail, ...noSuchName }
 }

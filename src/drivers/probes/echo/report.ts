@@ -36,10 +36,15 @@ export const isLoopback = (address: string) => (LOOPBACK_ADDRESSES as readonly s
 export function interpretEchoReport(report: EchoReport): (address: string) => EchoResult {
   const { rttMsByAddress, unanswered, unsent, unreliableReason, waitedMs, skippedAddresses } = report
   const noReplyMessage = `no answer in ${formatDuration(Math.round(waitedMs))}`
-  const probeFailure = (detail: string): EchoResult => ({ says: 'probe-broken', proves: 'none', durationMs: 0, detail })
+  const probeFailure = (detail: string): EchoResult => ({
+    outcome: 'probe-broken',
+    proves: 'none',
+    durationMs: 0,
+    detail,
+  })
   return (address) => {
     const ms = rttMsByAddress.get(address)
-    if (ms !== undefined) return { says: 'life', proves: 'kernel', durationMs: ms, detail: `${ms} ms` }
+    if (ms !== undefined) return { outcome: 'life', proves: 'kernel', durationMs: ms, detail: `${ms} ms` }
     const sendError = unsent.get(address)
     if (sendError !== undefined && !isUnreachableError(sendError)) {
       return probeFailure(`the watchdog could not send the ping (${sendError})`)
@@ -52,7 +57,7 @@ export function interpretEchoReport(report: EchoReport): (address: string) => Ec
     if (!rttMsByAddress.has(loopback))
       return probeFailure(`the watchdog cannot ping its own loopback address ${loopback}`)
     const detail = sendError === undefined ? noReplyMessage : `unreachable (${sendError})`
-    return { says: 'silence', proves: 'none', durationMs: waitedMs, detail }
+    return { outcome: 'silence', proves: 'none', durationMs: waitedMs, detail }
   }
 }
 

@@ -4,21 +4,21 @@ import { type Canary, createLoopbackCanary, withCanary } from './canary.ts'
 
 const never = new AbortController().signal
 
-const says = (answer: ProbeResult['says']): Probe => ({
+const says = (answer: ProbeResult['outcome']): Probe => ({
   kind: 'x',
   round: async (targets) =>
-    targets.map(({ id }) => ({ id, says: answer, proves: 'none', durationMs: 1, detail: 'as it was' })),
+    targets.map(({ id }) => ({ id, outcome: answer, proves: 'none', durationMs: 1, detail: 'as it was' })),
   close: async () => {},
 })
 
-const canary = (trouble: string | undefined): Canary => ({ ask: async () => trouble, close: async () => {} })
+const canary = (trouble: string | undefined): Canary => ({ probe: async () => trouble, close: async () => {} })
 const targets = [{ id: 'a', address: '127.0.0.1', settings: {} }]
 
 describe('the loopback self-test', () => {
   test('the self-test succeeds repeatedly', async () => {
     const own = createLoopbackCanary()
-    expect(await own.ask(5000, never)).toBeUndefined()
-    expect(await own.ask(5000, never)).toBeUndefined()
+    expect(await own.probe(5000, never)).toBeUndefined()
+    expect(await own.probe(5000, never)).toBeUndefined()
     await own.close()
   })
 
@@ -28,7 +28,7 @@ describe('the loopback self-test', () => {
 
   test('an aborted self-test reports the abort', async () => {
     const own = createLoopbackCanary()
-    expect(await own.ask(5000, AbortSignal.abort())).toBe('the check was cancelled')
+    expect(await own.probe(5000, AbortSignal.abort())).toBe('the check was cancelled')
     await own.close()
   })
 })
@@ -46,11 +46,11 @@ describe('a probe with a self-test', () => {
     ['probe-broken', 'no answer', 'probe-broken', 'as it was'],
   ] as const)('the result %s with self-test error %s becomes %s', async (said, trouble, concluded, detail) => {
     const answers = await withCanary(says(said), canary(trouble)).round(targets, 1000, never)
-    expect(answers).toMatchObject([{ id: 'a', says: concluded, detail }])
+    expect(answers).toMatchObject([{ id: 'a', outcome: concluded, detail }])
   })
 
   test('the self-test is skipped if there are no targets', async () => {
-    const unasked: Canary = { ask: () => Promise.reject(new Error('asked')), close: async () => {} }
+    const unasked: Canary = { probe: () => Promise.reject(new Error('asked')), close: async () => {} }
     expect(await withCanary(says('life'), unasked).round([], 1000, never)).toEqual([])
   })
 })

@@ -6,7 +6,7 @@ import { runSocketExchange } from './exchange.ts'
 /** A self-test target that always responds unless there is a local problem. */
 export interface Canary {
   /** Returns undefined if the target responded, and otherwise the error. Never rejects. */
-  ask(timeoutMs: number, signal: AbortSignal): Promise<string | undefined>
+  probe(timeoutMs: number, signal: AbortSignal): Promise<string | undefined>
   close(): Promise<void>
 }
 
@@ -21,7 +21,7 @@ const SELF_TEST_TIMEOUT_MS = 5_000
 export const createLoopbackCanary: CanaryFactory = () => {
   let serverPromise: Promise<Server> | undefined
   return {
-    async ask(timeoutMs, signal) {
+    async probe(timeoutMs, signal) {
       serverPromise ??= listen()
       let server: Server
       try {
@@ -64,7 +64,7 @@ export function withCanary<Settings>(probe: Probe<Settings>, canary: Canary): Pr
     async round(targets, deadlineMs, signal) {
       if (targets.length === 0) return []
       const [selfTestError, results] = await Promise.all([
-        canary.ask(Math.min(SELF_TEST_TIMEOUT_MS, deadlineMs), signal),
+        canary.probe(Math.min(SELF_TEST_TIMEOUT_MS, deadlineMs), signal),
         probe.round(targets, deadlineMs, signal),
       ])
       return selfTestError === undefined ? results : results.map((result) => markInconclusive(result, selfTestError))
@@ -76,7 +76,7 @@ export function withCanary<Settings>(probe: Probe<Settings>, canary: Canary): Pr
 }
 
 function markInconclusive(result: ProbeResult, selfTestError: string): ProbeResult {
-  if (result.says !== 'silence') return result
+  if (result.outcome !== 'silence') return result
   const detail = `the watchdog's own connection test failed, so the result is unknown: ${selfTestError}`
-  return { ...result, says: 'probe-broken', proves: 'none', detail }
+  return { ...result, outcome: 'probe-broken', proves: 'none', detail }
 }

@@ -71,7 +71,7 @@ class RunningExchange {
   readonly #socket: Socket | TLSSocket
   readonly #onDone: (outcome: ExchangeOutcome) => void
   readonly #timer: NodeJS.Timeout
-  readonly #onAbort = () => this.#end({ says: 'probe-broken', proves: 'none', detail: 'the check was cancelled' })
+  readonly #onAbort = () => this.#end({ outcome: 'probe-broken', proves: 'none', detail: 'the check was cancelled' })
   #isConnected = false
   #isTlsEstablished = false
   #done = false
@@ -103,7 +103,7 @@ class RunningExchange {
 
   #checkPin(socket: TLSSocket): void {
     this.#isTlsEstablished = true
-    const refusal = this.#request.tls?.pin.refusal(socket)
+    const refusal = this.#request.tls?.pin.getRejectionReason(socket)
     if (refusal === undefined) this.#sendRequest()
     else this.#reportKernelAlive(refusal)
   }
@@ -119,7 +119,7 @@ class RunningExchange {
     const bytes = this.#receivedBytes === undefined ? chunk : Buffer.concat([this.#receivedBytes, chunk])
     this.#receivedBytes = bytes
     const reading = this.#request.read?.(bytes)
-    if (reading?.ok) this.#end({ says: 'life', proves: 'userland', detail: reading.detail })
+    if (reading?.ok) this.#end({ outcome: 'life', proves: 'userland', detail: reading.detail })
     else if (reading) this.#reportKernelAlive(reading.detail)
     else if (bytes.length >= MAX_READ_BYTES) this.#reportKernelAlive(`unexpected response ${quoteBytes(bytes)}`)
   }
@@ -132,9 +132,13 @@ class RunningExchange {
     } else if (code === 'ECONNREFUSED') this.#reportKernelAlive('connection refused')
     else if (code === 'ECONNRESET') this.#reportKernelAlive('connection reset')
     else if (UNREACHABLE_CODES.has(code))
-      this.#end({ says: 'silence', proves: 'none', detail: `unreachable (${code})` })
+      this.#end({ outcome: 'silence', proves: 'none', detail: `unreachable (${code})` })
     else
-      this.#end({ says: 'probe-broken', proves: 'none', detail: `the watchdog could not open a connection (${code})` })
+      this.#end({
+        outcome: 'probe-broken',
+        proves: 'none',
+        detail: `the watchdog could not open a connection (${code})`,
+      })
   }
 
   #onClose(): void {
@@ -147,14 +151,14 @@ class RunningExchange {
 
   #onTimeout(): void {
     const timeoutText = formatDuration(Math.round(this.#request.timeoutMs))
-    if (!this.#isConnected) this.#end({ says: 'silence', proves: 'none', detail: `no answer in ${timeoutText}` })
+    if (!this.#isConnected) this.#end({ outcome: 'silence', proves: 'none', detail: `no answer in ${timeoutText}` })
     else if (this.#receivedBytes)
       this.#reportKernelAlive(`it sent only ${quoteBytes(this.#receivedBytes)} in ${timeoutText}`)
     else this.#reportKernelAlive(`it accepted the connection but sent nothing in ${timeoutText}`)
   }
 
   #reportKernelAlive(detail: string): void {
-    this.#end({ says: 'life', proves: 'kernel', detail })
+    this.#end({ outcome: 'life', proves: 'kernel', detail })
   }
 
   #end(outcome: ExchangeOutcome): void {

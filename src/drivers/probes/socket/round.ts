@@ -97,7 +97,7 @@ async function probeOne<Settings extends { readonly timeout: number }>(
   const startedMs = performance.now()
   const probeDeadlineMs = Math.min(startedMs + target.settings.timeout, roundEndMs)
   const brokenResult = (detail: string): SocketResult => ({
-    says: 'probe-broken',
+    outcome: 'probe-broken',
     proves: 'none',
     durationMs: performance.now() - startedMs,
     detail,
@@ -115,7 +115,7 @@ async function probeOne<Settings extends { readonly timeout: number }>(
   const result = await probeTarget(target, address, timeoutMs, signal)
   // A missing reply proves nothing if the host was given less than half of its timeout.
   const hadEnoughTime = timeoutMs >= target.settings.timeout / 2
-  return result.says === 'silence' && !hadEnoughTime
+  return result.outcome === 'silence' && !hadEnoughTime
     ? brokenResult(`not enough time was left in the probe interval (${result.detail})`)
     : result
 }

@@ -21,7 +21,7 @@ import type { OtherDeliveryPaths, OutgoingMessage } from './prepare.ts'
 import { AlertResender, type AlertResenderDeps } from './resender.ts'
 
 export type ChannelWorkerDeps = AlertResenderDeps & {
-  readonly elsewhere: OtherDeliveryPaths
+  readonly otherPaths: OtherDeliveryPaths
   readonly onOutcome: (channel: ChannelPolicy, outcome: SendOutcome) => void
   readonly observe: (observation: AlertObservation) => void
 }
@@ -83,7 +83,7 @@ export class ChannelWorker {
     return this.#outbox.health
   }
 
-  get servers(): AlertResender['status'] {
+  get serverStatus(): AlertResender['status'] {
     return this.#resender.status
   }
 
@@ -93,7 +93,7 @@ export class ChannelWorker {
 
   /** Starts the worker. `kept` is the channel health that the previous process stored. */
   start(storedHealth: unknown): void {
-    const wallMs = this.#deps.ledger.nowMs()
+    const wallMs = this.#deps.transactions.nowMs()
     const health = parseStoredHealth(storedHealth, wallMs, MAX_DELIVERY_WAIT_MS)
     this.#outbox.begin(health)
     this.#pausedUntilMs = this.#nowMs() + Math.max(0, (health.pausedUntilMs ?? wallMs) - wallMs)
@@ -185,36 +185,36 @@ export class ChannelWorker {
   }
 
   async #deliver(): Promise<number> {
-    const prepared = await this.#outbox.take()
+    const prepared = await this.#outbox.claimNext()
     if (prepared === 'unwritable') return STORE_RETRY_MS
     if (prepared === 'internal-error') return ERROR_PAUSE_MS
     switch (prepared.kind) {
       case 'idle':
         return prepared.dueMs === undefined
           ? MAX_IDLE_SLEEP_MS
-          : Math.max(1, prepared.dueMs - this.#deps.ledger.nowMs())
+          : Math.max(1, prepared.dueMs - this.#deps.transactions.nowMs())
       case 'again':
         return 0
       case 'ask':
-        await this.#deps.elsewhere.relay.ask(prepared.keys)
+        await this.#deps.otherPaths.relay.queryPeer(prepared.eventKeys)
         return 0
       case 'send':
-        if (this.#closed) this.#outbox.requeue(prepared.delivery, prepared.sent, prepared.delivery.progress)
-        else await this.#send(prepared.delivery, prepared.sent)
+        if (this.#closed) this.#outbox.requeue(prepared.delivery, prepared.outgoing, prepared.delivery.progress)
+        else await this.#send(prepared.delivery, prepared.outgoing)
         return 0
     }
   }
 
   async #send(delivery: Delivery, outgoing: OutgoingMessage): Promise<void> {
-    const { message, edit, update } = outgoing
-    const { plain, progress } = delivery
+    const { message, edit, update: isSilentEdit } = outgoing
+    const { plain: isPlainText, progress } = delivery
     this.#resender.beforeSend(message.alerts)
     const outcome = await this.#call({
       message,
-      plain,
+      isPlainText,
       progress,
       edit,
-      ...(update === true ? { update } : {}),
+      ...(isSilentEdit === true ? { isSilentEdit } : {}),
     })
     if (!outcome.ok && this.#stopping.signal.aborted) {
       return this.#outbox.requeue(delivery, outgoing, outcome.progress ?? progress)
@@ -226,7 +226,7 @@ export class ChannelWorker {
       if (attemptResult !== undefined) {
         this.#pausedUntilMs =
           attemptResult.pauseMs > 0 ? this.#nowMs() + attemptResult.pauseMs : Number.NEGATIVE_INFINITY
-        this.#pauseRequestedByService = attemptResult.asked
+        this.#pauseRequestedByService = attemptResult.isPauseRequested
         return
       }
       // The result of the delivery attempt could not be stored. No other message is sent until storing it succeeds.

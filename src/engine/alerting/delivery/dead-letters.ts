@@ -49,7 +49,7 @@ export class RemovedChannels {
     for (let count = 0; count < DEAD_LETTER_BATCH_SIZE; count += 1) {
       const delivery = tx.rows.nextDelivery(channel, Number.MAX_SAFE_INTEGER)
       if (delivery === undefined) {
-        tx.after(() => this.#names.delete(channel))
+        tx.afterCommit(() => this.#names.delete(channel))
         break
       }
       moveToDeadLetters(tx, delivery, 'channel-gone', `The channel ${channel} is no longer configured.`)
@@ -105,7 +105,7 @@ export class FirstChannelBackfill {
       if (!isHandled) queueEventForReceivers(tx, incident, 'reminder', sinceMs)
     }
     const hasMore = page.length === BACKFILL_PAGE_SIZE
-    tx.after(() => {
+    tx.afterCommit(() => {
       this.#scanStartMs = hasMore ? sinceMs : undefined
       this.#beforeId = page.at(-1)?.id
     })

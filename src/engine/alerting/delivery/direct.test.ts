@@ -10,50 +10,50 @@ const POLICY = { channels: CHANNELS, receivers: [receiverPolicy('all', { chain: 
 describe('while the state cannot be written', () => {
   test('while the store is not writable, own alerts are sent from memory and not repeated afterwards', async () => {
     const bench = await new AlertHarness({ policy: POLICY }).start()
-    bench.store.full = true
+    bench.store.isFull = true
     const alert = alertUpdate('StoreUnavailable', { startsMs: bench.wallMs })
     bench.path.notifyDirectly([alert, { kind: 'note', code: 'x', sentence: 'y', atMs: 1 }])
     bench.path.notifyDirectly([alert])
-    await bench.pass(1_000)
+    await bench.advance(1_000)
     expect(bench.channel('chat').received).toEqual(['firing StoreUnavailable'])
-    bench.store.full = false
-    await bench.take(alert)
-    await bench.pass(HOUR)
+    bench.store.isFull = false
+    await bench.submitAlerts(alert)
+    await bench.advance(HOUR)
     expect(bench.channel('chat').received).toEqual(['firing StoreUnavailable'])
     expect(bench.channel('mail').received).toEqual([])
     expect(bench.path.deliveries({ limit: 9 })).toMatchObject([{ channel: 'chat', state: 'delivered' }])
-    expect(bench.story('StoreUnavailable')).toContain(
+    expect(bench.timeline('StoreUnavailable')).toContain(
       'sent: Delivered by chat while the state database was not writable.',
     )
     // The resolution is sent through the regular path.
-    await bench.take({ ...alert, status: 'resolved' })
+    await bench.submitAlerts({ ...alert, status: 'resolved' })
     expect(bench.channel('chat').received).toEqual(['firing StoreUnavailable', 'resolved StoreUnavailable'])
     await bench.stop()
   })
 
   test('a direct delivery is retried a few times and then left to the regular path', async () => {
     const bench = await new AlertHarness().start()
-    bench.store.full = true
-    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
+    bench.store.isFull = true
+    bench.channel('chat').respond = () => fakeSendFailure('unreachable')
     const alert = alertUpdate('StoreUnavailable', { startsMs: bench.wallMs })
     bench.path.notifyDirectly([alert])
-    await bench.pass(12_000)
+    await bench.advance(12_000)
     const tries = bench.channel('chat').requests.length
     expect(tries).toBeGreaterThan(1)
-    bench.store.full = false
-    bench.channel('chat').answer = () => undefined
-    await bench.take(alert)
-    await bench.pass(HOUR)
+    bench.store.isFull = false
+    bench.channel('chat').respond = () => undefined
+    await bench.submitAlerts(alert)
+    await bench.advance(HOUR)
     expect(bench.channel('chat').received).toEqual(['firing StoreUnavailable'])
     await bench.stop()
   })
 
   test('direct deliveries use a bounded amount of memory', async () => {
     const bench = await new AlertHarness().start()
-    bench.store.full = true
-    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
+    bench.store.isFull = true
+    bench.channel('chat').respond = () => fakeSendFailure('unreachable')
     for (let index = 0; index < 1_000; index += 1) bench.path.notifyDirectly([alertUpdate(`Alert${index}`)])
-    await bench.pass(HOUR)
+    await bench.advance(HOUR)
     expect(bench.channel('chat').requests.length).toBeLessThanOrEqual(200 * 6)
     expect(
       bench.logMessages.filter((line) => line.includes('could not be stored, and could not be delivered')).length,
@@ -63,16 +63,16 @@ describe('while the state cannot be written', () => {
 
   test('a result that could not be stored is recorded before anything else is sent', async () => {
     const bench = await new AlertHarness().start()
-    bench.channel('chat').answer = () => {
-      bench.store.full = true
+    bench.channel('chat').respond = () => {
+      bench.store.isFull = true
       return undefined
     }
     await bench.path.accept([alertUpdate('One'), alertUpdate('Two')])
-    await bench.pass(MINUTE)
+    await bench.advance(MINUTE)
     expect(bench.channel('chat').requests).toHaveLength(1)
-    bench.channel('chat').answer = () => undefined
-    bench.store.full = false
-    await bench.pass(MINUTE)
+    bench.channel('chat').respond = () => undefined
+    bench.store.isFull = false
+    await bench.advance(MINUTE)
     expect(bench.channel('chat').received).toEqual(['firing One', 'firing Two'])
     expect(bench.logMessages).toEqual(['Alert processing is paused: The disk is full.', 'Alerts can be stored again.'])
     await bench.stop()
@@ -80,12 +80,12 @@ describe('while the state cannot be written', () => {
 
   test('the alert path waits at startup until the store is writable', async () => {
     const store = new MemoryAlertStore()
-    store.full = true
+    store.isFull = true
     const bench = await new AlertHarness({ store }).start()
-    await bench.pass(MINUTE)
-    store.full = false
-    await bench.pass(10_000)
-    await bench.take(alertUpdate('HostDown'))
+    await bench.advance(MINUTE)
+    store.isFull = false
+    await bench.advance(10_000)
+    await bench.submitAlerts(alertUpdate('HostDown'))
     expect(bench.channel('chat').received).toEqual(['firing HostDown'])
     await bench.stop()
   })

@@ -118,7 +118,7 @@ export class DirectDelivery {
   async #send(channel: string, key: string, message: Message, attempt: number, sender: DirectSender): Promise<void> {
     const id = directDeliveryKey(channel, key)
     if (this.#states.get(id) !== 'waiting') return
-    const outcome = await sender.send({ message, plain: attempt > 1 && attempt % 2 === 0 })
+    const outcome = await sender.send({ message, isPlainText: attempt > 1 && attempt % 2 === 0 })
     if (outcome.ok) return this.#recordState(id, 'sent')
     if (this.#states.get(id) !== 'waiting') return
     if (outcome.retryAdvice === 'never' || attempt >= MAX_ATTEMPTS) {
@@ -159,8 +159,8 @@ function composeDirectMessage(
   const outgoingIncident = isStatefulChannel ? withRoutingLabels(incident) : incident
   const message = composeAlertMessage(
     { id: 0, createdMs: wallMs, digest: false },
-    [{ incident: outgoingIncident, event: update.status, story: [], folded: 0, state }],
-    { thread: buildThreadId(incident), late: undefined },
+    [{ incident: outgoingIncident, event: update.status, timeline: [], inhibitedCount: 0, state }],
+    { thread: buildThreadId(incident), delayNotice: undefined },
     senderInfo,
   )
   return { ...message, key: `m-${update.fingerprint}-${update.status}-${Math.round(update.startsMs).toString(36)}` }

@@ -13,15 +13,15 @@ test('an alert that arrives just as a delivery finishes is sent at once', async 
   for (let turns = 0; turns < MAX_MICROTASKS; turns += 1) {
     const bench = await new AlertHarness().start()
     const channel = bench.channel('chat')
-    channel.answer = () => {
-      channel.answer = () => undefined
+    channel.respond = () => {
+      channel.respond = () => undefined
       void (async () => {
         for (let turn = 0; turn < turns; turn += 1) await undefined
         await bench.path.accept([alertUpdate('Second', { severity: 'emergency' })])
       })()
     }
-    await bench.take(alertUpdate('First', { severity: 'emergency' }))
-    await bench.pass(1_000)
+    await bench.submitAlerts(alertUpdate('First', { severity: 'emergency' }))
+    await bench.advance(1_000)
     if (channel.received.length < 2) late.push(turns)
     await bench.stop()
   }

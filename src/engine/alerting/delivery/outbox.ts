@@ -16,8 +16,8 @@ import {
 } from './prepare.ts'
 
 export type OutboxDeps = {
-  readonly ledger: TransactionRunner
-  readonly elsewhere: OtherDeliveryPaths
+  readonly transactions: TransactionRunner
+  readonly otherPaths: OtherDeliveryPaths
   readonly random: () => number
   /** Reports an internal error. `sentence` is shown to users, and the details go to the log. */
   readonly onInternalError: (error: unknown, sentence: string) => void
@@ -58,12 +58,12 @@ export class Outbox {
     this.#skipBackoff = true
   }
 
-  async take(): Promise<PreparedDelivery | 'unwritable' | 'internal-error'> {
+  async claimNext(): Promise<PreparedDelivery | 'unwritable' | 'internal-error'> {
     const next = this.#prefetched
     this.#prefetched = undefined
     if (next !== undefined) return next
     try {
-      const result = await this.#deps.ledger.runBatched((tx) => this.#prepare(tx))
+      const result = await this.#deps.transactions.runBatched((tx) => this.#prepare(tx))
       if (!result.ok) return 'unwritable'
       this.#skipBackoff = false
       return result.value
@@ -82,9 +82,9 @@ export class Outbox {
     outcome: SendOutcome,
     shouldPrefetch: boolean,
   ): Promise<AttemptResult | undefined> {
-    const { ledger, onInternalError } = this.#deps
+    const { transactions, onInternalError } = this.#deps
     try {
-      const result = await ledger.runBatched((tx) =>
+      const result = await transactions.runBatched((tx) =>
         this.#recordAttempt(tx, delivery, outgoing, outcome, shouldPrefetch),
       )
       return result.ok ? result.value : undefined
@@ -98,7 +98,7 @@ export class Outbox {
 
   /** Requeues a delivery that was not sent or has an unknown outcome, so that the next process sends it. */
   requeue(delivery: Delivery, outgoing: OutgoingMessage, progress: string | undefined): void {
-    this.#deps.ledger.run((tx) => {
+    this.#deps.transactions.run((tx) => {
       const requeued: Delivery = { ...delivery, state: 'queued', dueMs: tx.nowMs }
       tx.rows.updateDelivery(withProgress(requeued, progress, JSON.stringify(outgoing)))
     })
@@ -108,12 +108,12 @@ export class Outbox {
   release(): void {
     const next = this.#prefetched
     this.#prefetched = undefined
-    if (next !== undefined) this.requeue(next.delivery, next.sent, next.delivery.progress)
+    if (next !== undefined) this.requeue(next.delivery, next.outgoing, next.delivery.progress)
   }
 
   #prepare(tx: AlertTransaction): PreparedDelivery {
     if (this.#skipBackoff) makeFirstDeliveryDue(tx, this.#channel)
-    return prepareDelivery(tx, this.#channel, this.#deps.elsewhere)
+    return prepareDelivery(tx, this.#channel, this.#deps.otherPaths)
   }
 
   #recordAttempt(
@@ -129,9 +129,9 @@ export class Outbox {
       nowMs: tx.nowMs,
       ...attemptResult,
     })
-    tx.rows.keep('channel', this.#channel, healthUpdate.health)
+    tx.rows.putRecord('channel', this.#channel, healthUpdate.health)
     const next = shouldPrefetch && attemptResult.pauseMs === 0 ? this.#prepare(tx) : undefined
-    tx.after(() => {
+    tx.afterCommit(() => {
       this.#health = healthUpdate.health
       // An empty result is not cached, because a message may be queued after this transaction and its wake-up would be
       // missed.
@@ -146,13 +146,13 @@ export class Outbox {
    * message, which is better than a lost one.
    */
   #recordStateOnly(delivery: Delivery, outcome: SendOutcome): AttemptResult | undefined {
-    const { ledger } = this.#deps
-    const nowMs = ledger.nowMs()
+    const { transactions } = this.#deps
+    const nowMs = transactions.nowMs()
     const next: Delivery = outcome.ok
       ? { ...delivery, state: 'delivered', deliveredMs: nowMs }
       : { ...delivery, state: 'queued', dueMs: nowMs + ERROR_PAUSE_MS }
-    const result = ledger.run((tx) => tx.rows.updateDelivery(next))
-    return result.ok ? { failures: this.#health.failures, pauseMs: 0, asked: false } : undefined
+    const result = transactions.run((tx) => tx.rows.updateDelivery(next))
+    return result.ok ? { failures: this.#health.failures, pauseMs: 0, isPauseRequested: false } : undefined
   }
 
   /**
@@ -160,10 +160,10 @@ export class Outbox {
    * queue.
    */
   #deadLetterNext(error: unknown): PreparedDelivery | 'internal-error' {
-    const { ledger, onInternalError } = this.#deps
+    const { transactions, onInternalError } = this.#deps
     onInternalError(error, `A message for ${this.#channel} could not be composed.`)
     try {
-      const result = ledger.run((tx) => {
+      const result = transactions.run((tx) => {
         const delivery = tx.rows.nextDelivery(this.#channel, tx.nowMs)
         if (delivery !== undefined)
           moveToDeadLetters(tx, delivery, 'mistake', 'The message could not be composed because of an internal error.')
@@ -180,7 +180,7 @@ type AttemptResult = {
   readonly failures: number
   readonly pauseMs: number
   /** True if the notification service asked for the pause, for example with Retry-After. */
-  readonly asked: boolean
+  readonly isPauseRequested: boolean
 }
 
 /** Records the result of a delivery attempt. */
@@ -192,12 +192,12 @@ function recordDeliveryAttempt(
   channel: { readonly failures: number; readonly random: number },
 ): AttemptResult {
   const { rows, nowMs } = tx
-  const attempt = applyAttempt(delivery, outcome, { ...channel, nowMs, sent: JSON.stringify(outgoing) })
+  const attempt = applyAttempt(delivery, outcome, { ...channel, nowMs, messageText: JSON.stringify(outgoing) })
   if (outcome.ok && attempt.delivery.state === 'queued') rows.updateDelivery(attempt.delivery)
   else if (outcome.ok) {
     recordDelivered(tx, attempt.delivery, outgoing, outcome)
-    if (outcome.rest !== undefined)
-      queueRemainingRecipients(tx, attempt.delivery, outgoing, outcome.rest, channel.random)
+    if (outcome.remainingRecipients !== undefined)
+      queueRemainingRecipients(tx, attempt.delivery, outgoing, outcome.remainingRecipients, channel.random)
   } else {
     if (outcome.retryAdvice === 'anew' && outgoing.edit !== undefined)
       rows.removeMessage(delivery.channel, outgoing.edit)
@@ -213,7 +213,7 @@ function recordDeliveryAttempt(
       }
     }
   }
-  return { failures: attempt.failures, pauseMs: attempt.pauseMs, asked: attempt.asked }
+  return { failures: attempt.failures, pauseMs: attempt.pauseMs, isPauseRequested: attempt.isPauseRequested }
 }
 
 function recordDelivered(
@@ -225,12 +225,12 @@ function recordDelivered(
   const { rows, setup } = tx
   const { channel } = delivery
   rows.updateDelivery(withoutProgress(delivery))
-  const isFinal = isFinalMessage(outgoing, setup.edits(channel))
+  const isFinal = isFinalMessage(outgoing, setup.getEditSupport(channel))
   if (outgoing.problem !== undefined) recordProblemSent(tx, channel, outgoing.problem, outcome.ref)
   else storeMessageRef(tx, channel, outgoing, isFinal ? undefined : (outcome.ref ?? outgoing.edit))
   const note = outcome.note === undefined ? '.' : `, but only partially: ${outcome.note}`
   addTimelineEntries(tx, outgoing.incidents, [
-    { kind: 'sent', sentence: `${describeDelivery(outgoing, setup.edits(channel))} ${channel}${note}` },
+    { kind: 'sent', sentence: `${describeDelivery(outgoing, setup.getEditSupport(channel))} ${channel}${note}` },
   ])
   for (const merged of outgoing.merged) mergeCoveredDelivery(tx, merged, delivery.id)
   // An older message may still show the alert as firing, for example after a reminder or a grouped notification.

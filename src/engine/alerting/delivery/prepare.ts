@@ -55,8 +55,8 @@ export type PreparedDelivery =
   /** A delivery was dropped or postponed, so the caller should try again. */
   | { readonly kind: 'again' }
   /** The other relay must first be asked whether it has already delivered the events with these keys. */
-  | { readonly kind: 'ask'; readonly keys: readonly string[] }
-  | { readonly kind: 'send'; readonly delivery: Delivery; readonly sent: OutgoingMessage }
+  | { readonly kind: 'ask'; readonly eventKeys: readonly string[] }
+  | { readonly kind: 'send'; readonly delivery: Delivery; readonly outgoing: OutgoingMessage }
 
 const TRY_AGAIN: PreparedDelivery = { kind: 'again' }
 const MAX_MERGED_DELIVERIES = 50
@@ -78,7 +78,7 @@ export function prepareDelivery(
   const partialMessage = parsePartlySentMessage(delivery)
   if (partialMessage !== undefined) return markSending(tx, delivery, partialMessage)
   const relayKeys = listRelayQueryKeys(tx, delivery, otherPaths)
-  if (relayKeys.length > 0) return { kind: 'ask', keys: relayKeys }
+  if (relayKeys.length > 0) return { kind: 'ask', eventKeys: relayKeys }
   if (dropSentElsewhere(tx, delivery, otherPaths)) return TRY_AGAIN
   const events = rows.deliveryEvents(delivery.id)
   const problem = findDeliveryProblem(tx, delivery)
@@ -134,8 +134,8 @@ function prepareProblemMessage(
     reviewNotification(tx, delivery.notification)
     return TRY_AGAIN
   }
-  const { sending, text } = next
-  const late = sending.how === 'post' ? describeDeliveryDelay(delivery, tx.nowMs) : undefined
+  const { sendOptions, text } = next
+  const late = sendOptions.how === 'post' ? describeDeliveryDelay(delivery, tx.nowMs) : undefined
   const times = { startsMs: record.cause.sinceMs, endsMs: record.ending?.atMs, nowMs: tx.nowMs }
   const lines = text.lines.map(wrapCommandsInBackticks)
   const thread = buildThreadId((members[0] ?? leadMember).incident)
@@ -148,8 +148,8 @@ function prepareProblemMessage(
     ),
     incidents: listIncidentIds(allEvents),
     merged: [],
-    problem: { ...sending, key: record.key },
-    ...(sending.ref === undefined ? {} : { edit: sending.ref, update: sending.how === 'edit' }),
+    problem: { ...sendOptions, key: record.key },
+    ...(sendOptions.ref === undefined ? {} : { edit: sendOptions.ref, update: sendOptions.how === 'edit' }),
   })
 }
 
@@ -169,16 +169,18 @@ function prepareMessage(
   ]
   const findMessage = (incident: number) => rows.findPostedMessage(channel, incident)
   const edit =
-    setup.edits(channel) !== false && canDeliverAsEdit(allEvents) ? findMessageToEdit(events, findMessage) : undefined
+    setup.getEditSupport(channel) !== false && canDeliverAsEdit(allEvents)
+      ? findMessageToEdit(events, findMessage)
+      : undefined
   if (edit === undefined && hasOnlyUpdateEvents(allEvents)) return dropDelivery(tx, delivery)
   const notified = loadNotifiedIncidents(tx, allEvents, setup.requiresResend(channel))
   if (notified.length === 0) return dropDelivery(tx, delivery)
   const thread = buildThreadId(findThreadRootIncident(tx, channel, notified))
-  const late = edit === undefined && !delivery.digest ? describeDeliveryDelay(delivery, tx.nowMs) : undefined
+  const delayNotice = edit === undefined && !delivery.digest ? describeDeliveryDelay(delivery, tx.nowMs) : undefined
   const message = composeAlertMessage(
     delivery,
     setup.isHumanFacing(channel) ? notified.map((entry) => formatLikeProblem(tx, entry)) : notified,
-    { thread, late },
+    { thread, delayNotice },
     setup.senderInfo,
   )
   return markSending(tx, delivery, {
@@ -243,7 +245,7 @@ function loadNotifiedIncidents(
   return mainEvents.flatMap(({ incident: id, kind }): NotifiedIncident[] => {
     const incident = incidents.get(id)
     if (incident === undefined) return []
-    const folded = incident.status === 'firing' ? rows.countInhibitedBy(id) : 0
+    const inhibitedCount = incident.status === 'firing' ? rows.countInhibitedBy(id) : 0
     const state = isStatefulChannel ? computeAlertmanagerState(incident, events) : undefined
     if (isStatefulChannel && state === undefined && isFiringAgain(rows, incident)) return []
     const timeline = rows.timeline(id, MAX_TIMELINE_ENTRIES)
@@ -251,8 +253,8 @@ function loadNotifiedIncidents(
       {
         incident: isStatefulChannel ? withRoutingLabels(incident) : incident,
         event: kind,
-        story: timeline,
-        folded,
+        timeline,
+        inhibitedCount,
         state,
       },
     ]
@@ -284,7 +286,7 @@ function findThreadRootIncident({ rows }: AlertTransaction, channel: string, not
 function markSending(tx: AlertTransaction, delivery: Delivery, outgoing: OutgoingMessage): PreparedDelivery {
   const next: Delivery = { ...delivery, state: 'sending', attempts: delivery.attempts + 1 }
   tx.rows.updateDelivery(next)
-  return { kind: 'send', delivery: next, sent: outgoing }
+  return { kind: 'send', delivery: next, outgoing }
 }
 
 /** Postpones a delivery until a partly sent message about the same incidents is complete. */

@@ -12,7 +12,7 @@ class Peer implements RelayPeer {
   asked: string[][] = []
   answer: (keys: readonly string[]) => RelayResponse | Promise<RelayResponse> = () => NO_ANSWER
 
-  async ask(keys: readonly string[]): Promise<RelayResponse> {
+  async queryDelivered(keys: readonly string[]): Promise<RelayResponse> {
     this.asked.push([...keys])
     return this.answer(keys)
   }
@@ -29,16 +29,16 @@ describe('the second relay', () => {
     const peer = new Peer()
     peer.answer = all('delivered')
     const bench = await new AlertHarness({ peer, policy: second }).start()
-    await bench.take(hooked('HostDown'))
-    await bench.pass(HOUR)
+    await bench.submitAlerts(hooked('HostDown'))
+    await bench.advance(HOUR)
     expect(bench.channel('chat').received).toEqual([])
     expect(peer.asked).toEqual([[expect.stringMatching(/^[0-9a-f]{16}:firing:1000$/)]])
-    expect(bench.story('HostDown')).toContain('sent: The other relay already delivered this alert (firing).')
+    expect(bench.timeline('HostDown')).toContain('sent: The other relay already delivered this alert (firing).')
     expect(bench.path.list({ limit: 9 })).toMatchObject([{ told: true }])
     // The resolution is a separate event.
     peer.answer = all('unknown')
-    await bench.take(hooked('HostDown', { status: 'resolved' }))
-    await bench.pass(MINUTE)
+    await bench.submitAlerts(hooked('HostDown', { status: 'resolved' }))
+    await bench.advance(MINUTE)
     expect(bench.channel('chat').received).toEqual(['resolved HostDown'])
     await bench.stop()
   })
@@ -54,10 +54,10 @@ describe('the second relay', () => {
     const peer = new Peer()
     peer.answer = answer
     const bench = await new AlertHarness({ peer, policy: second }).start()
-    await bench.take(hooked('HostDown'))
-    await bench.pass(29_000)
+    await bench.submitAlerts(hooked('HostDown'))
+    await bench.advance(29_000)
     expect(bench.channel('chat').received).toEqual([])
-    await bench.pass(7_000)
+    await bench.advance(7_000)
     expect(bench.channel('chat').received).toEqual(['firing HostDown'])
     await bench.stop()
   })
@@ -65,8 +65,8 @@ describe('the second relay', () => {
   test('the second relay does not keep querying an unresponsive peer', async () => {
     const peer = new Peer()
     const bench = await new AlertHarness({ peer, policy: second }).start()
-    for (let index = 0; index < 20; index += 1) await bench.take(hooked(`Alert${index}`))
-    await bench.pass(35_000)
+    for (let index = 0; index < 20; index += 1) await bench.submitAlerts(hooked(`Alert${index}`))
+    await bench.advance(35_000)
     expect(bench.channel('chat').received).toHaveLength(20)
     expect(peer.asked).toHaveLength(1)
     await bench.stop()
@@ -76,9 +76,9 @@ describe('the second relay', () => {
     const peer = new Peer()
     peer.answer = () => new Promise(() => undefined)
     const bench = await new AlertHarness({ peer, policy: second }).start()
-    await bench.take(hooked('Hooked'))
-    await bench.pass(30_000)
-    await bench.take(alertUpdate('Own', { severity: 'info' }))
+    await bench.submitAlerts(hooked('Hooked'))
+    await bench.advance(30_000)
+    await bench.submitAlerts(alertUpdate('Own', { severity: 'info' }))
     expect(bench.channel('chat').received).toEqual(['firing Own'])
     await bench.stop()
   })
@@ -88,8 +88,8 @@ describe('the second relay', () => {
     peer.answer = all('delivered')
     const quietHours = { fromMinute: 22 * 60, toMinute: 7 * 60 }
     const bench = await new AlertHarness({ peer, policy: { ...second, quietHours } }).start()
-    await bench.take(hooked('Disk', { severity: 'warning' }))
-    await bench.pass(9 * HOUR)
+    await bench.submitAlerts(hooked('Disk', { severity: 'warning' }))
+    await bench.advance(9 * HOUR)
     expect(peer.asked).toHaveLength(1)
     expect(bench.channel('chat').received).toEqual([])
     await bench.stop()
@@ -100,8 +100,8 @@ describe('the second relay', () => {
     peer.answer = all('delivered')
     const bench = await new AlertHarness({ peer, policy: { ...second, remindEveryMs: 4 * HOUR } }).start()
     const startsMs = bench.wallMs - 1_234
-    await bench.take(hooked('HostDown', { startsMs }))
-    await bench.pass(5 * HOUR)
+    await bench.submitAlerts(hooked('HostDown', { startsMs }))
+    await bench.advance(5 * HOUR)
     expect(peer.asked.flat()[1]).toMatch(new RegExp(`:reminder:${startsMs}:${startsMs + 4 * HOUR}$`))
     expect(bench.channel('chat').received).toEqual([])
     await bench.stop()
@@ -112,15 +112,15 @@ describe('a relay that was down, or whose channel was', () => {
   test('a relay queries its peer before an old delivery and skips what the peer has delivered', async () => {
     const peer = new Peer()
     const bench = await new AlertHarness({ peer }).start()
-    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
-    await bench.take(hooked('HostDown'), alertUpdate('Own'))
-    await bench.pass(10 * MINUTE)
+    bench.channel('chat').respond = () => fakeSendFailure('unreachable')
+    await bench.submitAlerts(hooked('HostDown'), alertUpdate('Own'))
+    await bench.advance(10 * MINUTE)
     peer.answer = all('delivered')
-    bench.channel('chat').answer = () => undefined
-    await bench.pass(20 * MINUTE)
+    bench.channel('chat').respond = () => undefined
+    await bench.advance(20 * MINUTE)
     expect(bench.channel('chat').received).toEqual(['firing Own'])
     expect(bench.path.deliveries({ states: ['dropped'], limit: 9 })).toHaveLength(1)
-    expect(bench.story('HostDown').at(-1)).toBe(
+    expect(bench.timeline('HostDown').at(-1)).toBe(
       'sent: The other relay already delivered this alert, so it was not sent to chat.',
     )
     await bench.stop()
@@ -129,15 +129,15 @@ describe('a relay that was down, or whose channel was', () => {
   test('a relay delivers the rest of a message without the events that its peer has delivered', async () => {
     const peer = new Peer()
     const bench = await new AlertHarness({ peer, policy: { groupBy: [] } }).start()
-    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
-    await bench.take(hooked('A'), hooked('B', { startsMs: 2_000 }))
-    await bench.pass(10 * MINUTE)
+    bench.channel('chat').respond = () => fakeSendFailure('unreachable')
+    await bench.submitAlerts(hooked('A'), hooked('B', { startsMs: 2_000 }))
+    await bench.advance(10 * MINUTE)
     peer.answer = (keys) => ({
       ok: true,
       states: Object.fromEntries(keys.map((key) => [key, key.endsWith(':2000') ? 'delivered' : 'unknown'])),
     })
-    bench.channel('chat').answer = () => undefined
-    await bench.pass(20 * MINUTE)
+    bench.channel('chat').respond = () => undefined
+    await bench.advance(20 * MINUTE)
     expect(bench.channel('chat').received).toEqual(['firing A'])
     await bench.stop()
   })
@@ -145,12 +145,12 @@ describe('a relay that was down, or whose channel was', () => {
 
 test('the other relay can query the delivery state of events', async () => {
   const bench = await new AlertHarness({ policy: { groupWaitMs: 30_000 } }).start()
-  await bench.take(hooked('HostDown'))
+  await bench.submitAlerts(hooked('HostDown'))
   const key = `${bench.incident('HostDown').fingerprint}:firing:1000`
   expect(bench.path.relayStates([key, 'x:firing:1'])).toEqual({ [key]: 'held', 'x:firing:1': 'unknown' })
-  await bench.pass(MINUTE)
+  await bench.advance(MINUTE)
   expect(bench.path.relayStates([key])).toEqual({ [key]: 'delivered' })
-  bench.store.full = true
+  bench.store.isFull = true
   expect(bench.path.relayStates([key])).toEqual({})
   await bench.stop()
 })
@@ -159,7 +159,7 @@ test('two running relays deliver a webhook alert only once', async () => {
   const clock = new SkewableClock()
   const first: { bench?: AlertHarness } = {}
   const askFirst: RelayPeer = {
-    ask: async (keys) => ({ ok: true, states: first.bench?.path.relayStates(keys) ?? {} }),
+    queryDelivered: async (keys) => ({ ok: true, states: first.bench?.path.relayStates(keys) ?? {} }),
   }
   const a = await new AlertHarness({ clock }).start()
   first.bench = a
@@ -169,7 +169,7 @@ test('two running relays deliver a webhook alert only once', async () => {
       a.path.accept([hooked('HostDown', { status })]),
       b.path.accept([hooked('HostDown', { status })]),
     ])
-    await clock.pass(5 * MINUTE)
+    await clock.advance(5 * MINUTE)
   }
   expect(a.channel('chat').received).toEqual(['firing HostDown', 'resolved HostDown'])
   expect(b.channel('chat').received).toEqual([])

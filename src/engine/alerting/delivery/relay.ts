@@ -61,7 +61,7 @@ export class Relay {
    * Asks the other relay whether it has delivered the events with these keys, and caches the response for `verdict`.
    * Never rejects.
    */
-  async ask(keys: readonly string[]): Promise<void> {
+  async queryPeer(keys: readonly string[]): Promise<void> {
     const uniqueKeys = [...new Set(keys)]
     const newKeys = uniqueKeys.filter((key) => !this.#queriesInFlight.has(key))
     for (let offset = 0; offset < newKeys.length; offset += MAX_KEYS_PER_QUERY) {
@@ -104,7 +104,7 @@ export class Relay {
       .sleep(RESPONSE_TIMEOUT_MS * this.#clock.pace, signal)
       .then((): RelayResponse => NO_RESPONSE)
     try {
-      return await Promise.race([peer.ask(keys, signal), timeout])
+      return await Promise.race([peer.queryDelivered(keys, signal), timeout])
     } catch {
       return NO_RESPONSE
     } finally {

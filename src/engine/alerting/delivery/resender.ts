@@ -20,7 +20,7 @@ import { Sleeper } from '../sleeper.ts'
 import type { TransactionRunner } from '../transaction-runner.ts'
 
 export type AlertResenderDeps = TrackedAlertsDeps & {
-  readonly ledger: TransactionRunner
+  readonly transactions: TransactionRunner
   readonly random: () => number
   readonly log: (level: LogLevel, sentence: string) => void
 }
@@ -30,7 +30,7 @@ type ServerResendState = {
   isBusy: boolean
   dueMs: number
   failures: number
-  missed: number
+  missedCount: number
   unreachableSinceMs: number | undefined
 }
 
@@ -101,10 +101,10 @@ export class AlertResender {
     const { servers } = this.#notifier()
     return servers?.map((server) => {
       const unreachableSinceMs = this.#serverStates.get(server)?.unreachableSinceMs
-      const { name, trouble } = server
+      const { name, trouble: error } = server
       return {
         name,
-        trouble,
+        error,
         unreachableSinceMs,
       }
     })
@@ -122,10 +122,10 @@ export class AlertResender {
   }
 
   async #run(): Promise<void> {
-    const { clock, ledger } = this.#deps
+    const { clock, transactions } = this.#deps
     const { signal } = this.#stopping
     const loadIncidents = (delivery: number) => {
-      const result = ledger.run(({ rows }) =>
+      const result = transactions.run(({ rows }) =>
         rows.incidents([...new Set(rows.deliveryEvents(delivery).map(({ incident }) => incident))]),
       )
       return result.ok ? result.value : []
@@ -156,12 +156,12 @@ export class AlertResender {
       isBusy: false,
       dueMs: nowMs,
       failures: 0,
-      missed: 0,
+      missedCount: 0,
       unreachableSinceMs: undefined,
     }
     this.#serverStates.set(server, state)
     if (server.trouble !== undefined) this.#recordAvailability(server, state, wallMs)
-    const isBehind = server.missed !== state.missed && state.failures === 0
+    const isBehind = server.missed !== state.missedCount && state.failures === 0
     if (state.isBusy || (state.dueMs > nowMs && !isBehind)) return state.dueMs
     state.isBusy = true
     void this.#resendAll(server, state).finally(() => {
@@ -177,7 +177,7 @@ export class AlertResender {
     const { missed } = server
     const wasUnavailable = state.failures > 0 || server.trouble !== undefined
     if (await this.#logErrors(() => this.#pushAll(server))) {
-      state.missed = missed
+      state.missedCount = missed
       state.failures = 0
       state.dueMs = startedMs + Math.min(ALERT_RESEND_INTERVAL_MS, server.forgetsMs / 4)
       this.#recordAvailability(server, state, clock.now().wallMs)
@@ -202,13 +202,18 @@ export class AlertResender {
    * Sends a batch and reports whether the server accepts alerts. A rejected batch is split, so that one invalid alert
    * does not block the others.
    */
-  async #push(server: StatefulServer, alerts: readonly NotifiedIncident[], plain = false): Promise<boolean> {
+  async #push(server: StatefulServer, alerts: readonly NotifiedIncident[], isPlainText = false): Promise<boolean> {
     const { clock, setup } = this.#deps
     const delivery = { id: 0, createdMs: clock.now().wallMs, digest: false }
-    const message = composeAlertMessage(delivery, alerts, { thread: 'states', late: undefined }, setup().senderInfo)
-    const outcome = await server.send({ message, plain }, this.#stopping.signal)
+    const message = composeAlertMessage(
+      delivery,
+      alerts,
+      { thread: 'states', delayNotice: undefined },
+      setup().senderInfo,
+    )
+    const outcome = await server.send({ message, isPlainText }, this.#stopping.signal)
     if (outcome.ok) return true
-    if (outcome.retryAdvice !== 'plain') return plain && outcome.retryAdvice === 'never'
+    if (outcome.retryAdvice !== 'plain') return isPlainText && outcome.retryAdvice === 'never'
     if (alerts.length <= 1) return this.#push(server, alerts, true)
     const half = Math.ceil(alerts.length / 2)
     return (await this.#push(server, alerts.slice(0, half))) && this.#push(server, alerts.slice(half))
@@ -380,7 +385,7 @@ class TrackedAlerts {
     if (hasEnded && expiresAtMs === undefined) this.#alerts.set(key, { ...tracked, resolvedAtMs })
     const state = expiresAtMs === undefined ? undefined : { isMoment: true, forMs: expiresAtMs - nowMs }
     const event = incident.status
-    return [{ incident: withRoutingLabels(incident), event, story: [], folded: 0, state }]
+    return [{ incident: withRoutingLabels(incident), event, timeline: [], inhibitedCount: 0, state }]
   }
 
   /**

@@ -8,7 +8,7 @@ import type { RemovedChannels } from './dead-letters.ts'
 import type { DirectJob } from './direct.ts'
 
 type ChannelWorkerPoolDeps = ChannelWorkerDeps & {
-  readonly gone: RemovedChannels
+  readonly removedChannels: RemovedChannels
   readonly onChannelRemoved: () => void
 }
 
@@ -30,7 +30,7 @@ export class ChannelWorkerPool {
     this.#deps = deps
   }
 
-  get(channel: string): Pick<ChannelWorker, 'health' | 'counts' | 'servers'> | undefined {
+  get(channel: string): Pick<ChannelWorker, 'health' | 'counts' | 'serverStatus'> | undefined {
     return this.#workers.get(channel)
   }
 
@@ -47,7 +47,7 @@ export class ChannelWorkerPool {
     for (const policy of setup.policy.channels) {
       const notifier = setup.notifier(policy.name)
       if (notifier === undefined) continue
-      this.#deps.gone.remove(policy.name)
+      this.#deps.removedChannels.remove(policy.name)
       const worker = this.#workers.get(policy.name)
       if (worker === undefined) this.#startWorker(setup, policy.name, notifier, storedHealth.get(policy.name))
       else {
@@ -116,7 +116,7 @@ export class ChannelWorkerPool {
       .then(() => worker.notifier.close())
       .then(() => {
         if (this.#workers.has(name)) return
-        this.#deps.gone.add(name)
+        this.#deps.removedChannels.add(name)
         this.#deps.onChannelRemoved()
       })
     this.#trackShutdown(ended)
@@ -136,18 +136,19 @@ const MAX_INCIDENTS_TO_WITHDRAW = 1_000
  */
 async function withdrawOpenMessages(
   notifier: Notifier,
-  { ledger, clock }: { readonly ledger: TransactionRunner; readonly clock: Clock },
+  { transactions, clock }: { readonly transactions: TransactionRunner; readonly clock: Clock },
   stopSignal: AbortSignal,
 ): Promise<void> {
   if (notifier.edits !== 'end') return
-  const result = ledger.run((tx) => ({
+  const result = transactions.run((tx) => ({
     refs: takeOpenMessageRefs(tx, notifier.name),
     // The request requires a message, but this one is never displayed.
     message: composeTestMessage('test', 'gone', tx.setup.senderInfo, tx.nowMs),
   }))
   if (!result.ok) return
   const { refs, message } = result.value
-  for (const edit of refs) await callNotifier(notifier, { message, plain: true, edit, update: true }, clock, stopSignal)
+  for (const edit of refs)
+    await callNotifier(notifier, { message, isPlainText: true, edit, isSilentEdit: true }, clock, stopSignal)
 }
 
 function takeOpenMessageRefs({ rows }: AlertTransaction, channel: string): readonly string[] {

@@ -45,7 +45,7 @@ function bufferEvent(tx: AlertTransaction, receiver: string, incident: Incident,
   const isDeferred = isDeferredByQuietHours(policy.quietHours, severity, setup.quietHoursMinuteOfDay(nowMs))
   const why: HeldEvent['why'] = isDeferred ? 'quiet-hours' : relayDelayMs > 0 ? 'relay' : 'group'
   const groupDelayMs = severity === 'emergency' ? 0 : policy.groupWaitMs
-  tx.rows.hold({
+  tx.rows.holdEvent({
     ...event,
     receiver,
     group: buildGroupKey(why, incident, policy.groupBy),
@@ -87,16 +87,16 @@ const MAX_EVENTS_PER_FLUSH = 100
 
 export type FlushResult = {
   /** True if more events may be due. */
-  readonly more: boolean
+  readonly hasMore: boolean
   /** The keys of events that the other relay must be asked about first. */
-  readonly ask: readonly string[]
+  readonly relayQueryKeys: readonly string[]
 }
 
 /** Creates notifications for the buffered alert events that are now due. */
 export function flushDueGroups(tx: AlertTransaction, relay: Relay): FlushResult {
   const limit = MAX_EVENTS_PER_FLUSH + relay.pendingKeyCount
   const dueEvents = tx.rows.dueHeldEvents(tx.nowMs, limit)
-  const ask: string[] = []
+  const relayQueryKeys: string[] = []
   let waiting = 0
   for (const bufferedEvents of groupDueEvents(dueEvents)) {
     const [first] = bufferedEvents
@@ -105,11 +105,11 @@ export function flushDueGroups(tx: AlertTransaction, relay: Relay): FlushResult 
     if (receiver === undefined) rerouteEvents(tx, bufferedEvents)
     else {
       const group = flushGroup(tx, receiver, bufferedEvents, relay)
-      ask.push(...group.ask)
-      waiting += group.waiting
+      relayQueryKeys.push(...group.relayQueryKeys)
+      waiting += group.bufferedCount
     }
   }
-  return { more: dueEvents.length >= limit && waiting < dueEvents.length, ask }
+  return { hasMore: dueEvents.length >= limit && waiting < dueEvents.length, relayQueryKeys }
 }
 
 function groupDueEvents(dueEvents: readonly HeldEvent[]): Iterable<readonly HeldEvent[]> {
@@ -140,11 +140,11 @@ function flushGroup(
   receiver: ReceiverPolicy,
   bufferedEvents: readonly HeldEvent[],
   relay: Relay,
-): { readonly ask: readonly string[]; readonly waiting: number } {
+): { readonly relayQueryKeys: readonly string[]; readonly bufferedCount: number } {
   const incidents = new Map(loadWithMuting(tx, bufferedEvents).map((incident) => [incident.id, incident]))
   const processedIds: number[] = []
-  const ask: string[] = []
-  let waiting = 0
+  const relayQueryKeys: string[] = []
+  let bufferedCount = 0
   const eventsToSend: AlertEvent[] = []
   for (const event of bufferedEvents) {
     const incident = incidents.get(event.incident)
@@ -158,9 +158,9 @@ function flushGroup(
       continue
     }
     const verdict = isFromWebhook(incident) && tx.setup.relayWaitMs > 0 ? relay.verdict(event.key) : 'deliver'
-    if (verdict === 'ask') ask.push(event.key)
+    if (verdict === 'ask') relayQueryKeys.push(event.key)
     if (verdict === 'ask' || verdict === 'asking') {
-      waiting += 1
+      bufferedCount += 1
       continue
     }
     processedIds.push(event.id)
@@ -175,9 +175,9 @@ function flushGroup(
       ? splitByProblem(tx, first.group, eventsToSend, incidents)
       : [[first.group, eventsToSend] as const]
     for (const [group, events] of subgroups)
-      openNotifications(tx, { receiver, group, digest: first.why === 'quiet-hours' }, events, incidents)
+      openNotifications(tx, { receiver, group, isDigest: first.why === 'quiet-hours' }, events, incidents)
   }
-  return { ask, waiting }
+  return { relayQueryKeys, bufferedCount }
 }
 
 /** Loads the incidents of these events and re-evaluates whether they are muted. */
@@ -190,7 +190,7 @@ function loadWithMuting(tx: AlertTransaction, bufferedEvents: readonly HeldEvent
     const next = applyMuteCause(incident, cause, tx.nowMs)
     if (next === incident) return incident
     tx.rows.updateIncident(next)
-    tx.muting.note(next)
+    tx.muting.updateCache(next)
     addTimelineEntries(tx, incident.id, [
       cause === undefined
         ? { kind: 'unmuted', sentence: 'The alert is no longer muted.' }

@@ -31,7 +31,11 @@ import { type AlertTransaction, addTimelineEntries } from '../transaction-runner
 // A notification sends a group of alert events along a receiver's escalation chain. It queues a delivery for each
 // channel of the current step, and is re-evaluated whenever a delivery ends or the step times out.
 
-export type NotificationGroup = { readonly receiver: ReceiverPolicy; readonly group: string; readonly digest: boolean }
+export type NotificationGroup = {
+  readonly receiver: ReceiverPolicy
+  readonly group: string
+  readonly isDigest: boolean
+}
 
 /** The query limit, which is higher than the number of deliveries that one incident can have. */
 const MAX_DELIVERIES = 100
@@ -55,7 +59,7 @@ export function openNotifications(
 
 function openNotification(
   tx: AlertTransaction,
-  { receiver, group, digest }: NotificationGroup,
+  { receiver, group, isDigest }: NotificationGroup,
   events: readonly AlertEvent[],
   incidents: readonly Incident[],
 ): void {
@@ -79,7 +83,7 @@ function openNotification(
       group,
       step,
       severity,
-      digest,
+      digest: isDigest,
       createdMs: tx.nowMs,
       nextStepMs: next === undefined ? undefined : tx.nowMs + receiver.escalateAfterMs,
       state: 'open',
@@ -178,11 +182,11 @@ export function reviewNotification(tx: AlertTransaction, id: number): void {
     deliveries,
     nextStep,
     loopsBack: setup.loopsBack,
-    elsewhere:
+    isDeliveredElsewhere:
       receiver !== undefined && wasDeliveredElsewhere(tx, notification, receiver, events, incidents, deliveries),
     awaitsAcknowledgement:
       receiver?.until === 'acknowledged' && firingIncidents.some((incident) => incident.acknowledged === undefined),
-    acknowledged:
+    isAcknowledged:
       firingIncidents.length > 0 && firingIncidents.every((incident) => incident.acknowledged !== undefined),
     nowMs,
   })
@@ -295,7 +299,7 @@ function queueDeliveries(
     const delivery = tx.rows.insertDelivery(queuedDelivery, toSend)
     if (delivery === undefined) continue
     queuedCount += 1
-    tx.after(() => tx.effects.wakeChannel(channel, delivery.priority <= URGENT_PRIORITY))
+    tx.afterCommit(() => tx.effects.wakeChannel(channel, delivery.priority <= URGENT_PRIORITY))
   }
   return queuedCount
 }
@@ -370,7 +374,7 @@ const NO_RECEIVER = ''
 export function queueMessageEdits(tx: AlertTransaction, incident: Incident, onlyChannel?: string): void {
   const { rows, setup } = tx
   for (const { name } of setup.policy.channels) {
-    const edits = (onlyChannel ?? name) === name && setup.edits(name)
+    const edits = (onlyChannel ?? name) === name && setup.getEditSupport(name)
     const message = edits === false ? undefined : rows.findPostedMessage(name, incident.id)
     if (message === undefined || rows.queuedDeliveriesForIncidents(name, [incident.id], 0, 1).length > 0) continue
     const incidents = rows.incidents(message.incidents)
@@ -409,7 +413,7 @@ export function queueUpdate(
     },
     events,
   )
-  tx.after(() => tx.effects.wakeChannel(channel, false))
+  tx.afterCommit(() => tx.effects.wakeChannel(channel, false))
 }
 
 function needsAcknowledgement({ status, acknowledged }: Incident): boolean {
@@ -442,7 +446,7 @@ export function moveToDeadLetters(tx: AlertTransaction, delivery: Delivery, code
   // No alert is raised if the delivery failed because no channel is configured, since that is the operator's choice and
   // `config check` reports it.
   if (!hasNoChannel) {
-    tx.after(() =>
+    tx.afterCommit(() =>
       tx.effects.observe({
         code: 'dead-letter',
         channel,

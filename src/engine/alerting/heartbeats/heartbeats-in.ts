@@ -94,7 +94,7 @@ export class HeartbeatMonitor implements Port {
     this.#check()
   }
 
-  take(name: string, heartbeat: IncomingHeartbeat, atWallMs: number): AlertingResponse | undefined {
+  recordHeartbeat(name: string, heartbeat: IncomingHeartbeat, atWallMs: number): AlertingResponse | undefined {
     const expectation = this.#expectations.get(name)
     if (expectation === undefined) return undefined
     this.#recordHeartbeat(expectation, heartbeat, atWallMs)
@@ -108,9 +108,9 @@ export class HeartbeatMonitor implements Port {
     const labels = getMatchLabels(update)
     const matchingSenders = this.#alertMatchers.filter(([, matchers]) => matchesAll(matchers, labels))
     if (matchingSenders.length === 0) return false
-    const well = update.status !== 'resolved'
+    const isHealthy = update.status !== 'resolved'
     for (const [sender] of matchingSenders)
-      this.#recordHeartbeat(sender, { well, reasons: well ? [] : [ALERT_RESOLVED_REASON] }, atWallMs)
+      this.#recordHeartbeat(sender, { isHealthy, reasons: isHealthy ? [] : [ALERT_RESOLVED_REASON] }, atWallMs)
     this.#check()
     return true
   }
@@ -247,7 +247,7 @@ class HeartbeatRowStore {
 
   /** Loads the rows. A row in another version's format is skipped, so its sender counts as new. */
   load(): readonly SenderRecord[] {
-    const result = this.#store.transact((rows) => rows.kept('heartbeat'))
+    const result = this.#store.transact((rows) => rows.listRecords('heartbeat'))
     if (!result.ok) return []
     const found = result.value.flatMap(([name, value]) => (isSenderRecord(name, value) ? [value] : []))
     for (const row of found) this.#savedRows.set(row.name, row)
@@ -260,8 +260,8 @@ class HeartbeatRowStore {
     const removedNames = [...this.#savedRows.keys()].filter((name) => !rows.has(name))
     if (changed.length === 0 && removedNames.length === 0) return
     const { ok } = this.#store.transact((storeRows) => {
-      for (const row of changed) storeRows.keep('heartbeat', row.name, row)
-      for (const name of removedNames) storeRows.forget('heartbeat', name)
+      for (const row of changed) storeRows.putRecord('heartbeat', row.name, row)
+      for (const name of removedNames) storeRows.deleteRecord('heartbeat', name)
     })
     if (!ok) return
     for (const row of changed) this.#savedRows.set(row.name, row)

@@ -18,20 +18,20 @@ import {
 import { FakeSender } from './testing/fake-sender.ts'
 
 const MINUTE = 60_000
-const HEALTHY: HealthResult = { well: true, isStartingUp: false, reasons: [] }
-const ILL: HealthResult = { well: false, isStartingUp: false, reasons: ['The outbox is stuck.'] }
-const EARLY: HealthResult = { well: false, isStartingUp: true, reasons: ['Too early.'] }
+const HEALTHY: HealthResult = { isHealthy: true, isStartingUp: false, reasons: [] }
+const ILL: HealthResult = { isHealthy: false, isStartingUp: false, reasons: ['The outbox is stuck.'] }
+const EARLY: HealthResult = { isHealthy: false, isStartingUp: true, reasons: ['Too early.'] }
 const DOWN: HeartbeatOutcome = { ok: false, code: 'unreachable', sentence: 'the connection failed (ECONNREFUSED)' }
 
-function setUp(proof: HealthResult, everyMs = MINUTE, maxPerMinute = DEFAULT_HEARTBEATS_PER_MINUTE) {
+function setUp(proof: HealthResult, intervalMs = MINUTE, maxPerMinute = DEFAULT_HEARTBEATS_PER_MINUTE) {
   const clock = new ManualClock()
   const sender = new FakeSender('outside', clock)
   const failing: [string, HeartbeatFailure | undefined][] = []
   const health = { proof }
   const out = new HeartbeatScheduler({
     clock,
-    senders: [{ sender, everyMs, maxPerMinute }],
-    prove: () => health.proof,
+    senders: [{ sender, intervalMs, maxPerMinute }],
+    checkHealth: () => health.proof,
     name: 'pve-watch',
     onFailureChange: (name, failure) => failing.push([name, failure]),
   })
@@ -43,14 +43,16 @@ function setUp(proof: HealthResult, everyMs = MINUTE, maxPerMinute = DEFAULT_HEA
   }
   /** Returns the heartbeats that were sent, each with its time in seconds. */
   const beats = () =>
-    sender.messages.filter(({ kind }) => kind === 'beat').map(({ well, atMs }) => [well, (atMs - startMs) / 1000])
-  return { clock, sender, failing, health, out, become, beats, startMs }
+    sender.messages
+      .filter(({ kind }) => kind === 'beat')
+      .map(({ isHealthy, atMs }) => [isHealthy, (atMs - startMs) / 1000])
+  return { clock, sender, failing, health, out, become, sendHeartbeats: beats, startMs }
 }
 
 describe('while the watchdog is healthy', () => {
   test('the start is signalled once, followed by a heartbeat every minute', async () => {
-    const { clock, sender, out, beats } = setUp(HEALTHY)
-    await clock.pass(3 * MINUTE)
+    const { clock, sender, out, sendHeartbeats: beats } = setUp(HEALTHY)
+    await clock.advance(3 * MINUTE)
     expect(sender.messages.map(({ kind }) => kind)).toEqual(['start', 'beat', 'beat', 'beat', 'beat'])
     expect(beats()).toEqual([
       [true, 0],
@@ -67,7 +69,7 @@ describe('while the watchdog is healthy', () => {
     const { clock, sender, out } = setUp(HEALTHY, MINUTE / heartbeatsPerPeriod, maxPerMinute)
     const heardMs: number[] = []
     let calls = 0
-    sender.answer = async () => {
+    sender.respond = async () => {
       calls += 1
       // Some heartbeats fail, including both of their retries.
       if (calls % 9 < 3) return DOWN
@@ -75,15 +77,15 @@ describe('while the watchdog is healthy', () => {
       heardMs.push(clock.now().monoMs)
       return { ok: true }
     }
-    await clock.pass(30 * MINUTE)
+    await clock.advance(30 * MINUTE)
     expect(heardMs.length).toBeGreaterThan(30)
     expect(wouldMonitorGoDown(heardMs, MINUTE, clock.now().monoMs)).toBe(false)
     await out.close()
   })
 
   test('heartbeats are sent up to the rate limit of the service', async () => {
-    const { clock, out, beats } = setUp(HEALTHY, 5_000, 30)
-    await clock.pass(MINUTE)
+    const { clock, out, sendHeartbeats: beats } = setUp(HEALTHY, 5_000, 30)
+    await clock.advance(MINUTE)
     expect(beats()).toHaveLength(13)
     await out.close()
   })
@@ -91,20 +93,20 @@ describe('while the watchdog is healthy', () => {
 
 describe('before the first health result', () => {
   test('no heartbeat is sent until the first health result, which is then sent at once', async () => {
-    const { clock, out, become, beats } = setUp(EARLY)
-    await clock.pass(40_000)
+    const { clock, out, become, sendHeartbeats: beats } = setUp(EARLY)
+    await clock.advance(40_000)
     expect(beats()).toEqual([])
     become(HEALTHY)
-    await clock.pass(DEBOUNCE_MS)
+    await clock.advance(DEBOUNCE_MS)
     expect(beats()).toEqual([[true, 40.25]])
     await out.close()
   })
 
   test('a known problem is reported even before the first full health result', async () => {
-    const { clock, out, become, beats } = setUp(EARLY)
-    await clock.pass(5_000)
+    const { clock, out, become, sendHeartbeats: beats } = setUp(EARLY)
+    await clock.advance(5_000)
     become(ILL)
-    await clock.pass(DEBOUNCE_MS)
+    await clock.advance(DEBOUNCE_MS)
     expect(beats()).toEqual([[false, 5.25]])
     await out.close()
   })
@@ -112,14 +114,14 @@ describe('before the first health result', () => {
 
 describe('when health changes', () => {
   test('a health problem is reported at once, repeated at the interval, and cleared at once', async () => {
-    const { clock, sender, out, become, beats } = setUp(HEALTHY)
-    await clock.pass(20_000)
+    const { clock, sender, out, become, sendHeartbeats: beats } = setUp(HEALTHY)
+    await clock.advance(20_000)
     become(ILL)
-    await clock.pass(1_000)
-    expect(sender.messages.at(-1)).toMatchObject({ well: false, reasons: ['The outbox is stuck.'] })
-    await clock.pass(79_000)
+    await clock.advance(1_000)
+    expect(sender.messages.at(-1)).toMatchObject({ isHealthy: false, reasons: ['The outbox is stuck.'] })
+    await clock.advance(79_000)
     become(HEALTHY)
-    await clock.pass(MINUTE)
+    await clock.advance(MINUTE)
     expect(beats()).toEqual([
       [true, 0],
       [false, 20.25],
@@ -130,52 +132,52 @@ describe('when health changes', () => {
   })
 
   test('a health change is noticed within seconds even if it is not signalled', async () => {
-    const { clock, health, out, beats } = setUp(HEALTHY)
-    await clock.pass(1_000)
+    const { clock, health, out, sendHeartbeats: beats } = setUp(HEALTHY)
+    await clock.advance(1_000)
     health.proof = ILL
-    await clock.pass(CHECK_INTERVAL_MS)
+    await clock.advance(CHECK_INTERVAL_MS)
     expect(beats().at(-1)).toEqual([false, CHECK_INTERVAL_MS / 1000])
     await out.close()
   })
 
   test('simultaneous health changes are reported together, and a momentary one is not reported', async () => {
-    const { clock, out, become, beats } = setUp(HEALTHY)
-    await clock.pass(20_000)
+    const { clock, out, become, sendHeartbeats: beats } = setUp(HEALTHY)
+    await clock.advance(20_000)
     for (let news = 0; news < 50; news += 1) become({ ...ILL, reasons: [`${news}`] })
-    await clock.pass(DEBOUNCE_MS)
+    await clock.advance(DEBOUNCE_MS)
     expect(beats()).toHaveLength(2)
     become(HEALTHY)
     become(ILL)
-    await clock.pass(DEBOUNCE_MS)
+    await clock.advance(DEBOUNCE_MS)
     expect(beats()).toHaveLength(2)
     await out.close()
   })
 
   test('a health change during a heartbeat is reported after that heartbeat', async () => {
-    const { clock, sender, out, become, beats } = setUp(HEALTHY)
-    sender.answer = async () => {
+    const { clock, sender, out, become, sendHeartbeats: beats } = setUp(HEALTHY)
+    sender.respond = async () => {
       await clock.sleep(5_000)
       return { ok: true }
     }
-    await clock.pass(MINUTE + 1_000)
+    await clock.advance(MINUTE + 1_000)
     become(ILL)
-    await clock.pass(30_000)
+    await clock.advance(30_000)
     expect(beats()).toEqual([
       [true, 0],
       [true, 60],
       [false, 65],
     ])
-    expect(sender.max).toBe(1)
+    expect(sender.maxCallsInFlight).toBe(1)
     await out.close()
   })
 })
 
 describe('a heartbeat that fails', () => {
   test('a failing heartbeat is retried, reported once, and reported again when it works', async () => {
-    const { clock, sender, failing, out, beats } = setUp(HEALTHY)
-    await clock.pass(30_000)
-    sender.answer = async () => DOWN
-    await clock.pass(3 * MINUTE)
+    const { clock, sender, failing, out, sendHeartbeats: beats } = setUp(HEALTHY)
+    await clock.advance(30_000)
+    sender.respond = async () => DOWN
+    await clock.advance(3 * MINUTE)
     const [first, second] = HEARTBEAT_RETRY_DELAYS_MS.map((ms) => ms / 1000) as [number, number]
     expect(beats().slice(1, 5)).toEqual([
       [true, 60],
@@ -185,10 +187,10 @@ describe('a heartbeat that fails', () => {
     ])
     expect(failing).toEqual([['outside', { code: 'unreachable', sentence: DOWN.ok ? '' : DOWN.sentence }]])
     expect(out.status()).toMatchObject([{ lastOk: false, sentence: 'the connection failed (ECONNREFUSED)' }])
-    sender.answer = async () => ({ ok: false, code: 'not-found', sentence: 'no such check' })
-    await clock.pass(MINUTE)
-    sender.answer = async () => ({ ok: true })
-    await clock.pass(MINUTE)
+    sender.respond = async () => ({ ok: false, code: 'not-found', sentence: 'no such check' })
+    await clock.advance(MINUTE)
+    sender.respond = async () => ({ ok: true })
+    await clock.advance(MINUTE)
     expect(failing.slice(1)).toEqual([
       ['outside', { code: 'not-found', sentence: 'no such check' }],
       ['outside', undefined],
@@ -199,33 +201,33 @@ describe('a heartbeat that fails', () => {
   test('a single failed attempt is not reported', async () => {
     const { clock, sender, failing, out } = setUp(HEALTHY)
     let calls = 0
-    sender.answer = async () => (++calls % 2 === 0 ? DOWN : { ok: true })
-    await clock.pass(10 * MINUTE)
+    sender.respond = async () => (++calls % 2 === 0 ? DOWN : { ok: true })
+    await clock.advance(10 * MINUTE)
     expect(failing).toEqual([])
     await out.close()
   })
 
   test('a heartbeat is not retried once the next one is due', async () => {
-    const { clock, sender, out, beats } = setUp(HEALTHY, 15_000)
-    sender.answer = async () => {
+    const { clock, sender, out, sendHeartbeats: beats } = setUp(HEALTHY, 15_000)
+    sender.respond = async () => {
       await clock.sleep(6_000)
       return DOWN
     }
-    await clock.pass(29_000)
-    expect(sender.max).toBe(1)
+    await clock.advance(29_000)
+    expect(sender.maxCallsInFlight).toBe(1)
     expect(beats().map(([, second]) => second)).toEqual([0, 8, 15, 23])
     await out.close()
   })
 
   test('a backoff that the service requests is honored for up to five minutes', async () => {
-    const { clock, sender, out, beats } = setUp(HEALTHY)
-    await clock.pass(30_000)
-    sender.answer = async () => ({ ok: false, code: 'rate-limited', sentence: 'too often', retryAfterMs: 100_000 })
-    await clock.pass(MINUTE)
-    sender.answer = async () => ({ ok: false, code: 'rate-limited', sentence: 'too often', retryAfterMs: 86_400_000 })
-    await clock.pass(2 * MINUTE)
-    sender.answer = async () => ({ ok: true })
-    await clock.pass(10 * MINUTE)
+    const { clock, sender, out, sendHeartbeats: beats } = setUp(HEALTHY)
+    await clock.advance(30_000)
+    sender.respond = async () => ({ ok: false, code: 'rate-limited', sentence: 'too often', retryAfterMs: 100_000 })
+    await clock.advance(MINUTE)
+    sender.respond = async () => ({ ok: false, code: 'rate-limited', sentence: 'too often', retryAfterMs: 86_400_000 })
+    await clock.advance(2 * MINUTE)
+    sender.respond = async () => ({ ok: true })
+    await clock.advance(10 * MINUTE)
     expect(beats().slice(0, 4)).toEqual([
       [true, 0],
       [true, 60],
@@ -236,15 +238,15 @@ describe('a heartbeat that fails', () => {
   })
 
   test('a hanging heartbeat does not affect other heartbeats', async () => {
-    const { clock, sender, failing, out, beats } = setUp(HEALTHY, 2 * MINUTE)
+    const { clock, sender, failing, out, sendHeartbeats: beats } = setUp(HEALTHY, 2 * MINUTE)
     const other = new FakeSender('other', clock)
     out.reconfigure([
-      { sender, everyMs: 2 * MINUTE },
-      { sender: other, everyMs: MINUTE },
+      { sender, intervalMs: 2 * MINUTE },
+      { sender: other, intervalMs: MINUTE },
     ])
-    await clock.pass(1_000)
-    sender.answer = () => new Promise(() => {})
-    await clock.pass(10 * MINUTE)
+    await clock.advance(1_000)
+    sender.respond = () => new Promise(() => {})
+    await clock.advance(10 * MINUTE)
     expect(beats().length).toBeGreaterThan(3)
     expect(other.messages.filter(({ kind }) => kind === 'beat')).toHaveLength(11)
     expect(failing).toEqual([['outside', { code: 'timeout', sentence: 'the heartbeat timed out' }]])
@@ -253,11 +255,11 @@ describe('a heartbeat that fails', () => {
   })
 
   test('an internal error in one sender neither stops the others nor reveals the exception', async () => {
-    const { clock, sender, failing, out, beats } = setUp(HEALTHY)
-    sender.answer = async () => {
+    const { clock, sender, failing, out, sendHeartbeats: beats } = setUp(HEALTHY)
+    sender.respond = async () => {
       throw new TypeError('https://hc-ping.com/hunter2')
     }
-    await clock.pass(5 * MINUTE)
+    await clock.advance(5 * MINUTE)
     expect(beats().length).toBeGreaterThan(5)
     expect(failing).toEqual([
       ['outside', { code: 'sender-failed', sentence: 'the fake heartbeat failed with an internal error' }],
@@ -268,24 +270,24 @@ describe('a heartbeat that fails', () => {
 
 test('a skipped heartbeat does not count as sent', async () => {
   const { clock, sender, out, become } = setUp(HEALTHY)
-  await clock.pass(1_000)
+  await clock.advance(1_000)
   const before = out.status()
-  sender.answer = async ({ well }) => (well ? { ok: true } : { ok: true, skipped: true })
+  sender.respond = async ({ isHealthy }) => (isHealthy ? { ok: true } : { ok: true, skipped: true })
   become(ILL)
-  await clock.pass(10 * MINUTE)
+  await clock.advance(10 * MINUTE)
   expect(out.status()).toEqual(before)
   await out.close()
 })
 
 test('after a stall, bad health is not reported until it could be checked again', async () => {
-  const { clock, out, health, become, beats } = setUp(HEALTHY)
-  await clock.pass(30_000)
+  const { clock, out, health, become, sendHeartbeats: beats } = setUp(HEALTHY)
+  await clock.advance(30_000)
   health.proof = ILL
   await clock.simulateStall(60 * MINUTE)
   expect(beats()).toHaveLength(1)
-  await clock.pass(30_000)
+  await clock.advance(30_000)
   become(HEALTHY)
-  await clock.pass(DEBOUNCE_MS)
+  await clock.advance(DEBOUNCE_MS)
   expect(
     beats()
       .slice(1)
@@ -293,7 +295,7 @@ test('after a stall, bad health is not reported until it could be checked again'
   ).toEqual([true])
   health.proof = ILL
   await clock.simulateStall(60 * MINUTE)
-  await clock.pass(GRACE_AFTER_STALL_MS + CHECK_INTERVAL_MS)
+  await clock.advance(GRACE_AFTER_STALL_MS + CHECK_INTERVAL_MS)
   expect(beats().at(-1)?.[0]).toBe(false)
   await out.close()
 })
@@ -301,17 +303,17 @@ test('after a stall, bad health is not reported until it could be checked again'
 describe('a reload', () => {
   test('a reload replaces the senders without a burst of heartbeats', async () => {
     const { clock, sender, out } = setUp(HEALTHY)
-    await clock.pass(1_000)
+    await clock.advance(1_000)
     const again = new FakeSender('outside', clock)
     for (let reload = 0; reload < 20; reload += 1) {
-      out.reconfigure([{ sender: again, everyMs: MINUTE }])
-      await clock.pass(1_000)
+      out.reconfigure([{ sender: again, intervalMs: MINUTE }])
+      await clock.advance(1_000)
     }
     // The first sender used two of the five calls, for the start signal and one heartbeat.
     expect(sender.messages).toHaveLength(2)
     expect(again.messages.map(({ kind }) => kind)).toEqual(['beat', 'beat', 'beat'])
     out.reconfigure([])
-    await clock.pass(10 * MINUTE)
+    await clock.advance(10 * MINUTE)
     expect(again.messages).toHaveLength(3)
     expect(out.status()).toEqual([])
     await out.close()
@@ -319,10 +321,10 @@ describe('a reload', () => {
 })
 
 test('closing aborts the heartbeat in flight and sends no more', async () => {
-  const { clock, sender, out, become, beats, failing } = setUp(HEALTHY)
-  await clock.pass(1_000)
+  const { clock, sender, out, become, sendHeartbeats: beats, failing } = setUp(HEALTHY)
+  await clock.advance(1_000)
   let aborted = false
-  sender.answer = (_, signal) =>
+  sender.respond = (_, signal) =>
     new Promise((resolve) => {
       signal.addEventListener('abort', () => {
         aborted = true
@@ -330,11 +332,11 @@ test('closing aborts the heartbeat in flight and sends no more', async () => {
       })
     })
   become(ILL)
-  await clock.pass(1_000)
+  await clock.advance(1_000)
   await out.close()
   expect(aborted).toBe(true)
   become(HEALTHY)
-  await clock.pass(10 * MINUTE)
+  await clock.advance(10 * MINUTE)
   expect(beats()).toHaveLength(2)
   expect(failing).toEqual([])
 })
@@ -353,24 +355,24 @@ test('heartbeats are always sequential, at most five per minute, and end with th
       async (steps, everyMs) => {
         const { clock, sender, out, become, startMs } = setUp(HEALTHY, everyMs)
         for (const { afterMs, well, outcome, tookMs } of steps) {
-          sender.answer = async (_, signal) => {
+          sender.respond = async (_, signal) => {
             await clock.sleep(tookMs, signal)
             if (outcome === 'ok') return { ok: true }
             return outcome === 'down' ? DOWN : { ok: false, code: 'rate-limited', sentence: 'x', retryAfterMs: 30_000 }
           }
           become(well ? HEALTHY : ILL)
-          await clock.pass(afterMs)
+          await clock.advance(afterMs)
         }
         const { well: truth = true } = steps.at(-1) ?? {}
-        sender.answer = async () => ({ ok: true })
-        await clock.pass(everyMs + 2 * MINUTE)
+        sender.respond = async () => ({ ok: true })
+        await clock.advance(everyMs + 2 * MINUTE)
         const times = sender.messages.map(({ atMs }) => atMs - startMs)
         for (const [index, ms] of times.entries()) {
           const sixth = times[index + DEFAULT_HEARTBEATS_PER_MINUTE]
           if (sixth !== undefined) expect(sixth - ms).toBeGreaterThanOrEqual(MINUTE)
         }
-        expect(sender.max).toBe(1)
-        expect(sender.messages.at(-1)?.well).toBe(truth)
+        expect(sender.maxCallsInFlight).toBe(1)
+        expect(sender.messages.at(-1)?.isHealthy).toBe(truth)
         await out.close()
       },
     ),

@@ -6,7 +6,7 @@ import { WakeTimer } from '../../wake-timer.ts'
 
 export type OutgoingHeartbeat = {
   readonly sender: HeartbeatSender
-  readonly everyMs: number
+  readonly intervalMs: number
   /** The service's rate limit. It defaults to the strictest limit of all supported services. */
   readonly maxPerMinute?: number
 }
@@ -17,7 +17,7 @@ type HeartbeatSchedulerDeps = {
   readonly clock: Clock
   readonly senders: readonly OutgoingHeartbeat[]
   /** Returns the current health of the watchdog. This function must be fast, because it is called every few seconds. */
-  readonly prove: () => HealthResult
+  readonly checkHealth: () => HealthResult
   /** The name of this watchdog, which is reported as the sender. */
   readonly name: string
   /**
@@ -163,10 +163,10 @@ class HeartbeatLoop {
 
   async #run(): Promise<void> {
     if (this.#sendsStartSignal && this.#heartbeat.sender.start !== undefined)
-      await this.#call('start', this.#deps.prove())
+      await this.#call('start', this.#deps.checkHealth())
     while (!this.#closing.signal.aborted) {
       this.#sleepAbort = new AbortController()
-      const health = this.#deps.prove()
+      const health = this.#deps.checkHealth()
       const waitMs = this.#waitMs(health)
       if (waitMs <= 0) await this.#sendHeartbeat(health)
       else await this.#sleep(Math.min(waitMs, CHECK_INTERVAL_MS))
@@ -184,8 +184,8 @@ class HeartbeatLoop {
   /** Returns the time until the next heartbeat, assuming that the health does not change. */
   #waitMs(health: HealthResult): number {
     const nowMs = this.#deps.clock.now().monoMs
-    if (health.isStartingUp || (!health.well && nowMs < this.#graceEndsAtMs)) return CHECK_INTERVAL_MS
-    const changed = this.#lastReportedHealthy !== health.well
+    if (health.isStartingUp || (!health.isHealthy && nowMs < this.#graceEndsAtMs)) return CHECK_INTERVAL_MS
+    const changed = this.#lastReportedHealthy !== health.isHealthy
     const nextSendMs = changed ? nowMs : Math.min(this.#dueMs, this.#retryAtMs ?? Number.POSITIVE_INFINITY)
     return Math.max(nextSendMs, this.#rateLimiter.nextAllowedMs(nowMs)) - nowMs
   }
@@ -194,12 +194,12 @@ class HeartbeatLoop {
     const { clock } = this.#deps
     const startedMs = clock.now().monoMs
     const isRetry =
-      this.#retryAtMs !== undefined && this.#lastReportedHealthy === health.well && startedMs < this.#dueMs
+      this.#retryAtMs !== undefined && this.#lastReportedHealthy === health.isHealthy && startedMs < this.#dueMs
     if (!isRetry) {
       this.#failedAttempts = 0
-      this.#dueMs = startedMs + this.#heartbeat.everyMs
+      this.#dueMs = startedMs + this.#heartbeat.intervalMs
     }
-    this.#lastReportedHealthy = health.well
+    this.#lastReportedHealthy = health.isHealthy
     this.#retryAtMs = undefined
     const outcome = await this.#call('beat', health)
     if (this.#closing.signal.aborted) return
@@ -225,13 +225,13 @@ class HeartbeatLoop {
   async #call(kind: CallKind, health: HealthResult): Promise<HeartbeatOutcome> {
     const { clock, name } = this.#deps
     const { wallMs, monoMs } = clock.now()
-    const report = { well: health.well, reasons: health.reasons, sender: name }
+    const report = { isHealthy: health.isHealthy, reasons: health.reasons, sender: name }
     const outcome = await this.#callWithTimeout(kind, report)
     const nowMs = clock.now().monoMs
     if (!outcome.ok && outcome.retryAfterMs !== undefined)
       this.#rateLimiter.backOffUntil(nowMs + outcome.retryAfterMs, nowMs)
     if (outcome.ok && outcome.skipped === true) return outcome
-    this.#rateLimiter.sent(monoMs)
+    this.#rateLimiter.recordSend(monoMs)
     this.#lastAttempt = { wallMs, outcome }
     return outcome
   }
@@ -247,7 +247,7 @@ class HeartbeatLoop {
       .sleep(SEND_TIMEOUT_MS, controller.signal)
       .then((): HeartbeatOutcome => ({ ok: false, code: 'timeout', sentence: 'the heartbeat timed out' }))
     const sending =
-      kind === 'start' ? sender.start?.(report, controller.signal) : sender.beat(report, controller.signal)
+      kind === 'start' ? sender.start?.(report, controller.signal) : sender.send(report, controller.signal)
     try {
       return await Promise.race([sending ?? timeout, timeout])
     } catch {
@@ -283,7 +283,7 @@ class SendRateLimiter {
     this.#maxPerMinute = max
   }
 
-  sent(atMs: number): void {
+  recordSend(atMs: number): void {
     this.#sendTimesMs = [...this.#sendTimesMs, atMs].slice(-this.#maxPerMinute)
   }
 

@@ -8,7 +8,7 @@ import { HealthchecksEmulator, type LabCheck } from '../../../lab/servers/heartb
 import { HeartbeatScheduler } from './heartbeats-out.ts'
 
 const UUID = '5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278'
-const HEALTHY: HealthResult = { well: true, isStartingUp: false, reasons: [] }
+const HEALTHY: HealthResult = { isHealthy: true, isStartingUp: false, reasons: [] }
 
 let server: ChannelServer
 let check: LabCheck
@@ -31,8 +31,8 @@ beforeEach(async () => {
   })
   out = new HeartbeatScheduler({
     clock: new SystemClock(),
-    senders: [{ sender, everyMs: 3_600_000 }],
-    prove: () => proof,
+    senders: [{ sender, intervalMs: 3_600_000 }],
+    checkHealth: () => proof,
     name: 'pve-watch',
     onFailureChange: (_, failure) => failing.push(failure?.code),
   })
@@ -58,7 +58,7 @@ test('an external check goes down with the reasons as soon as health is bad, and
   expect(check.pings.map(({ action }) => action)).toEqual(['start', 'success'])
   // A run that is started but never finished would take the check down after its grace time.
   expect(check).toMatchObject({ status: 'up', activeRunId: undefined })
-  await become({ well: false, isStartingUp: false, reasons: ['The state cannot be written.'] }, 3)
+  await become({ isHealthy: false, isStartingUp: false, reasons: ['The state cannot be written.'] }, 3)
   expect(check.status).toBe('down')
   expect(check.pings[2]?.body).toBe('pve-watch: not healthy\n- The state cannot be written.')
   await become(HEALTHY, 4)

@@ -13,7 +13,7 @@ import { HeartbeatScheduler } from './heartbeats-out.ts'
 import { FakeRecordStore } from './testing/fake-record-store.ts'
 
 const MINUTE = 60_000
-const HEALTHY: HealthResult = { well: true, isStartingUp: false, reasons: [] }
+const HEALTHY: HealthResult = { isHealthy: true, isStartingUp: false, reasons: [] }
 
 /** The heartbeat parts of one watchdog, which both expects heartbeats from its peer and sends its own. */
 class Instance {
@@ -36,8 +36,8 @@ class Instance {
     })
     this.out = new HeartbeatScheduler({
       clock,
-      senders: [{ sender: way, everyMs: MINUTE }],
-      prove: () => this.proof,
+      senders: [{ sender: way, intervalMs: MINUTE }],
+      checkHealth: () => this.proof,
       name,
     })
     this.in.start()
@@ -60,10 +60,10 @@ function pair() {
   const way = (from: string, to: string): HeartbeatSender => ({
     name: to,
     type: 'direct',
-    beat: async ({ well, reasons, sender }) => {
+    send: async ({ isHealthy, reasons, sender }) => {
       const other = instances.get(to)
       if (other?.alive !== true) return { ok: false, code: 'unreachable', sentence: 'nobody there' }
-      return other.in.take(from, { well, reasons, sender }, clock.now().wallMs) === undefined
+      return other.in.recordHeartbeat(from, { isHealthy, reasons, sender }, clock.now().wallMs) === undefined
         ? { ok: false, code: 'not-found', sentence: 'not expected' }
         : { ok: true }
     },
@@ -78,7 +78,7 @@ function pair() {
 describe('two watchdogs that monitor each other', () => {
   test('two watchdogs raise no alert while both are healthy', async () => {
     const { clock, a, b } = pair()
-    await clock.pass(60 * MINUTE)
+    await clock.advance(60 * MINUTE)
     expect([a.received(), b.received()]).toEqual([[], []])
     expect(a.in.status()).toMatchObject([{ name: 'b', state: 'well', periodMs: MINUTE }])
     await Promise.all([a.die(), b.die()])
@@ -86,9 +86,9 @@ describe('two watchdogs that monitor each other', () => {
 
   test('the remaining watchdog reports that the other is missing', async () => {
     const { clock, a, b } = pair()
-    await clock.pass(10 * MINUTE)
+    await clock.advance(10 * MINUTE)
     await b.die()
-    await clock.pass(3 * MINUTE)
+    await clock.advance(3 * MINUTE)
     expect(a.received()).toEqual(['firing HeartbeatMissing b'])
     expect(b.received()).toEqual([])
     await a.die()
@@ -96,18 +96,22 @@ describe('two watchdogs that monitor each other', () => {
 
   test('an unhealthy watchdog is reported by the other, which stays healthy', async () => {
     const { clock, a, b } = pair()
-    await clock.pass(10 * MINUTE)
-    a.proof = { well: false, isStartingUp: false, reasons: ['A critical alert has remained undelivered for 11 min.'] }
+    await clock.advance(10 * MINUTE)
+    a.proof = {
+      isHealthy: false,
+      isStartingUp: false,
+      reasons: ['A critical alert has remained undelivered for 11 min.'],
+    }
     a.out.scheduleHealthCheck()
-    await clock.pass(1_000)
+    await clock.advance(1_000)
     expect(b.received()).toEqual(['firing HeartbeatIll a'])
     expect(b.emitted[0]?.annotations.description).toBe(
       'a reports: A critical alert has remained undelivered for 11 min.',
     )
-    await clock.pass(60 * MINUTE)
+    await clock.advance(60 * MINUTE)
     a.proof = HEALTHY
     a.out.scheduleHealthCheck()
-    await clock.pass(1_000)
+    await clock.advance(1_000)
     expect(b.received()).toEqual(['firing HeartbeatIll a', 'resolved HeartbeatIll a'])
     expect(a.received()).toEqual([])
     await Promise.all([a.die(), b.die()])
@@ -133,7 +137,11 @@ describe('over a socket', () => {
       for await (const chunk of incoming) text += chunk
       const { status, reasons, sender } = JSON.parse(text)
       const name = incoming.url?.replace('/heartbeats/', '') ?? ''
-      const answer = expecting.take(name, { well: status === 'well', reasons, sender }, clock.now().wallMs)
+      const answer = expecting.recordHeartbeat(
+        name,
+        { isHealthy: status === 'well', reasons, sender },
+        clock.now().wallMs,
+      )
       outgoing.writeHead(answer === undefined ? 404 : 200).end()
     })
     await new Promise<void>((resolve) => server?.listen(0, '127.0.0.1', resolve))
@@ -145,11 +153,11 @@ describe('over a socket', () => {
         token: new Secret({ env: 'TEST_HEARTBEAT_TOKEN' }),
       })
     const say = async (report: Partial<HeartbeatReport>, expectedAs = 'site'): Promise<HeartbeatOutcome> =>
-      (await sender(expectedAs)).beat(
-        { well: true, reasons: [], sender: 'pve-watch', ...report },
+      (await sender(expectedAs)).send(
+        { isHealthy: true, reasons: [], sender: 'pve-watch', ...report },
         new AbortController().signal,
       )
-    expect(await say({ well: false, reasons: ['The outbox is stuck.'] })).toEqual({ ok: true })
+    expect(await say({ isHealthy: false, reasons: ['The outbox is stuck.'] })).toEqual({ ok: true })
     expect(expecting.status()).toMatchObject([
       { state: 'ill', sentence: 'site (pve-watch) reports: The outbox is stuck.' },
     ])

@@ -30,11 +30,11 @@ export class InboxProcessor {
   }
 
   /** Processes some rows, and returns true if more may be left. */
-  take(tx: AlertTransaction): boolean {
+  processBatch(tx: AlertTransaction): boolean {
     const startedMs = this.#clock.now().monoMs
     this.#currentRowId = undefined
     const remainingToIsolate = Math.max(0, this.#rowsToIsolate - 1)
-    tx.after(() => {
+    tx.afterCommit(() => {
       this.#rowsToIsolate = remainingToIsolate
     })
     // The batch size doubles each time, because a row may hold one alert or fifty, and unprocessed rows must be read
@@ -56,7 +56,7 @@ export class InboxProcessor {
    * and the row's ID once it is found. That row is skipped until the next restart. Returns undefined if no row caused
    * the error.
    */
-  failed(): number | 'looking' | undefined {
+  handleBatchFailure(): number | 'looking' | undefined {
     const rowId = this.#currentRowId
     if (rowId === undefined || this.#skippedRowIds.size >= MAX_SKIPPED_ROWS) return undefined
     if (this.#rowsToIsolate === 0) {
@@ -85,7 +85,7 @@ function processItem(tx: AlertTransaction, item: InboxItem, receivedMs: number):
     for (const change of applyNote(item, relatedIncidents)) writeIncidentChange(tx, change, receivedMs)
     return
   }
-  if (item.source === 'drill') return tx.after(() => tx.effects.onDrillAlertReceived(item))
+  if (item.source === 'drill') return tx.afterCommit(() => tx.effects.onDrillAlertReceived(item))
   for (const change of computeIncidentChanges(tx, item, receivedMs)) writeIncidentChange(tx, change, receivedMs)
 }
 
@@ -110,7 +110,7 @@ function computeIncidentChanges(tx: AlertTransaction, receivedUpdate: AlertUpdat
       return setup.routing.receivers.some((receiver) => rows.hasReceiverEvent(receiver, key))
     },
     canLoopBack,
-    story: (incident: number) => rows.timeline(incident, MAX_TIMELINE_ENTRIES),
+    loadTimeline: (incident: number) => rows.timeline(incident, MAX_TIMELINE_ENTRIES),
   }
   return applyAlertUpdate(update, history, receivedMs)
 }

@@ -40,7 +40,7 @@ export function writeIncidentChange(tx: AlertTransaction, change: IncidentChange
   ]
   addTimelineEntries(tx, incident.id, lines, atMs)
   const wasInhibiting = tx.muting.inhibits(incident)
-  tx.muting.note(incident)
+  tx.muting.updateCache(incident)
   scheduleMutingSweep(tx, incident, wasInhibiting)
   if (disabled) return incident
   if (isNew) joinProblem(tx, incident)
@@ -56,11 +56,11 @@ function isDisabled({ setup }: AlertTransaction, { source, labels }: Incident): 
 /** Schedules a re-evaluation of muted alerts if this incident has started or stopped inhibiting others. */
 function scheduleMutingSweep(tx: AlertTransaction, incident: Incident, wasInhibiting: boolean): void {
   const inhibits = tx.muting.inhibits(incident)
-  if (inhibits && !wasInhibiting) tx.after(() => tx.effects.reevaluateMuting('firing'))
+  if (inhibits && !wasInhibiting) tx.afterCommit(() => tx.effects.reevaluateMuting('firing'))
   // A silenced incident inhibits fewer alerts than before.
   const inhibitsLess = !inhibits || incident.muted?.by === 'silence'
   if (inhibitsLess && (wasInhibiting || incident.status === 'resolved') && tx.rows.countInhibitedBy(incident.id) > 0) {
-    tx.after(() => tx.effects.reevaluateMuting('muted'))
+    tx.afterCommit(() => tx.effects.reevaluateMuting('muted'))
   }
 }
 
@@ -109,14 +109,14 @@ export class MutingSweep {
   readonly #rerunRequested = { muted: false, firing: false }
 
   /** Requests a re-evaluation of which alerts are muted. If one is already running, the new one starts afterwards. */
-  ask(scope: 'muted' | 'firing'): void {
+  schedule(scope: 'muted' | 'firing'): void {
     if (this.#cursors[scope] === undefined) this.#cursors[scope] = 0
     else this.#rerunRequested[scope] = true
   }
 
   /** Reloads the silences. The dispatcher calls this first, so that all its decisions use the current ones. */
   readSilences({ muting, rows, nowMs }: AlertTransaction): false {
-    if (muting.readSilences(rows, nowMs)) this.ask('muted')
+    if (muting.readSilences(rows, nowMs)) this.schedule('muted')
     return false
   }
 
@@ -138,7 +138,7 @@ export class MutingSweep {
     }
     const last = page.at(-1)
     // The cursor only advances after the commit, so that a failed page is not skipped.
-    tx.after(() => {
+    tx.afterCommit(() => {
       this.#cursors[scope] = page.length < SWEEP_PAGE_SIZE || last === undefined ? this.#restart(scope) : last.id
     })
   }

@@ -8,32 +8,32 @@ const on = (host: string) => ({ labels: { host } })
 describe('a silence', () => {
   test('a silence mutes new alerts, and those still firing are sent when it ends', async () => {
     const bench = await new AlertHarness().start()
-    expect(bench.path.silence(SILENCE)).toMatchObject({ ok: true, code: 'silenced', id: 1 })
-    await bench.take(
+    expect(bench.path.createSilence(SILENCE)).toMatchObject({ ok: true, code: 'silenced', id: 1 })
+    await bench.submitAlerts(
       alertUpdate('HostDown', on('pve1')),
       alertUpdate('Disk', on('pve1')),
       alertUpdate('Disk', on('pve2')),
     )
-    await bench.take(alertUpdate('HostDown', { ...on('pve1'), status: 'resolved' }))
-    await bench.pass(HOUR)
+    await bench.submitAlerts(alertUpdate('HostDown', { ...on('pve1'), status: 'resolved' }))
+    await bench.advance(HOUR)
     expect(bench.channel('chat').alerts.map(({ labels }) => labels.host)).toEqual(['pve2'])
     expect(bench.incident('HostDown')).toMatchObject({ status: 'resolved', told: false })
-    await bench.pass(HOUR + MINUTE)
+    await bench.advance(HOUR + MINUTE)
     expect(bench.channel('chat').received).toEqual(['firing Disk', 'firing Disk'])
     expect(bench.channel('chat').alerts.at(-1)?.labels.host).toBe('pve1')
-    expect(bench.story('Disk')).toContain('fired: Disk fires')
+    expect(bench.timeline('Disk')).toContain('fired: Disk fires')
     await bench.stop()
   })
 
   test('a silence mutes alerts that already fire, which are sent again when it ends', async () => {
     const bench = await new AlertHarness({ policy: { remindEveryMs: 30 * MINUTE } }).start()
-    await bench.take(alertUpdate('HostDown', { ...on('pve1'), startsMs: bench.wallMs }))
-    const { id = 0 } = bench.path.silence(SILENCE)
-    await bench.pass(HOUR)
+    await bench.submitAlerts(alertUpdate('HostDown', { ...on('pve1'), startsMs: bench.wallMs }))
+    const { id = 0 } = bench.path.createSilence(SILENCE)
+    await bench.advance(HOUR)
     expect(bench.channel('chat').received).toEqual(['firing HostDown'])
     expect(bench.incident('HostDown').muted).toMatchObject({ by: 'silence', id })
     expect(bench.path.endSilence(id, 'anna')).toMatchObject({ ok: true, code: 'silence-ended' })
-    await bench.pass(MINUTE)
+    await bench.advance(MINUTE)
     expect(bench.channel('chat').received).toEqual(['firing HostDown', 'reminder HostDown'])
     expect(bench.incident('HostDown').muted).toBeUndefined()
     expect(bench.path.endSilence(id, 'anna')).toMatchObject({ ok: false, code: 'unknown-silence' })
@@ -42,33 +42,33 @@ describe('a silence', () => {
 
   test('a silence that starts during the group wait suppresses the alert', async () => {
     const bench = await new AlertHarness({ policy: { groupWaitMs: 30_000 } }).start()
-    await bench.take(alertUpdate('HostDown', on('pve1')))
-    bench.path.silence(SILENCE)
-    await bench.pass(MINUTE)
+    await bench.submitAlerts(alertUpdate('HostDown', on('pve1')))
+    bench.path.createSilence(SILENCE)
+    await bench.advance(MINUTE)
     expect(bench.channel('chat').received).toEqual([])
-    await bench.pass(2 * HOUR)
+    await bench.advance(2 * HOUR)
     expect(bench.channel('chat').received).toEqual(['firing HostDown'])
     await bench.stop()
   })
 
   test('a silence suppresses even an emergency, including its resolution', async () => {
     const bench = await new AlertHarness().start()
-    bench.path.silence({ ...SILENCE, matchers: ['severity=emergency'] })
-    await bench.take(alertUpdate('OutletNotOn', { severity: 'emergency' }))
-    await bench.take(alertUpdate('OutletNotOn', { severity: 'emergency', status: 'resolved' }))
-    await bench.pass(3 * HOUR)
+    bench.path.createSilence({ ...SILENCE, matchers: ['severity=emergency'] })
+    await bench.submitAlerts(alertUpdate('OutletNotOn', { severity: 'emergency' }))
+    await bench.submitAlerts(alertUpdate('OutletNotOn', { severity: 'emergency', status: 'resolved' }))
+    await bench.advance(3 * HOUR)
     expect(bench.channel('chat').received).toEqual([])
     await bench.stop()
   })
 
   test('a silence survives a restart, and its muted alerts are sent if it expired in the meantime', async () => {
     const bench = await new AlertHarness().start()
-    bench.path.silence(SILENCE)
-    await bench.take(alertUpdate('HostDown', on('pve1')))
+    bench.path.createSilence(SILENCE)
+    await bench.submitAlerts(alertUpdate('HostDown', on('pve1')))
     await bench.stop()
-    await bench.pass(3 * HOUR)
+    await bench.advance(3 * HOUR)
     const next = await new AlertHarness({ store: bench.store, clock: bench.clock }).start()
-    await next.pass(MINUTE)
+    await next.advance(MINUTE)
     expect(next.channel('chat').received).toEqual(['firing HostDown'])
     await next.stop()
   })
@@ -81,7 +81,7 @@ describe('a silence', () => {
     [{ forMs: 4e10 }, 'invalid-time'],
   ])('an invalid silence is refused: %j', async (more, code) => {
     const bench = await new AlertHarness().start()
-    expect(bench.path.silence({ ...SILENCE, ...more })).toMatchObject({ ok: false, code })
+    expect(bench.path.createSilence({ ...SILENCE, ...more })).toMatchObject({ ok: false, code })
     expect(bench.path.silences()).toEqual([])
     await bench.stop()
   })
@@ -89,15 +89,15 @@ describe('a silence', () => {
   test('a silence with too many matchers is refused', async () => {
     const bench = await new AlertHarness().start()
     const matchers = Array.from({ length: 51 }, () => 'host=a')
-    expect(bench.path.silence({ ...SILENCE, matchers })).toMatchObject({ ok: false, code: 'invalid-matcher' })
+    expect(bench.path.createSilence({ ...SILENCE, matchers })).toMatchObject({ ok: false, code: 'invalid-matcher' })
     await bench.stop()
   })
 
   test('a silence is listed until it ends', async () => {
     const bench = await new AlertHarness().start()
-    bench.path.silence(SILENCE)
+    bench.path.createSilence(SILENCE)
     expect(bench.path.silences()).toMatchObject([{ id: 1, by: 'anna', endsMs: bench.wallMs + 2 * HOUR }])
-    await bench.pass(2 * HOUR + 1)
+    await bench.advance(2 * HOUR + 1)
     expect(bench.path.silences()).toEqual([])
     await bench.stop()
   })
@@ -116,56 +116,56 @@ describe('a dead host', () => {
 
   test('a dead host inhibits and counts the alerts of its guests and their services', async () => {
     const bench = await new AlertHarness({ policy }).start()
-    await bench.take(alertUpdate('HostDown', on('pve1')), guest, service)
-    await bench.pass(MINUTE)
+    await bench.submitAlerts(alertUpdate('HostDown', on('pve1')), guest, service)
+    await bench.advance(MINUTE)
     expect(bench.channel('chat').alerts).toMatchObject([{ labels: { alertname: 'HostDown' }, folded: 2 }])
     expect(bench.incident('ServiceDown').muted).toMatchObject({ by: 'inhibition', id: bench.incident('HostDown').id })
-    expect(bench.story('GuestDown')).toContain('muted: It is inhibited by another alert: HostDown fires.')
+    expect(bench.timeline('GuestDown')).toContain('muted: It is inhibited by another alert: HostDown fires.')
     await bench.stop()
   })
 
   test('a dead host also inhibits guest alerts that are still in their group wait', async () => {
     const bench = await new AlertHarness({ policy }).start()
-    await bench.take(guest)
-    await bench.pass(10_000)
-    await bench.take(alertUpdate('HostDown', on('pve1')))
-    await bench.pass(MINUTE)
+    await bench.submitAlerts(guest)
+    await bench.advance(10_000)
+    await bench.submitAlerts(alertUpdate('HostDown', on('pve1')))
+    await bench.advance(MINUTE)
     expect(bench.channel('chat').received).toEqual(['firing HostDown'])
     await bench.stop()
   })
 
   test('inhibited alerts that still fire are sent when the host recovers', async () => {
     const bench = await new AlertHarness({ policy }).start()
-    await bench.take(alertUpdate('HostDown', on('pve1')), guest, alertUpdate('Disk', on('pve1')))
-    await bench.pass(MINUTE)
-    await bench.take(alertUpdate('Disk', { ...on('pve1'), status: 'resolved' }))
-    await bench.take(alertUpdate('HostDown', { ...on('pve1'), status: 'resolved' }))
-    await bench.pass(MINUTE)
+    await bench.submitAlerts(alertUpdate('HostDown', on('pve1')), guest, alertUpdate('Disk', on('pve1')))
+    await bench.advance(MINUTE)
+    await bench.submitAlerts(alertUpdate('Disk', { ...on('pve1'), status: 'resolved' }))
+    await bench.submitAlerts(alertUpdate('HostDown', { ...on('pve1'), status: 'resolved' }))
+    await bench.advance(MINUTE)
     expect(bench.channel('chat').received).toEqual(['firing HostDown', 'firing GuestDown', 'resolved HostDown'])
     await bench.stop()
   })
 
   test('an alert that is inhibited after it was sent gets no reminder, but its resolution is sent', async () => {
     const bench = await new AlertHarness({ policy: { ...policy, remindEveryMs: HOUR } }).start()
-    await bench.take({ ...guest, startsMs: bench.wallMs })
-    await bench.pass(MINUTE)
-    await bench.take(alertUpdate('HostDown', { ...on('pve1'), startsMs: bench.wallMs }))
-    await bench.pass(100 * MINUTE)
+    await bench.submitAlerts({ ...guest, startsMs: bench.wallMs })
+    await bench.advance(MINUTE)
+    await bench.submitAlerts(alertUpdate('HostDown', { ...on('pve1'), startsMs: bench.wallMs }))
+    await bench.advance(100 * MINUTE)
     expect(bench.channel('chat').received).toEqual(['firing GuestDown', 'firing HostDown', 'reminder HostDown'])
-    await bench.take({ ...guest, status: 'resolved' })
-    await bench.pass(MINUTE)
+    await bench.submitAlerts({ ...guest, status: 'resolved' })
+    await bench.advance(MINUTE)
     expect(bench.channel('chat').received.at(-1)).toBe('resolved GuestDown')
     await bench.stop()
   })
 
   test('a dead host inhibits neither an emergency nor another host', async () => {
     const bench = await new AlertHarness({ policy }).start()
-    await bench.take(
+    await bench.submitAlerts(
       alertUpdate('HostDown', on('pve1')),
       alertUpdate('OutletNotOn', { ...on('pve1'), severity: 'emergency' }),
       alertUpdate('Disk', on('pve2')),
     )
-    await bench.pass(MINUTE)
+    await bench.advance(MINUTE)
     expect([...bench.channel('chat').received].sort()).toEqual(['firing Disk', 'firing HostDown', 'firing OutletNotOn'])
     await bench.stop()
   })
@@ -176,19 +176,19 @@ describe('a dead host', () => {
       { source: ['alertname=B'], target: ['alertname=A'], equal: [] },
     ]
     const bench = await new AlertHarness({ policy: { inhibitions: circle } }).start()
-    await bench.take(alertUpdate('A'), alertUpdate('B'))
-    await bench.pass(HOUR)
+    await bench.submitAlerts(alertUpdate('A'), alertUpdate('B'))
+    await bench.advance(HOUR)
     expect(bench.channel('chat').received).toEqual(['firing A'])
     await bench.stop()
   })
 
   test('inhibition by a dead host survives a restart', async () => {
     const bench = await new AlertHarness({ policy }).start()
-    await bench.take(alertUpdate('HostDown', on('pve1')))
+    await bench.submitAlerts(alertUpdate('HostDown', on('pve1')))
     await bench.stop()
     const next = await new AlertHarness({ policy, store: bench.store, clock: bench.clock }).start()
-    await next.take(guest)
-    await next.pass(MINUTE)
+    await next.submitAlerts(guest)
+    await next.advance(MINUTE)
     expect(next.channel('chat').received).toEqual(['firing HostDown'])
     await next.stop()
   })
@@ -202,26 +202,26 @@ describe('quiet hours', () => {
 
   test('quiet hours hold non-critical alerts and send them in one digest in the morning', async () => {
     const bench = await new AlertHarness({ policy: { quietHours: hours, groupBy: [] } }).start()
-    await bench.take(alertUpdate('Disk', { ...warning, startsMs: bench.wallMs }), alertUpdate('HostDown'))
-    await bench.pass(HOUR)
-    await bench.take(alertUpdate('Backup', warning), alertUpdate('Disk', { ...warning, status: 'resolved' }))
+    await bench.submitAlerts(alertUpdate('Disk', { ...warning, startsMs: bench.wallMs }), alertUpdate('HostDown'))
+    await bench.advance(HOUR)
+    await bench.submitAlerts(alertUpdate('Backup', warning), alertUpdate('Disk', { ...warning, status: 'resolved' }))
     expect(bench.channel('chat').received).toEqual(['firing HostDown'])
-    await bench.pass(morning - HOUR)
-    const digest = bench.channel('chat').taken.at(-1)
+    await bench.advance(morning - HOUR)
+    const digest = bench.channel('chat').acceptedMessages.at(-1)
     expect(digest).toMatchObject({ kind: 'digest', alerts: [{ event: 'resolved' }, { event: 'firing' }] })
     expect(digest?.late).toBeUndefined()
-    expect(bench.channel('chat').taken).toHaveLength(2)
+    expect(bench.channel('chat').acceptedMessages).toHaveLength(2)
     await bench.stop()
   })
 
   test('quiet hours do not hold an alert that becomes critical, or send it as firing after it is resolved', async () => {
     const bench = await new AlertHarness({ policy: { quietHours: hours } }).start()
-    await bench.take(alertUpdate('Disk', warning))
-    await bench.pass(HOUR)
-    await bench.take(alertUpdate('Disk', { severity: 'critical' }))
-    await bench.take(alertUpdate('Disk', { severity: 'critical', status: 'resolved' }))
+    await bench.submitAlerts(alertUpdate('Disk', warning))
+    await bench.advance(HOUR)
+    await bench.submitAlerts(alertUpdate('Disk', { severity: 'critical' }))
+    await bench.submitAlerts(alertUpdate('Disk', { severity: 'critical', status: 'resolved' }))
     expect(bench.channel('chat').received).toEqual(['escalated Disk', 'resolved Disk'])
-    await bench.pass(morning)
+    await bench.advance(morning)
     expect(bench.channel('chat').received).toEqual(['escalated Disk', 'resolved Disk'])
     await bench.stop()
   })
@@ -229,8 +229,8 @@ describe('quiet hours', () => {
   test('quiet hours also delay reminders', async () => {
     const policy = { quietHours: hours, remindEveryMs: 2 * HOUR }
     const bench = await new AlertHarness({ policy }).start()
-    await bench.take(alertUpdate('Disk', { ...warning, startsMs: bench.wallMs }))
-    await bench.pass(morning)
+    await bench.submitAlerts(alertUpdate('Disk', { ...warning, startsMs: bench.wallMs }))
+    await bench.advance(morning)
     expect(bench.channel('chat').received).toEqual(['firing Disk'])
     await bench.stop()
   })
@@ -239,11 +239,11 @@ describe('quiet hours', () => {
     let shift = 0
     const minuteOfDay = (wallMs: number) => (Math.floor(wallMs / MINUTE) + shift) % 1_440
     const bench = await new AlertHarness({ policy: { quietHours: hours }, minuteOfDay }).start()
-    await bench.take(alertUpdate('Disk', warning))
+    await bench.submitAlerts(alertUpdate('Disk', warning))
     shift = 1_440 - 60
-    await bench.pass(morning)
+    await bench.advance(morning)
     expect(bench.channel('chat').received).toEqual([])
-    await bench.pass(HOUR)
+    await bench.advance(HOUR)
     expect(bench.channel('chat').received).toEqual(['firing Disk'])
     await bench.stop()
   })

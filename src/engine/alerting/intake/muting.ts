@@ -19,7 +19,7 @@ const MAX_SOURCES_EXAMINED = 64
 
 type CachedFiringIncident = {
   readonly severity: AlertSeverity
-  readonly keys: readonly string[]
+  readonly inhibitionKeys: readonly string[]
   readonly inhibitedBy?: number
 }
 
@@ -39,7 +39,7 @@ export class Muting {
     return this.#routing !== undefined
   }
 
-  forget(): void {
+  invalidate(): void {
     this.#routing = undefined
   }
 
@@ -49,7 +49,7 @@ export class Muting {
 
   /** Invalidates the cache if it was changed since `begin`, because those changes were not committed. */
   rollBack(): void {
-    if (this.#changedInTransaction) this.forget()
+    if (this.#changedInTransaction) this.invalidate()
   }
 
   reload(rows: AlertRows, routing: Routing, nowMs: number): void {
@@ -78,24 +78,24 @@ export class Muting {
   }
 
   /** Updates the cache. It must be called for every incident that is written. */
-  note(incident: Incident): void {
+  updateCache(incident: Incident): void {
     this.#changedInTransaction = true
     this.#cacheIncident(incident)
   }
 
   #cacheIncident(incident: Incident): void {
     const cached = this.#firing.get(incident.id)
-    for (const key of cached?.keys ?? []) this.#removeSource(key, incident.id)
+    for (const key of cached?.inhibitionKeys ?? []) this.#removeSource(key, incident.id)
     this.#firing.delete(incident.id)
     if (incident.status !== 'firing' || this.#routing === undefined) return
-    const keys = inhibitionSourceKeys(this.#routing, incident)
+    const inhibitionKeys = inhibitionSourceKeys(this.#routing, incident)
     const inhibitedBy = incident.muted?.by === 'inhibition' ? incident.muted.id : undefined
     this.#firing.set(incident.id, {
       severity: incident.severity,
-      keys,
+      inhibitionKeys,
       inhibitedBy,
     })
-    for (const key of keys) {
+    for (const key of inhibitionKeys) {
       const ids = this.#sources.get(key)
       if (ids === undefined) this.#sources.set(key, new Set([incident.id]))
       else ids.add(incident.id)
@@ -104,15 +104,15 @@ export class Muting {
 
   /** Reports whether an incident inhibits others while it fires. */
   inhibits(incident: Incident): boolean {
-    return (this.#firing.get(incident.id)?.keys.length ?? 0) > 0
+    return (this.#firing.get(incident.id)?.inhibitionKeys.length ?? 0) > 0
   }
 
   findMuteCause(rows: AlertRows, incident: Incident | NewIncident, nowMs: number): MuteCause | undefined {
     const silence = findMatchingSilence(this.#silences, incident, nowMs)
-    if (silence !== undefined) return { by: 'silence', silence }
+    if (silence !== undefined) return { kind: 'silence', silence }
     const id = this.#findInhibitor(incident)
     const source = id === undefined ? undefined : rows.incidents([id])[0]
-    return source?.status === 'firing' ? { by: 'inhibition', source } : undefined
+    return source?.status === 'firing' ? { kind: 'inhibition', source } : undefined
   }
 
   countFiring(): Record<AlertSeverity, number> {

@@ -14,7 +14,7 @@ import { getProblemRecord, saveChannelRecord } from './records.ts'
 
 // This file collects the information about a problem that a channel may receive, and records which messages were sent.
 
-export type StoredMember = ProblemMember & { readonly incident: Incident; readonly left: boolean }
+export type StoredMember = ProblemMember & { readonly incident: Incident; readonly hasLeft: boolean }
 
 /** Identifies the problem of an outgoing message. */
 export type SentProblem = ProblemSendOptions & { readonly key: number }
@@ -31,7 +31,7 @@ export function loadProblemMembers(
     const incident = incidents.get(id)
     return incident === undefined
       ? []
-      : [{ incident, alert: toProblemAlert(incident, site), role, left: left === true }]
+      : [{ incident, alert: toProblemAlert(incident, site), role, hasLeft: left === true }]
   })
 }
 
@@ -63,8 +63,8 @@ export function buildNextProblemMessage(
   return nextProblemMessage({
     ...{ record, members, nowMs },
     events: events.map((event) => ({ ...event, isUnmuted: isUnmuted(event) })),
-    sent: getChannelRecord(record, channel),
-    edits: setup.edits(channel),
+    channelRecord: getChannelRecord(record, channel),
+    editSupport: setup.getEditSupport(channel),
     inhibitedCount: inhibited - listedInhibitedCount,
     remindEveryMs: setup.policy.remindEveryMs,
   })
@@ -77,7 +77,7 @@ export function buildNextProblemMessage(
 export function recordProblemSent(tx: AlertTransaction, channel: string, sent: SentProblem, ref?: string): void {
   const record = getProblemRecord(tx, sent.key)
   if (record === undefined) return
-  const edits = tx.setup.edits(channel)
+  const edits = tx.setup.getEditSupport(channel)
   const refToStore = edits === true ? (ref ?? sent.ref) : edits === 'end' && sent.how === 'post' ? ref : undefined
   saveChannelRecord(
     tx,

@@ -58,14 +58,14 @@ async function withFailedHost(policy: Partial<AlertPolicy> = {}, before?: (bench
   const bench = await start(policy)
   await before?.(bench)
   setVerdict('pve2', 'down')
-  await bench.take(DOWN)
+  await bench.submitAlerts(DOWN)
   return bench
 }
 
 async function recover(bench: AlertHarness, ...alerts: AlertUpdate[]): Promise<void> {
   setVerdict('pve2', 'up')
-  await bench.take(...[DOWN, ...alerts].map(resolved))
-  await bench.pass(10_000)
+  await bench.submitAlerts(...[DOWN, ...alerts].map(resolved))
+  await bench.advance(10_000)
 }
 
 const posts = (bench: AlertHarness, channel: string) =>
@@ -75,7 +75,7 @@ const BACK = expect.stringMatching(/^pve2 is back after/)
 
 test('a consequence edits the message about its cause, and is named in the summary where nothing can be edited', async () => {
   const bench = await withFailedHost()
-  await bench.take(CYCLE, MARGIN)
+  await bench.submitAlerts(CYCLE, MARGIN)
   expect(lastText(bench, 'chat')).toContain('• No vote to spare')
   await recover(bench, CYCLE, MARGIN)
   expect(posts(bench, 'chat')).toEqual(['pve2 is down'])
@@ -86,8 +86,8 @@ test('a consequence edits the message about its cause, and is named in the summa
 
 test.each(['webhook', 'command', 'alertmanager'])('a channel of the type %s gets every alert', async (type) => {
   const bench = await withFailedHost({}, (each) => Object.assign(each.channel('mail'), { type }))
-  await bench.take(CYCLE)
-  await bench.take(MARGIN)
+  await bench.submitAlerts(CYCLE)
+  await bench.submitAlerts(MARGIN)
   await recover(bench, CYCLE, MARGIN)
   const names = ['ProxmoxHostDown', 'ProxmoxPowerCycle', 'PveMarginZero']
   const expected = ['firing', 'resolved'].flatMap((event) => names.map((name) => `${event} ${name}`))
@@ -96,13 +96,13 @@ test.each(['webhook', 'command', 'alertmanager'])('a channel of the type %s gets
 
 test('the loss of quorum and a second dead host each notify again, and every message shows the end', async () => {
   const bench = await withFailedHost()
-  await bench.take(QUORUM)
-  await bench.take(resolved(QUORUM))
+  await bench.submitAlerts(QUORUM)
+  await bench.submitAlerts(resolved(QUORUM))
   setVerdict('pve3', 'down')
-  await bench.take(own('ProxmoxHostDown', 'pve3 is down', { host: 'pve3' }))
+  await bench.submitAlerts(own('ProxmoxHostDown', 'pve3 is down', { host: 'pve3' }))
   expect(posts(bench, 'chat')).toEqual(['pve2 is down', 'Quorum is lost', 'pve3 is down'])
   await recover(bench)
-  await bench.pass(20_000)
+  await bench.advance(20_000)
   const ended = bench.channel('chat').requests.filter(({ message }) => message.status === 'resolved')
   expect(ended.map(({ edit }) => edit).toSorted()).toEqual(['chat-1', 'chat-2'])
 })
@@ -110,22 +110,24 @@ test('the loss of quorum and a second dead host each notify again, and every mes
 test('a host that turns out to need a person notifies again', async () => {
   state = healthySiteState()
   const bench = await start()
-  await bench.take(own('PveNodeOffline', 'pve2 is offline', { node: 'pve2' }))
+  await bench.submitAlerts(own('PveNodeOffline', 'pve2 is offline', { node: 'pve2' }))
   const refusals = [{ code: 'dry-run' as const, sentence: '' }]
   state = { ...state, hostsNow: { ...state.hostsNow, pve2: { ...hostNow('pve2', 'down', 3), refusals } } }
-  await bench.take(DOWN)
+  await bench.submitAlerts(DOWN)
   expect(posts(bench, 'mail')).toEqual(['pve2 is offline', 'pve2 is down'])
   expect(lastText(bench, 'mail')).toContain('It will not be power-cycled, because the watchdog is in dry-run mode.')
 })
 
 test('a consequence that outlasts its cause becomes a problem of its own', async () => {
   const bench = await withFailedHost()
-  await bench.take(NOT_STARTED)
+  await bench.submitAlerts(NOT_STARTED)
   await recover(bench)
   expect(posts(bench, 'mail')).toEqual(['pve2 is down'])
-  await bench.pass(CONSEQUENCE_GRACE_MS)
-  await bench.take(resolved(NOT_STARTED))
-  const statuses = bench.channel('mail').taken.map(({ status, title }) => `${status} ${title}`.replace(/ after.*/, ''))
+  await bench.advance(CONSEQUENCE_GRACE_MS)
+  await bench.submitAlerts(resolved(NOT_STARTED))
+  const statuses = bench
+    .channel('mail')
+    .acceptedMessages.map(({ status, title }) => `${status} ${title}`.replace(/ after.*/, ''))
   expect(statuses.slice(1).toSorted()).toEqual([
     'firing Guests did not start',
     'resolved Guests did not start',
@@ -135,25 +137,25 @@ test('a consequence that outlasts its cause becomes a problem of its own', async
 
 test('a turn for the worse that outlasts its cause is posted again, because its message has turned green', async () => {
   const bench = await withFailedHost()
-  await bench.take(QUORUM)
+  await bench.submitAlerts(QUORUM)
   await recover(bench)
-  await bench.pass(CONSEQUENCE_GRACE_MS + 20_000)
+  await bench.advance(CONSEQUENCE_GRACE_MS + 20_000)
   expect(posts(bench, 'chat')).toEqual(['pve2 is down', 'Quorum is lost', 'Quorum is lost'])
 })
 
 test('a problem does not end as resolved while the alert of its cause still fires', async () => {
   const bench = await withFailedHost()
   setVerdict('pve2', 'up')
-  await bench.pass(CONSEQUENCE_GRACE_MS + 20_000)
-  expect(bench.channel('mail').taken.map(({ status }) => status)).not.toContain('resolved')
+  await bench.advance(CONSEQUENCE_GRACE_MS + 20_000)
+  expect(bench.channel('mail').acceptedMessages.map(({ status }) => status)).not.toContain('resolved')
 })
 
 test('an earlier post points to the newer one, and no longer promises anything', async () => {
   const bench = await withFailedHost()
-  await bench.take(QUORUM)
-  await bench.pass(20_000)
-  await bench.take(MARGIN)
-  await bench.pass(2 * MINUTE)
+  await bench.submitAlerts(QUORUM)
+  await bench.advance(20_000)
+  await bench.submitAlerts(MARGIN)
+  await bench.advance(2 * MINUTE)
   expect(bench.channel('chat').requests.filter(({ edit }) => edit !== undefined)).toMatchObject([
     {
       edit: 'chat-1',
@@ -166,28 +168,28 @@ test('an earlier post points to the newer one, and no longer promises anything',
 test('a consequence that begins after its cause is gone notifies at once', async () => {
   const bench = await withFailedHost()
   setVerdict('pve2', 'up')
-  await bench.take(NOT_STARTED)
+  await bench.submitAlerts(NOT_STARTED)
   expect(posts(bench, 'mail')).toEqual(['pve2 is down', 'Guests did not start'])
 })
 
 test('a silenced host hides no consequence, but still inhibits what other systems say about it', async () => {
   const silence = { matchers: ['host=pve2'], forMs: HOUR, by: 'anna', comment: '' }
-  const bench = await withFailedHost({ inhibitions: DEAD_HOST_INHIBITIONS }, ({ path }) => path.silence(silence))
-  await bench.take(alertUpdate('ExporterDown', { labels: { instance: 'pve2:9100' } }))
+  const bench = await withFailedHost({ inhibitions: DEAD_HOST_INHIBITIONS }, ({ path }) => path.createSilence(silence))
+  await bench.submitAlerts(alertUpdate('ExporterDown', { labels: { instance: 'pve2:9100' } }))
   expect(posts(bench, 'mail')).toEqual([])
-  await bench.take(MARGIN)
-  await bench.take(NOT_STARTED)
-  expect(bench.channel('mail').taken).toMatchObject([
+  await bench.submitAlerts(MARGIN)
+  await bench.submitAlerts(NOT_STARTED)
+  expect(bench.channel('mail').acceptedMessages).toMatchObject([
     { severity: 'warning', alerts: [{ description: expect.stringContaining('No vote to spare') }] },
     { severity: 'critical', alerts: [{ description: expect.stringContaining('Guests did not start') }] },
   ])
 })
 
 test('silencing a host releases a consequence that is older than its alert', async () => {
-  const bench = await withFailedHost({ inhibitions: DEAD_HOST_INHIBITIONS }, (each) => each.take(NOT_STARTED))
+  const bench = await withFailedHost({ inhibitions: DEAD_HOST_INHIBITIONS }, (each) => each.submitAlerts(NOT_STARTED))
   expect(bench.incident('PveGuestNotStarted').muted?.by).toBe('inhibition')
-  bench.path.silence({ matchers: ['host=pve2'], forMs: HOUR, by: 'anna', comment: '' })
-  await bench.pass(10_000)
+  bench.path.createSilence({ matchers: ['host=pve2'], forMs: HOUR, by: 'anna', comment: '' })
+  await bench.advance(10_000)
   expect(bench.incident('PveGuestNotStarted').muted).toBeUndefined()
 })
 
@@ -199,9 +201,9 @@ test('a silenced consequence is not shown, and one that is routed elsewhere is s
       { matchers: [], severities: [], receivers: ['ops'], goOn: false },
     ],
   })
-  bench.path.silence({ matchers: ['alertname=PveMarginZero'], forMs: HOUR, by: 'anna', comment: '' })
-  await bench.take(MARGIN, NOT_STARTED)
-  await bench.pass(70_000)
+  bench.path.createSilence({ matchers: ['alertname=PveMarginZero'], forMs: HOUR, by: 'anna', comment: '' })
+  await bench.submitAlerts(MARGIN, NOT_STARTED)
+  await bench.advance(70_000)
   expect(
     bench
       .channel('chat')
@@ -215,7 +217,7 @@ test('the message about a problem is continued after a restart', async () => {
   const first = await withFailedHost()
   await first.stop()
   const bench = await start({}, { store: first.store, clock: first.clock })
-  await bench.take(MARGIN)
+  await bench.submitAlerts(MARGIN)
   await recover(bench, MARGIN)
   expect(new Set(bench.channel('chat').requests.map(({ edit }) => edit))).toEqual(new Set(['chat-1']))
   expect(posts(bench, 'mail')).toEqual([BACK])
@@ -225,7 +227,7 @@ test('an instance that takes over announces the inherited alerts as one problem,
   state = healthySiteState()
   setVerdict('pve2', 'down')
   const bench = await start()
-  await bench.take(MARGIN, CYCLE, DOWN)
+  await bench.submitAlerts(MARGIN, CYCLE, DOWN)
   await recover(bench, CYCLE, MARGIN)
   expect(posts(bench, 'mail')).toEqual(['pve2 is down', BACK])
 })
@@ -236,83 +238,83 @@ const chain = (until: 'delivered' | 'acknowledged') => ({
 
 test('a problem is escalated once if its first channel fails, and its end follows', async () => {
   const bench = await withFailedHost(chain('delivered'), (each) => {
-    each.channel('chat').answer = () => fakeSendFailure('not-found', { retryAdvice: 'never' })
+    each.channel('chat').respond = () => fakeSendFailure('not-found', { retryAdvice: 'never' })
   })
-  await bench.take(MARGIN)
+  await bench.submitAlerts(MARGIN)
   await recover(bench, MARGIN)
   expect(posts(bench, 'mail')).toEqual(['pve2 is down', BACK])
 })
 
 test('a consequence that an earlier message covers is not escalated', async () => {
   const bench = await withFailedHost(chain('delivered'))
-  await bench.take(CYCLE)
-  await bench.pass(70_000)
+  await bench.submitAlerts(CYCLE)
+  await bench.advance(70_000)
   expect(posts(bench, 'mail')).toEqual([])
 })
 
 test('acknowledging a problem stops the escalation of its consequences, but not of a turn for the worse', async () => {
   const bench = await withFailedHost(chain('acknowledged'))
-  await bench.take(MARGIN)
+  await bench.submitAlerts(MARGIN)
   bench.path.acknowledge(bench.incident('ProxmoxHostDown').id, 'anna', '')
-  await bench.take(NOT_STARTED)
-  await bench.pass(70_000)
+  await bench.submitAlerts(NOT_STARTED)
+  await bench.advance(70_000)
   expect(posts(bench, 'mail')).toEqual([])
   expect(bench.channel('chat').alerts.at(-1)?.acknowledgedBy).toBe('anna')
-  await bench.take(QUORUM)
-  await bench.pass(70_000)
+  await bench.submitAlerts(QUORUM)
+  await bench.advance(70_000)
   expect(posts(bench, 'mail')).toEqual(['Quorum is lost'])
 })
 
 test('a channel that can only withdraw does so when the problem is acknowledged', async () => {
   const bench = await withFailedHost({}, (each) => Object.assign(each.channel('mail'), { edits: 'end' }))
-  await bench.take(MARGIN)
+  await bench.submitAlerts(MARGIN)
   bench.path.acknowledge(bench.incident('ProxmoxHostDown').id, 'anna', '')
-  await bench.pass(20_000)
-  expect(bench.channel('mail').requests).toMatchObject([{ edit: undefined }, { edit: 'mail-1', update: true }])
+  await bench.advance(20_000)
+  expect(bench.channel('mail').requests).toMatchObject([{ edit: undefined }, { edit: 'mail-1', isSilentEdit: true }])
 })
 
 test('a post that follows an acknowledgement is not withdrawn because of it', async () => {
   const bench = await withFailedHost({}, (each) => Object.assign(each.channel('mail'), { edits: 'end' }))
   bench.path.acknowledge(bench.incident('ProxmoxHostDown').id, 'anna', '')
-  await bench.pass(20_000)
-  await bench.take({ ...own('ProxmoxPowerCycleFailed', 'A step failed', { host: 'pve2' }), status: 'notice' })
-  await bench.pass(2 * MINUTE)
+  await bench.advance(20_000)
+  await bench.submitAlerts({ ...own('ProxmoxPowerCycleFailed', 'A step failed', { host: 'pve2' }), status: 'notice' })
+  await bench.advance(2 * MINUTE)
   expect(bench.channel('mail').requests.map(({ edit }) => edit)).toEqual([undefined, 'mail-1', undefined])
 })
 
 test('a problem has one reminder in each period, and none once it is acknowledged', async () => {
   const bench = await withFailedHost({ remindEveryMs: MINUTE })
-  await bench.take(MARGIN, NOT_STARTED)
-  await bench.pass(95_000)
+  await bench.submitAlerts(MARGIN, NOT_STARTED)
+  await bench.advance(95_000)
   expect(bench.channel('mail').alerts.map(({ event }) => event)).toEqual(['firing', 'reminder'])
   bench.path.acknowledge(bench.incident('ProxmoxHostDown').id, 'anna', '')
-  await bench.pass(2 * MINUTE)
+  await bench.advance(2 * MINUTE)
   expect(posts(bench, 'mail')).toHaveLength(2)
 })
 
 test('what quiet hours have held back is not sent in the morning if the summary has named it', async () => {
   const minute = Math.floor(NOON.wallMs / MINUTE) % 1_440
   const bench = await withFailedHost({ quietHours: { fromMinute: minute, toMinute: (minute + 5) % 1_440 } })
-  await bench.take(MARGIN)
+  await bench.submitAlerts(MARGIN)
   await recover(bench, MARGIN)
   expect(lastText(bench, 'mail')).toContain('No vote to spare')
-  await bench.pass(10 * MINUTE)
+  await bench.advance(10 * MINUTE)
   expect(posts(bench, 'mail')).toEqual(['pve2 is down', BACK])
 })
 
 test('a message that can no longer be edited is posted again when there is more to say', async () => {
   const bench = await withFailedHost()
-  bench.channel('chat').answer = ({ edit }) =>
+  bench.channel('chat').respond = ({ edit }) =>
     edit === 'chat-1' ? fakeSendFailure('not-found', { retryAdvice: 'anew' }) : undefined
-  await bench.take(MARGIN)
-  await bench.pass(10_000)
+  await bench.submitAlerts(MARGIN)
+  await bench.advance(10_000)
   expect(posts(bench, 'chat')).toEqual(['pve2 is down', 'pve2 is down'])
 })
 
 test('alerts beyond the limit of a problem are sent as ordinary messages', async () => {
   const bench = await withFailedHost()
   const storages = Array.from({ length: MAX_PROBLEM_MEMBERS }, (_, index) => `s${index}`)
-  await bench.take(...storages.map((storage) => own('PveStorageInactive', storage, { node: 'pve2', storage })))
+  await bench.submitAlerts(...storages.map((storage) => own('PveStorageInactive', storage, { node: 'pve2', storage })))
   expect(posts(bench, 'mail')).toEqual(['pve2 is down', storages.at(-1)])
 })
 
@@ -325,10 +327,10 @@ test('planned work is calm, and notifies as a failure when it overruns', async (
   state = healthySiteState({ requests: { 'claim-1': MAINTENANCE } })
   setVerdict('pve2', 'down')
   const bench = await start()
-  await bench.take(CYCLE)
+  await bench.submitAlerts(CYCLE)
   state = { ...state, requests: {} }
-  await bench.take(DOWN)
-  expect(bench.channel('mail').taken).toMatchObject([
+  await bench.submitAlerts(DOWN)
+  expect(bench.channel('mail').acceptedMessages).toMatchObject([
     { title: 'pve2 is in maintenance', severity: 'info', planned: true },
     { title: 'pve2 is down', severity: 'critical', planned: false },
   ])
@@ -337,9 +339,9 @@ test('planned work is calm, and notifies as a failure when it overruns', async (
 test('a failed step of planned work is not calm', async () => {
   state = healthySiteState({ requests: { 'claim-1': MAINTENANCE } })
   const bench = await start()
-  await bench.take(CYCLE)
-  await bench.take({ ...own('ProxmoxPowerCycleFailed', 'A step failed', { host: 'pve2' }), status: 'notice' })
-  expect(bench.channel('mail').taken.at(-1)).toMatchObject({
+  await bench.submitAlerts(CYCLE)
+  await bench.submitAlerts({ ...own('ProxmoxPowerCycleFailed', 'A step failed', { host: 'pve2' }), status: 'notice' })
+  expect(bench.channel('mail').acceptedMessages.at(-1)).toMatchObject({
     title: 'A step failed',
     severity: 'critical',
     planned: false,

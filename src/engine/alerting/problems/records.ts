@@ -19,7 +19,7 @@ export const MAX_PROBLEM_MEMBERS = 200
 
 const GROUP_PREFIX = 'problem/'
 
-type SiteSnapshot = { readonly site: ProblemContext; readonly causes: readonly Cause[] }
+type SiteSnapshot = { readonly context: ProblemContext; readonly causes: readonly Cause[] }
 
 /** The records are cached for one transaction, so a rollback cannot leave them stale. */
 const recordCaches = new WeakMap<AlertTransaction, Map<number, ProblemRecord>>()
@@ -35,7 +35,7 @@ function getRecordCache(tx: AlertTransaction): Map<number, ProblemRecord> {
 }
 
 export function readRecords(rows: AlertRows): readonly ProblemRecord[] {
-  return rows.kept('problem').flatMap(([, value]) => (isProblemRecord(value) ? [value] : []))
+  return rows.listRecords('problem').flatMap(([, value]) => (isProblemRecord(value) ? [value] : []))
 }
 
 export function hasCachedRecords(tx: AlertTransaction): boolean {
@@ -52,7 +52,7 @@ export function getProblemRecord(tx: AlertTransaction, key: number): ProblemReco
 
 export function saveRecord(tx: AlertTransaction, record: ProblemRecord): ProblemRecord {
   getRecordCache(tx).set(record.key, record)
-  tx.rows.keep('problem', String(record.key), record)
+  tx.rows.putRecord('problem', String(record.key), record)
   return record
 }
 
@@ -68,7 +68,7 @@ export function saveChannelRecord(
 
 export function deleteProblemRecord(tx: AlertTransaction, { key }: ProblemRecord): void {
   getRecordCache(tx).delete(key)
-  tx.rows.forget('problem', String(key))
+  tx.rows.deleteRecord('problem', String(key))
 }
 
 export function collectFormerGuests(records: readonly ProblemRecord[]): NonNullable<ProblemContext['formerGuests']> {
@@ -88,9 +88,12 @@ export function getSiteSnapshot(tx: AlertTransaction): SiteSnapshot | undefined 
   if (tx.setup.site === undefined) return undefined
   const site = tx.setup.site()
   const cached = snapshotCache.get(site.state)
-  if (cached !== undefined && Math.abs(site.now.wallMs - cached.site.now.wallMs) < SNAPSHOT_CACHE_MS) return cached
+  if (cached !== undefined && Math.abs(site.now.wallMs - cached.context.now.wallMs) < SNAPSHOT_CACHE_MS) return cached
   const siteWithGuests = { ...site, formerGuests: collectFormerGuests(listProblemRecords(tx)) }
-  const snapshot = { site: siteWithGuests, causes: listCauses(siteWithGuests, listCurrentAlerts(siteWithGuests, [])) }
+  const snapshot = {
+    context: siteWithGuests,
+    causes: listCauses(siteWithGuests, listCurrentAlerts(siteWithGuests, [])),
+  }
   snapshotCache.set(site.state, snapshot)
   return snapshot
 }
@@ -109,14 +112,14 @@ export function joinProblem(tx: AlertTransaction, incident: Incident): ProblemRe
   const existingRecord = findIncidentProblem(tx, incident)
   const snapshot = existingRecord === undefined && incident.source === 'own' ? getSiteSnapshot(tx) : undefined
   if (snapshot === undefined) return existingRecord
-  const { site, causes } = snapshot
-  const alert = toProblemAlert(incident, site)
+  const { context, causes } = snapshot
+  const alert = toProblemAlert(incident, context)
   const openRecords = listProblemRecords(tx).filter(isProblemOpen)
   // A final step or an explanation can arrive after the cause is gone, and still belongs to the problem. A consequence
   // that arrives that late is reported separately.
   const mayBeLate = ['step', 'why'].includes(findCorrelationRule(alert.name)?.role ?? '')
   const placement = assignAlertToCause(
-    site,
+    context,
     alert,
     mayBeLate ? [...causes, ...openRecords.map(({ cause }) => cause)] : causes,
   )
@@ -131,7 +134,7 @@ export function joinProblem(tx: AlertTransaction, incident: Incident): ProblemRe
   if (listProblemRecords(tx).length >= MAX_PROBLEM_RECORDS) return undefined
   const { host, cluster } = cause
   const isHostCause = cause.kind === 'host' && host !== undefined && cluster !== undefined
-  const guests = isHostCause ? listExpectedGuests(site, host, cluster).map(({ id }) => `${cluster}/${id}`) : []
+  const guests = isHostCause ? listExpectedGuests(context, host, cluster).map(({ id }) => `${cluster}/${id}`) : []
   // An incident that has outlasted its first problem may start another.
   const key = listProblemRecords(tx).reduce((nextKey, candidate) => Math.max(nextKey, candidate.key + 1), incident.id)
   return saveRecord(tx, { key, cause, members: [member], guests, channels: {} })

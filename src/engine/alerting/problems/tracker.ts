@@ -47,7 +47,7 @@ export class ProblemTracker {
     if (tx.setup.site === undefined || !(isDue || (!this.#hasActiveProblems && hasCachedRecords(tx)))) return false
     const activeRecords = listProblemRecords(tx).filter(({ key }) => updateProblem(tx, key))
     pruneRecords(tx)
-    tx.after(() => {
+    tx.afterCommit(() => {
       this.#lastCheckMs = tx.nowMs
       this.#hasActiveProblems = activeRecords.length > 0
     })
@@ -62,11 +62,11 @@ function updateProblem(tx: AlertTransaction, key: number): boolean {
   const record = advanceProblem(tx, stored)
   const members = loadProblemMembers(tx, record)
   const { setup, nowMs } = tx
-  const leadMember = members.find(({ left }) => !left) ?? members[0]
+  const leadMember = members.find(({ hasLeft }) => !hasLeft) ?? members[0]
   for (const [channel, channelRecord] of Object.entries(record.channels)) {
     if (!setup.isPresent(channel)) continue
-    const { sending, text } = buildNextProblemMessage(tx, record, members, channel, []) ?? {}
-    if (sending === undefined || leadMember === undefined) {
+    const { sendOptions, text } = buildNextProblemMessage(tx, record, members, channel, []) ?? {}
+    if (sendOptions === undefined || leadMember === undefined) {
       if (!isProblemOpen(record)) saveChannelRecord(tx, key, channel, { ...channelRecord, refs: [], ended: true })
       continue
     }
@@ -78,17 +78,17 @@ function updateProblem(tx: AlertTransaction, key: number): boolean {
     const isRecent =
       Math.abs(nowMs - channelRecord.shownMs) < MIN_EDIT_INTERVAL_MS && text?.acknowledgedBy === undefined
     if (
-      channelRecord.queued === sending.shown ||
-      (sending.how === 'post' ? isDeferred : isRecent && !sending.isEnd && !sending.isSuperseded)
+      channelRecord.queued === sendOptions.shown ||
+      (sendOptions.how === 'post' ? isDeferred : isRecent && !sendOptions.isEnd && !sendOptions.isSuperseded)
     )
       continue
-    saveChannelRecord(tx, key, channel, { ...channelRecord, queued: sending.shown })
+    saveChannelRecord(tx, key, channel, { ...channelRecord, queued: sendOptions.shown })
     queueUpdate(
       tx,
       channel,
       [leadMember.incident],
       problemGroupName(record),
-      sending.how === 'post' ? 'resolved' : 'update',
+      sendOptions.how === 'post' ? 'resolved' : 'update',
     )
   }
   return true
@@ -105,7 +105,7 @@ function isFinished({ setup }: AlertTransaction, record: ProblemRecord): boolean
 export function advanceProblem(tx: AlertTransaction, record: ProblemRecord): ProblemRecord {
   const snapshot = isProblemOpen(record) ? getSiteSnapshot(tx) : undefined
   if (snapshot === undefined) return record
-  const { site, causes } = snapshot
+  const { context, causes } = snapshot
   const members = loadProblemMembers(tx, record)
   const firing = members.filter(({ alert, role }) => alert.status === 'firing' && role !== 'why')
   const currentCause = causes.find(({ id }) => id === record.cause.id)
@@ -120,7 +120,7 @@ export function advanceProblem(tx: AlertTransaction, record: ProblemRecord): Pro
   }
   const goneMs = Math.min(record.goneMs ?? tx.nowMs, tx.nowMs)
   const clearedRecord = goneMs === record.goneMs ? record : saveRecord(tx, { ...record, goneMs })
-  const lingering = findClearedFiringAlerts(site.state)
+  const lingering = findClearedFiringAlerts(context.state)
   // The alerts of the decision that ended the cause may still be in the inbox.
   const isUnsettled = firing.length > 0 || tx.rows.inbox(1).length > 0
   if (firing.some(({ alert }) => lingering.has(alert.fingerprint))) return clearedRecord
@@ -128,7 +128,7 @@ export function advanceProblem(tx: AlertTransaction, record: ProblemRecord): Pro
   const isStillFiring = (id: number) => firing.some(({ incident }) => incident.id === id)
   const ended = saveRecord(tx, {
     ...clearedRecord,
-    ending: buildResolutionSummary(site, clearedRecord, members),
+    ending: buildResolutionSummary(context, clearedRecord, members),
     members: record.members.map((member) => (isStillFiring(member.id) ? { ...member, left: true } : member)),
   })
   for (const member of firing) detachConsequence(tx, member, ended)

@@ -102,7 +102,7 @@ export class UplinkMonitor {
   #down: boolean | undefined
 
   /** Records the result of an attempt, and returns the observation to report, if any. */
-  note(channel: ChannelPolicy, outcome: SendOutcome, nowMs: number): AlertObservation | undefined {
+  recordAttempt(channel: ChannelPolicy, outcome: SendOutcome, nowMs: number): AlertObservation | undefined {
     if (channel.local) return undefined
     const isUnreachable = !outcome.ok && UNREACHABLE_CODES.includes(outcome.code)
     const failingSinceMs = isUnreachable ? (this.#channels.get(channel.name)?.failingSinceMs ?? nowMs) : undefined
@@ -125,7 +125,7 @@ export class UplinkMonitor {
   }
 
   /** Forgets the channels that are no longer configured. */
-  forget(isConfigured: (channel: string) => boolean): void {
+  pruneChannels(isConfigured: (channel: string) => boolean): void {
     for (const name of this.#channels.keys()) if (!isConfigured(name)) this.#channels.delete(name)
   }
 }

@@ -8,7 +8,7 @@ const DAILY = { everyMs: 24 * HOUR }
 
 /** Advances the clock by `ms` and returns the result of the promise. */
 async function over<T>(bench: AlertHarness, promise: Promise<T>, ms: number): Promise<T> {
-  await bench.pass(ms)
+  await bench.advance(ms)
   return promise
 }
 
@@ -16,7 +16,7 @@ describe('a drill', () => {
   test('a drill tests every channel and reports how each was verified', async () => {
     const bench = await new AlertHarness({ policy: { channels: CHANNELS } }).start()
     bench.channel('chat').readBack = async () => ({ ok: true, found: true })
-    bench.channel('alertmanager').answer = ({ message }) => {
+    bench.channel('alertmanager').respond = ({ message }) => {
       const canary = alertUpdate('WatchdogDrill', { source: 'drill', labels: { drill_id: message.key } })
       void bench.clock.sleep(20_000).then(() => bench.path.accept([canary]))
       return undefined
@@ -30,18 +30,18 @@ describe('a drill', () => {
         { channel: 'mail', ok: true, proof: 'accepted' },
       ],
     })
-    expect(bench.channel('mail').taken).toMatchObject([{ kind: 'drill', alerts: [], status: 'notice' }])
+    expect(bench.channel('mail').acceptedMessages).toMatchObject([{ kind: 'drill', alerts: [], status: 'notice' }])
     // The drill message does not create an alert.
     expect(bench.path.list({ limit: 9 })).toEqual([])
     expect(bench.path.status()).toMatchObject({ drill: { ok: true }, lastSuccessfulDrillMs: report.startedMs })
-    expect(bench.observed.at(-1)).toMatchObject({ code: 'drill-passed' })
+    expect(bench.observations.at(-1)).toMatchObject({ code: 'drill-passed' })
     await bench.stop()
   })
 
   test('a drill fails if one channel fails, and reports which and why', async () => {
     const bench = await new AlertHarness({ policy: { channels: CHANNELS } }).start()
     bench.channel('chat').readBack = async () => ({ ok: true, found: false })
-    bench.channel('mail').answer = () =>
+    bench.channel('mail').respond = () =>
       fakeSendFailure('credentials-refused', { retryAdvice: 'never', sentence: 'it answered 401' })
     const report = await over(bench, bench.path.drill(undefined), 3 * MINUTE)
     expect(report.legs).toMatchObject([
@@ -53,7 +53,7 @@ describe('a drill', () => {
       { channel: 'chat', ok: false, sentence: 'The test message was accepted but could not be found in the channel.' },
       { channel: 'mail', ok: false, sentence: 'it answered 401' },
     ])
-    expect(bench.observed.at(-1)).toMatchObject({
+    expect(bench.observations.at(-1)).toMatchObject({
       code: 'drill-failed',
       sentence: expect.stringContaining('mail: it answered 401'),
     })
@@ -64,13 +64,13 @@ describe('a drill', () => {
   test('a drill retries a temporary failure a few times', async () => {
     const bench = await new AlertHarness().start()
     let refusals = 2
-    bench.channel('chat').answer = () => {
+    bench.channel('chat').respond = () => {
       refusals -= 1
       return refusals >= 0 ? fakeSendFailure('rate-limited', { retryAfterMs: 3_000 }) : undefined
     }
     expect(await over(bench, bench.path.drill('chat'), MINUTE)).toMatchObject({ ok: true })
     expect(bench.channel('chat').requests).toHaveLength(3)
-    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
+    bench.channel('chat').respond = () => fakeSendFailure('unreachable')
     expect(await over(bench, bench.path.drill('chat'), MINUTE)).toMatchObject({ ok: false })
     expect(bench.channel('chat').requests).toHaveLength(6)
     await bench.stop()
@@ -92,18 +92,18 @@ describe('a drill', () => {
   test('a drill request joins a drill that is already running', async () => {
     const bench = await new AlertHarness().start()
     const both = [bench.path.drill(undefined), bench.path.drill(undefined)]
-    await bench.pass(MINUTE)
+    await bench.advance(MINUTE)
     expect(await both[0]).toBe(await both[1])
-    expect(bench.channel('chat').taken).toHaveLength(1)
+    expect(bench.channel('chat').acceptedMessages).toHaveLength(1)
     await bench.stop()
   })
 
   test('a drill bypasses the queue and the retry backoff of a channel', async () => {
     const bench = await new AlertHarness().start()
-    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
-    await bench.take(alertUpdate('HostDown'))
-    await bench.pass(HOUR)
-    bench.channel('chat').answer = () => undefined
+    bench.channel('chat').respond = () => fakeSendFailure('unreachable')
+    await bench.submitAlerts(alertUpdate('HostDown'))
+    await bench.advance(HOUR)
+    bench.channel('chat').respond = () => undefined
     expect(await over(bench, bench.path.drill(undefined), 1_000)).toMatchObject({ ok: true })
     await bench.stop()
   })
@@ -111,7 +111,7 @@ describe('a drill', () => {
   test('a running drill is abandoned when the process stops', async () => {
     const bench = await new AlertHarness({ policy: { channels: CHANNELS } }).start()
     const report = bench.path.drill(undefined)
-    await bench.pass(1_000)
+    await bench.advance(1_000)
     await bench.stop()
     expect(await report).toMatchObject({ ok: false })
     expect(bench.path.status().drill).toBeUndefined()
@@ -121,26 +121,26 @@ describe('a drill', () => {
 describe('scheduled drills', () => {
   test('drills run once per period, and a restart does not reset the schedule', async () => {
     const bench = await new AlertHarness({ drill: DAILY }).start()
-    await bench.pass(23 * HOUR)
-    expect(bench.channel('chat').taken).toHaveLength(0)
+    await bench.advance(23 * HOUR)
+    expect(bench.channel('chat').acceptedMessages).toHaveLength(0)
     await bench.stop()
     const next = await new AlertHarness({ drill: DAILY, store: bench.store, clock: bench.clock }).start()
-    await next.pass(HOUR + 2 * MINUTE)
-    expect(next.channel('chat').taken).toHaveLength(1)
+    await next.advance(HOUR + 2 * MINUTE)
+    expect(next.channel('chat').acceptedMessages).toHaveLength(1)
     expect(next.path.status().drillDueMs).toBeGreaterThan(next.wallMs + 23 * HOUR)
-    await next.pass(24 * HOUR)
-    expect(next.channel('chat').taken).toHaveLength(2)
+    await next.advance(24 * HOUR)
+    expect(next.channel('chat').acceptedMessages).toHaveLength(2)
     await next.stop()
   })
 
   test('a drill only runs after startup if it is overdue', async () => {
     const bench = await new AlertHarness({ drill: DAILY }).start()
-    await bench.pass(HOUR)
+    await bench.advance(HOUR)
     await bench.stop()
-    await bench.pass(30 * HOUR)
+    await bench.advance(30 * HOUR)
     const next = await new AlertHarness({ drill: DAILY, store: bench.store, clock: bench.clock }).start()
-    await next.pass(MINUTE)
-    expect(next.channel('chat').taken).toHaveLength(1)
+    await next.advance(MINUTE)
+    expect(next.channel('chat').acceptedMessages).toHaveLength(1)
     await next.stop()
   })
 
@@ -148,38 +148,38 @@ describe('scheduled drills', () => {
     // The test clock starts at 22:30.
     const bench = await new AlertHarness({ drill: { ...DAILY, atMinute: 8 * 60 } }).start()
     const times: number[] = []
-    bench.channel('chat').answer = () => {
+    bench.channel('chat').respond = () => {
       times.push(Math.floor(bench.wallMs / MINUTE) % 1_440)
       return undefined
     }
-    await bench.pass(4 * 24 * HOUR)
+    await bench.advance(4 * 24 * HOUR)
     expect(times).toEqual([480, 480, 480])
     await bench.stop()
   })
 
   test('a reload changes or stops the drill schedule', async () => {
     const bench = await new AlertHarness({ drill: { everyMs: 240 * HOUR } }).start()
-    await bench.pass(HOUR)
+    await bench.advance(HOUR)
     const channels = [...bench.channels.values()]
     bench.path.reconfigure({ policy: bench.policy, channels, drill: { everyMs: 2 * HOUR } })
-    await bench.pass(2 * HOUR + MINUTE)
-    expect(bench.channel('chat').taken).toHaveLength(1)
+    await bench.advance(2 * HOUR + MINUTE)
+    expect(bench.channel('chat').acceptedMessages).toHaveLength(1)
     bench.path.reconfigure({ policy: bench.policy, channels, drill: undefined })
-    await bench.pass(50 * HOUR)
-    expect(bench.channel('chat').taken).toHaveLength(1)
+    await bench.advance(50 * HOUR)
+    expect(bench.channel('chat').acceptedMessages).toHaveLength(1)
     expect(bench.path.status().drillDueMs).toBeUndefined()
     await bench.stop()
   })
 
   test('a successful drill is reported after a failed one', async () => {
     const bench = await new AlertHarness({ drill: DAILY }).start()
-    const codes = () => bench.observed.filter(({ code }) => code.startsWith('drill')).map(({ code }) => code)
-    await bench.pass(49 * HOUR)
+    const codes = () => bench.observations.filter(({ code }) => code.startsWith('drill')).map(({ code }) => code)
+    await bench.advance(49 * HOUR)
     expect(codes()).toEqual(['drill-passed'])
-    bench.channel('chat').answer = () => fakeSendFailure('unreachable')
-    await bench.pass(24 * HOUR)
-    bench.channel('chat').answer = () => undefined
-    await bench.pass(24 * HOUR)
+    bench.channel('chat').respond = () => fakeSendFailure('unreachable')
+    await bench.advance(24 * HOUR)
+    bench.channel('chat').respond = () => undefined
+    await bench.advance(24 * HOUR)
     expect(codes()).toEqual(['drill-passed', 'drill-failed', 'drill-passed'])
     await bench.stop()
   })
@@ -187,14 +187,14 @@ describe('scheduled drills', () => {
 
 test('a test message is tried once and not stored', async () => {
   const bench = await new AlertHarness({ policy: { channels: CHANNELS } }).start()
-  bench.channel('mail').answer = () => fakeSendFailure('unreachable')
+  bench.channel('mail').respond = () => fakeSendFailure('unreachable')
   expect(await over(bench, bench.path.test(undefined), MINUTE)).toMatchObject([
     { channel: 'alertmanager', ok: true, proof: 'accepted' },
     { channel: 'chat', ok: true },
     { channel: 'mail', ok: false, sentence: 'it fails (unreachable)' },
   ])
   expect(bench.channel('mail').requests).toHaveLength(1)
-  expect(bench.channel('chat').taken).toMatchObject([{ kind: 'test' }])
+  expect(bench.channel('chat').acceptedMessages).toMatchObject([{ kind: 'test' }])
   expect(await bench.path.test('nowhere')).toMatchObject([{ ok: false }])
   expect(bench.path.deliveries({ limit: 9 })).toEqual([])
   await bench.stop()

@@ -13,7 +13,7 @@ import type { TransactionRunner } from '../transaction-runner.ts'
 
 export type DrillDeps = {
   readonly clock: Clock
-  readonly ledger: TransactionRunner
+  readonly transactions: TransactionRunner
   readonly setup: () => AlertingSetup
   readonly testMessageSender: TestMessageSender
   readonly random: () => number
@@ -54,7 +54,7 @@ export class DrillRunner {
     this.#sleeper = new Sleeper(deps.clock)
   }
 
-  get last(): DrillReport | undefined {
+  get lastReport(): DrillReport | undefined {
     return this.#storedState.last
   }
 
@@ -98,7 +98,9 @@ export class DrillRunner {
   /** Sends a test message. Unlike a drill, it is tried only once and its result is not stored. */
   async test(channel: string | undefined): Promise<readonly ChannelTestResult[]> {
     return Promise.all(
-      this.#channels(channel).map((name) => this.#deps.testMessageSender.leg(name, this.#buildMessage('test'), 1)),
+      this.#channels(channel).map((name) =>
+        this.#deps.testMessageSender.sendToChannel(name, this.#buildMessage('test'), 1),
+      ),
     )
   }
 
@@ -106,7 +108,7 @@ export class DrillRunner {
     await this.#sleeper.sleep(STARTUP_DELAY_MS)
     while (!this.#closed) {
       this.#sleeper.arm()
-      const nowMs = this.#deps.ledger.nowMs()
+      const nowMs = this.#deps.transactions.nowMs()
       const dueMs = this.#scheduledDrillMs(nowMs)
       if (dueMs !== undefined && dueMs <= nowMs) await this.drill(undefined)
       else await this.#sleeper.sleep(Math.min(MAX_SLEEP_MS, (dueMs ?? Number.POSITIVE_INFINITY) - nowMs))
@@ -135,7 +137,7 @@ export class DrillRunner {
 
   async #runFullDrill(): Promise<DrillReport> {
     const settings = this.#settings
-    const nowMs = this.#deps.ledger.nowMs()
+    const nowMs = this.#deps.transactions.nowMs()
     // The next due time is stored first, so that a drill that crashes the process does not run again right after the
     // restart.
     if (settings !== undefined) this.#saveState({ ...this.#storedState, dueMs: this.#nextDrillMs(settings, nowMs) })
@@ -154,15 +156,15 @@ export class DrillRunner {
   }
 
   async #drillChannels(channels: readonly string[]): Promise<DrillReport> {
-    const startedMs = this.#deps.ledger.nowMs()
+    const startedMs = this.#deps.transactions.nowMs()
     const legs = await Promise.all(
-      channels.map((channel) => this.#deps.testMessageSender.leg(channel, this.#buildMessage('drill'))),
+      channels.map((channel) => this.#deps.testMessageSender.sendToChannel(channel, this.#buildMessage('drill'))),
     )
     return { startedMs, ok: legs.length > 0 && legs.every(({ ok }) => ok), legs }
   }
 
   #buildMessage(kind: 'drill' | 'test') {
-    const nowMs = this.#deps.ledger.nowMs()
+    const nowMs = this.#deps.transactions.nowMs()
     this.#messageCounter += 1
     const randomSuffix = Math.floor(this.#deps.random() * 0xffff_ffff).toString(36)
     return composeTestMessage(
@@ -185,7 +187,7 @@ export class DrillRunner {
    */
   #saveState(state: StoredDrillState): void {
     this.#storedState = state
-    this.#deps.ledger.run((tx) => tx.rows.keep('drill', STORE_KEY, state))
+    this.#deps.transactions.run((tx) => tx.rows.putRecord('drill', STORE_KEY, state))
   }
 }
 
@@ -242,7 +244,7 @@ export class TestMessageSender {
   }
 
   /** Sends a message through one channel, with up to `maxAttempts` attempts if the failure is temporary. Never rejects. */
-  async leg(channel: string, message: Message, maxAttempts = MAX_ATTEMPTS): Promise<ChannelTestResult> {
+  async sendToChannel(channel: string, message: Message, maxAttempts = MAX_ATTEMPTS): Promise<ChannelTestResult> {
     const { clock, loopsBack } = this.#deps
     const startedMs = clock.now().monoMs
     const roundTrip = loopsBack(channel) && message.kind === 'drill' ? this.#waitForRoundTrip(message.key) : undefined
@@ -259,12 +261,12 @@ export class TestMessageSender {
       const sentence = `The test alert was accepted but did not come back through the webhook within ${formatDurationText(ROUND_TRIP_TIMEOUT_MS)}.`
       return { channel, ok: false, sentence }
     } finally {
-      roundTrip?.forget()
+      roundTrip?.cancel()
     }
   }
 
   /** Waits for a drill alert to come back. The promise resolves to false on timeout. */
-  #waitForRoundTrip(key: string): { readonly promise: Promise<boolean>; readonly forget: () => void } {
+  #waitForRoundTrip(key: string): { readonly promise: Promise<boolean>; readonly cancel: () => void } {
     const cleanup = new AbortController()
     const promise = new Promise<boolean>((resolve) => {
       this.#pendingRoundTrips.set(key, () => resolve(true))
@@ -272,11 +274,11 @@ export class TestMessageSender {
         .sleep(ROUND_TRIP_TIMEOUT_MS, AbortSignal.any([cleanup.signal, this.#deps.closeSignal]))
         .then(() => resolve(false))
     })
-    const forget = () => {
+    const cancel = () => {
       this.#pendingRoundTrips.delete(key)
       cleanup.abort()
     }
-    return { promise, forget }
+    return { promise, cancel }
   }
 
   async #send(channel: string, message: Message, maxAttempts: number): Promise<TestMessageAttempt | string> {
@@ -311,7 +313,7 @@ export class TestMessageSender {
 }
 
 async function sendAndReadBack(message: Message, sender: DirectSender): Promise<TestMessageAttempt> {
-  const outcome = await sender.send({ message, plain: false })
+  const outcome = await sender.send({ message, isPlainText: false })
   const ref = outcome.ok ? outcome.ref : undefined
   return { outcome, found: ref === undefined ? undefined : await sender.readBack?.(ref) }
 }

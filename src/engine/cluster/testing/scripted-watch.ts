@@ -77,7 +77,7 @@ export class ScriptedWatch implements ClusterWatch {
     return { ok: true, value: { config, tasks: (view?.tasks?.value ?? []).filter((task) => task.node === node) } }
   }
 
-  act(action: ClusterAction, signal?: AbortSignal): Promise<ApiOutcome<TaskOutcome>> {
+  runAction(action: ClusterAction, signal?: AbortSignal): Promise<ApiOutcome<TaskOutcome>> {
     if (action.do !== 'start-guest') return Promise.resolve(NOT_SUPPORTED)
     this.started.push(action.guest)
     return this.onStart(action.guest, signal)

@@ -13,15 +13,15 @@ const NOT_SUPPORTED = { ok: false, code: 'not-supported', sentence: 'This test a
  */
 export class FakeHaCluster implements WritableCluster {
   readonly cluster = 'home'
-  armed: 'armed' | 'standby' | 'disarming' | 'disarmed' | 'unknown' = 'armed'
+  armedState: 'armed' | 'standby' | 'disarming' | 'disarmed' | 'unknown' = 'armed'
   services: readonly string[] = ['vm:100']
   serviceState: string | undefined
-  holding: string[] = ['pve1', 'pve2']
+  nodesHoldingWatchdog: string[] = ['pve1', 'pve2']
   /** If true, a local resource manager waits forever for one of its workers to finish. */
   stuck = false
   specs: NonNullable<TestClusterSpec['specs']> = {}
   lines: readonly string[] = []
-  readonly asked: string[] = []
+  readonly receivedRequests: string[] = []
   /** The failures to return for the next requests, instead of applying them. */
   queuedFailures: ApiOutcome<undefined>[] = []
   onRequest: (request: string) => void = () => {}
@@ -37,10 +37,10 @@ export class FakeHaCluster implements WritableCluster {
       now: this.#clock.now(),
       specs: this.specs,
       ha: {
-        armed: this.armed,
+        armed: this.armedState,
         lrms: nodes.map((node) => ({
           ...lrm(node),
-          watchdog: this.holding.includes(node) ? ('active' as const) : ('standby' as const),
+          watchdog: this.nodesHoldingWatchdog.includes(node) ? ('active' as const) : ('standby' as const),
         })),
         services: this.services.map((sid) => ({ sid, node: 'pve1', state: this.serviceState ?? 'started' })),
       },
@@ -48,26 +48,26 @@ export class FakeHaCluster implements WritableCluster {
   }
 
   async refresh(): Promise<void> {
-    if (this.armed !== 'disarming' || this.stuck) return
-    if (this.holding.length > 0) this.holding = this.holding.slice(1)
-    else this.armed = 'disarmed'
+    if (this.armedState !== 'disarming' || this.stuck) return
+    if (this.nodesHoldingWatchdog.length > 0) this.nodesHoldingWatchdog = this.nodesHoldingWatchdog.slice(1)
+    else this.armedState = 'disarmed'
   }
 
-  async act(action: ClusterAction): Promise<ApiOutcome<undefined>> {
+  async runAction(action: ClusterAction): Promise<ApiOutcome<undefined>> {
     if (!('method' in action) || action.method !== 'disarm') return NOT_SUPPORTED
     return action.do === 'arm-ha' ? this.#arm() : this.#disarm(action.mode ?? 'ignore')
   }
 
   async #disarm(mode: 'freeze' | 'ignore'): Promise<ApiOutcome<undefined>> {
     return this.#handleRequest(`disarm ${mode}`, () => {
-      this.armed = 'disarming'
+      this.armedState = 'disarming'
     })
   }
 
   async #arm(): Promise<ApiOutcome<undefined>> {
     return this.#handleRequest('arm', () => {
-      this.armed = 'armed'
-      this.holding = ['pve1', 'pve2']
+      this.armedState = 'armed'
+      this.nodesHoldingWatchdog = ['pve1', 'pve2']
     })
   }
 
@@ -81,7 +81,7 @@ export class FakeHaCluster implements WritableCluster {
       cluster: this.cluster,
       views: () => this.views(),
       refresh: () => this.refresh(),
-      act: (action) => (isAlive() ? this.act(action) : never),
+      runAction: (action) => (isAlive() ? this.runAction(action) : never),
       journal: () => this.journal(),
       endpoints: this.endpoints,
       stats: this.stats,
@@ -97,7 +97,7 @@ export class FakeHaCluster implements WritableCluster {
 
   #handleRequest(request: string, apply: () => void): ApiOutcome<undefined> {
     this.onRequest(request)
-    this.asked.push(request)
+    this.receivedRequests.push(request)
     const failure = this.queuedFailures.shift()
     if (failure !== undefined && !failure.ok) return failure
     apply()

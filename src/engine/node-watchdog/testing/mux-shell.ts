@@ -7,44 +7,44 @@ export class FakeWatchdogMuxShell implements NodeShell {
   readonly cluster = 'home'
   running = true
   masked = false
-  module = true
+  isModuleLoaded = true
   readonly commandsRun: NodeCommand[] = []
-  refuses: NodeCommand | undefined
-  more: () => Partial<NodeWatchdogFacts> = () => ({})
+  failingCommand: NodeCommand | undefined
+  getExtraFacts: () => Partial<NodeWatchdogFacts> = () => ({})
 
-  reaches(node: string): boolean {
+  hasAccess(node: string): boolean {
     return node === 'pve1'
   }
 
   async inspect() {
-    const closed = { holders: [], devices: this.module ? [{ name: 'watchdog0', state: 'inactive' }] : [] }
+    const closed = { holders: [], devices: this.isModuleLoaded ? [{ name: 'watchdog0', state: 'inactive' }] : [] }
     const unit = {
       enabled: this.masked ? 'masked' : 'enabled',
-      active: this.running ? 'active' : 'inactive',
+      activeState: this.running ? 'active' : 'inactive',
       pid: this.running ? 77 : 0,
     }
     const facts = nodeFactsFixture({
       ...(this.running ? {} : closed),
-      deviceNode: this.module,
-      modules: this.module ? [{ name: 'softdog', parameters: {} }] : [],
+      deviceNode: this.isModuleLoaded,
+      modules: this.isModuleLoaded ? [{ name: 'softdog', parameters: {} }] : [],
       units: { 'watchdog-mux': unit },
-      ...this.more(),
+      ...this.getExtraFacts(),
     })
     return { ok: true as const, facts }
   }
 
-  async act(_node: string, act: NodeCommand) {
+  async runCommand(_node: string, act: NodeCommand) {
     this.commandsRun.push(act)
-    if (this.refuses === act) {
+    if (this.failingCommand === act) {
       return { ok: false, code: 'refused', sentence: 'pve1 refused.', mayHaveRun: false } as const
     }
     if (act === 'mask-mux') this.masked = true
     if (act === 'unmask-mux') this.masked = false
     if (act === 'stop-mux') this.running = false
-    if (act === 'unload-softdog') this.module = false
+    if (act === 'unload-softdog') this.isModuleLoaded = false
     if (act === 'start-mux') {
       this.running = true
-      this.module = true
+      this.isModuleLoaded = true
     }
     return { ok: true as const }
   }

@@ -34,7 +34,7 @@ export class IpmiServer extends SwitchServer implements Bmc {
   readonly #udp = createSocket('udp4')
 
   get guid(): Buffer {
-    return Buffer.from(this.site.strip.deviceId.slice(0, 32), 'hex')
+    return Buffer.from(this.environment.strip.deviceId.slice(0, 32), 'hex')
   }
 
   settings(password: object): Record<string, unknown> {
@@ -74,7 +74,7 @@ export class IpmiServer extends SwitchServer implements Bmc {
     const packet = datagram.subarray(4)
     try {
       if (packet[0] !== FORMAT_RMCP_PLUS) return respondWithoutSession(packet.subarray(10))
-      return this.#sessions.answer(packet, (message) =>
+      return this.#sessions.handlePacket(packet, (message) =>
         buildResponse(message, this.#execute(parseCommand(message), message.readUInt8(6))),
       )
     } catch {
@@ -84,7 +84,7 @@ export class IpmiServer extends SwitchServer implements Bmc {
   }
 
   #execute(command: number, argument: number): number[] {
-    const chassis = this.site.strip.outlets[0] as Outlet
+    const chassis = this.environment.strip.outlets[0] as Outlet
     switch (command) {
       case COMMAND.chassisStatus:
         return [COMPLETION_OK, Number(chassis.on), 0, 0]

@@ -39,7 +39,7 @@ export class RedfishServer extends HttpSwitchServer {
   /** Returns where a path is redirected to with HTTP 308, or undefined if it is served. */
   redirect: (path: string) => string | undefined = () => undefined
   /** The number of requests that carried credentials, whether valid or not. */
-  logins = 0
+  loginCount = 0
   readonly #secureContext = createSecureContext({ cert: LAB_CERTIFICATE, key: LAB_KEY })
 
   settings(password: object): Record<string, unknown> {
@@ -55,10 +55,10 @@ export class RedfishServer extends HttpSwitchServer {
     super.serve(new TLSSocket(socket, { isServer: true, secureContext: this.#secureContext }))
   }
 
-  protected answer(request: SwitchRequest): SwitchResponse {
+  protected handleRequest(request: SwitchRequest): SwitchResponse {
     const { method, url, headers } = request
     const path = url.pathname.replace(/\/$/, '')
-    if (headers.authorization !== undefined) this.logins += 1
+    if (headers.authorization !== undefined) this.loginCount += 1
     const location = this.redirect(url.pathname)
     if (location !== undefined) return { status: 308, headers: { location }, body: '' }
     if (method !== (path.endsWith(RESET_ACTION_PATH) ? 'POST' : 'GET')) return errorResponse(405, 'OperationNotAllowed')
@@ -66,7 +66,7 @@ export class RedfishServer extends HttpSwitchServer {
     if (!this.#isAuthorized(headers.authorization)) {
       return { ...errorResponse(401, 'NoValidSession'), headers: { 'www-authenticate': 'Basic realm="Redfish"' } }
     }
-    const systems = this.site.strip.outlets.slice(0, this.systemCount)
+    const systems = this.environment.strip.outlets.slice(0, this.systemCount)
     if (path === SYSTEMS_PATH) {
       const members = systems.map((system) => ({ '@odata.id': systemPath(system) }))
       return { body: { '@odata.id': SYSTEMS_PATH, 'Members@odata.count': members.length, Members: members } }
@@ -89,7 +89,7 @@ export class RedfishServer extends HttpSwitchServer {
       '@odata.id': '/redfish/v1/',
       Id: 'RootService',
       RedfishVersion: '1.15.0',
-      UUID: this.site.strip.deviceId.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, '$1-$2-$3-$4-$5'),
+      UUID: this.environment.strip.deviceId.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, '$1-$2-$3-$4-$5'),
       Systems: { '@odata.id': SYSTEMS_PATH },
     }
   }

@@ -56,7 +56,7 @@ export class RmcpSessions {
    * Returns the response, or undefined if there is none. Both `packet` and the response exclude the RMCP header. Throws
    * if the packet is malformed.
    */
-  answer(packet: Buffer, serve: (message: Buffer) => Buffer): Buffer | undefined {
+  handlePacket(packet: Buffer, serve: (message: Buffer) => Buffer): Buffer | undefined {
     const type = packet.readUInt8(1)
     const payload = packet.subarray(HEADER_BYTES, HEADER_BYTES + packet.readUInt16LE(10))
     if (type === PAYLOAD_TYPE.openSession) {

@@ -37,7 +37,7 @@ export class AlertmanagerEmulator implements ChannelEmulator {
   }
 
   /** The notifications that have been sent so far. */
-  get notified(): readonly SentNotification[] {
+  get sentNotifications(): readonly SentNotification[] {
     this.#groups.advance(this.#now())
     return this.#groups.sentNotifications
   }

@@ -59,7 +59,7 @@ export class DiscordEmulator implements ChannelEmulator {
     this.token = options.token ?? 'lab-webhook-token'
     this.#threads = new Set(options.threads)
     this.#isForum = options.forum ?? false
-    this.#bucket = new RateLimitBucket(options.bucket ?? { calls: 5, windowMs: 2000 })
+    this.#bucket = new RateLimitBucket(options.bucket ?? { maxCalls: 5, windowMs: 2000 })
     this.#retryAfter = options.retryAfter ?? 0.75
   }
 
@@ -106,9 +106,9 @@ export class DiscordEmulator implements ChannelEmulator {
     const [, webhook, token, message] = WEBHOOK_PATH_PATTERN.exec(request.path) ?? []
     if (webhook === undefined) return errorReply(404, '404: Not Found', 0)
     if (webhook !== this.webhookId) return errorReply(404, 'Unknown Webhook', 10_015)
-    const state = this.#bucket.take()
+    const state = this.#bucket.consume()
     const headers = this.#rateLimitHeaders(state)
-    if (!state.taken) return withHeaders(this.#rateLimitReply(state), headers)
+    if (!state.isAllowed) return withHeaders(this.#rateLimitReply(state), headers)
     const reply =
       token === this.token ? this.#routeRequest(request, message) : errorReply(401, 'Invalid Webhook Token', 50_027)
     return withHeaders(reply, headers)
@@ -171,7 +171,7 @@ export class DiscordEmulator implements ChannelEmulator {
 
   #rateLimitHeaders({ remaining, resetAfterMs }: BucketState): Record<string, string> {
     return {
-      'x-ratelimit-limit': String(this.#bucket.calls),
+      'x-ratelimit-limit': String(this.#bucket.maxCalls),
       'x-ratelimit-remaining': String(remaining),
       'x-ratelimit-reset-after': String(resetAfterMs / 1000),
       'x-ratelimit-bucket': 'lab',

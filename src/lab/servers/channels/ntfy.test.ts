@@ -65,7 +65,7 @@ describe('publishing', () => {
     const server = ntfy()
     for (const message of ['a', 'b']) server.reply(post({ ...least, message, sequence_id: 's' }))
     server.reply(post(least))
-    expect(server.shown.map(({ message }) => message)).toEqual(['b', 'hello'])
+    expect(server.visibleMessages.map(({ message }) => message)).toEqual(['b', 'hello'])
   })
 })
 

@@ -44,7 +44,7 @@ export class NtfyEmulator implements ChannelEmulator {
   readonly #clearedSequenceIds = new Set<string>()
 
   /** The notifications that a phone would show: the newest message of each sequence that has not been cleared. */
-  get shown(): readonly NtfyMessage[] {
+  get visibleMessages(): readonly NtfyMessage[] {
     const newest = new Map(this.messages.map((message) => [message.sequence_id ?? message.id, message]))
     return [...newest].flatMap(([sequence, message]) => (this.#clearedSequenceIds.has(sequence) ? [] : [message]))
   }

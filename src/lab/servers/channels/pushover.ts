@@ -61,7 +61,7 @@ export class PushoverEmulator implements ChannelEmulator {
     if (field !== undefined)
       return this.#badRequestReply(
         { [field.name]: 'invalid' },
-        [field, ...errors].map((error) => error.says),
+        [field, ...errors].map((error) => error.message),
       )
     if (this.messages.length >= this.#monthlyLimit) return this.rateLimitReply()
     this.messages.push(form)
@@ -120,24 +120,25 @@ function parseForm({ headers, text }: ChannelRequest): PushoverMessage {
   return isForm ? Object.fromEntries(new URLSearchParams(text)) : {}
 }
 
-function* validateForm(form: PushoverMessage): Generator<{ readonly name: string; readonly says: string }> {
-  if ((form.message ?? '').trim() === '') yield { name: 'message', says: 'message cannot be blank' }
+function* validateForm(form: PushoverMessage): Generator<{ readonly name: string; readonly message: string }> {
+  if ((form.message ?? '').trim() === '') yield { name: 'message', message: 'message cannot be blank' }
   for (const [name, max] of Object.entries(MAX_CHARACTERS)) {
-    if ([...(form[name] ?? '')].length > max) yield { name, says: `${name} is longer than ${max} characters` }
+    if ([...(form[name] ?? '')].length > max) yield { name, message: `${name} is longer than ${max} characters` }
   }
-  if (!/^(?:-[12]|[012])$/.test(form.priority ?? '0')) yield { name: 'priority', says: 'priority is invalid' }
+  if (!/^(?:-[12]|[012])$/.test(form.priority ?? '0')) yield { name: 'priority', message: 'priority is invalid' }
   if (form.priority === '2') {
     const retry = parseWholeNumber(form.retry)
     const expire = parseWholeNumber(form.expire)
     if (retry === undefined || retry < 30)
-      yield { name: 'retry', says: 'retry must be supplied and at least 30 seconds' }
+      yield { name: 'retry', message: 'retry must be supplied and at least 30 seconds' }
     if (expire === undefined || expire < 1 || expire > 10_800) {
-      yield { name: 'expire', says: 'expire must be supplied and at most 10800 seconds' }
+      yield { name: 'expire', message: 'expire must be supplied and at most 10800 seconds' }
     }
   }
-  if (form.sound !== undefined && !SOUNDS.includes(form.sound)) yield { name: 'sound', says: 'sound name is invalid' }
+  if (form.sound !== undefined && !SOUNDS.includes(form.sound))
+    yield { name: 'sound', message: 'sound name is invalid' }
   if (form.device !== undefined && !/^[A-Za-z0-9_-]{1,25}(?:,[A-Za-z0-9_-]{1,25})*$/.test(form.device)) {
-    yield { name: 'device', says: 'device name is invalid' }
+    yield { name: 'device', message: 'device name is invalid' }
   }
 }
 

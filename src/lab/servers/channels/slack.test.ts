@@ -7,7 +7,7 @@ let server: ChannelServer
 let now = 0
 beforeEach(async () => {
   now = 0
-  manners = new SlackEmulator({ bucket: { calls: 3, windowMs: 4000, now: () => now } })
+  manners = new SlackEmulator({ bucket: { maxCalls: 3, windowMs: 4000, now: () => now } })
   server = await ChannelServer.open(manners)
 })
 afterEach(() => server.stop())
@@ -59,7 +59,7 @@ describe('the Slack emulator', () => {
     const form = `payload=${encodeURIComponent('{"text":"a &lt;b&gt; &amp; <!here> <https://x.y/|z> <@U1>"}')}`
     expect(await post(form, 'application/x-www-form-urlencoded')).toMatchObject({ word: 'ok' })
     expect(manners.messages[1]).toEqual({
-      shown: ['a <b> & <!here>  <@U1>'],
+      visibleTexts: ['a <b> & <!here>  <@U1>'],
       notification: 'a <b> & <!here> <https://x.y/|z> <@U1>',
       links: ['https://x.y/|z'],
       pinged: ['here', '@U1'],

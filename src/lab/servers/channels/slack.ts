@@ -5,7 +5,7 @@ import { blockTexts, findSlackError } from './slack-validation.ts'
 /** A message as it appears to a Slack user. */
 export type SlackMessage = {
   /** The visible pieces of text, unescaped. The links are listed in `links`. */
-  readonly shown: readonly string[]
+  readonly visibleTexts: readonly string[]
   /** The text of the push notification. */
   readonly notification: string
   readonly links: readonly string[]
@@ -19,7 +19,7 @@ export type SlackOptions = {
   /** The webhook's path after `/services/`, in the form `T.../B.../X...`. */
   readonly service?: string
   /** If set, the channel is unavailable and the webhook fails with this error code. */
-  readonly gone?: 'channel_not_found' | 'channel_is_archived' | 'action_prohibited' | 'no_team'
+  readonly channelError?: 'channel_not_found' | 'channel_is_archived' | 'action_prohibited' | 'no_team'
   readonly bucket?: BucketOptions
   /** The retry delay in seconds that a 429 response reports in `ratelimit` mode. */
   readonly retryAfter?: number
@@ -42,15 +42,15 @@ export class SlackEmulator implements ChannelEmulator {
   readonly name = 'slack'
   readonly messages: SlackMessage[] = []
   readonly #servicePath: string
-  readonly #channelError: SlackOptions['gone']
+  readonly #channelError: SlackOptions['channelError']
   readonly #bucket: RateLimitBucket
   readonly #retryAfter: number
 
   constructor(options: SlackOptions = {}) {
     this.#servicePath = options.service ?? 'T00000000/B00000000/labLabLabLabLabLabLabLab'
-    this.#channelError = options.gone
+    this.#channelError = options.channelError
     // Slack allows one message per second, with short bursts.
-    this.#bucket = new RateLimitBucket(options.bucket ?? { calls: 5, windowMs: 5000 })
+    this.#bucket = new RateLimitBucket(options.bucket ?? { maxCalls: 5, windowMs: 5000 })
     this.#retryAfter = options.retryAfter ?? 1
   }
 
@@ -65,8 +65,8 @@ export class SlackEmulator implements ChannelEmulator {
 
   reply(request: ChannelRequest): ChannelReply {
     if (request.path !== this.path) return textReply(404, 'no_service')
-    const { taken, resetAfterMs } = this.#bucket.take()
-    if (!taken) return rateLimitReply(Math.ceil(resetAfterMs / 1000))
+    const { isAllowed, resetAfterMs } = this.#bucket.consume()
+    if (!isAllowed) return rateLimitReply(Math.ceil(resetAfterMs / 1000))
     if (this.#channelError !== undefined)
       return textReply(STATUS_BY_CHANNEL_ERROR[this.#channelError], this.#channelError)
     const message = parseMessage(request)
@@ -100,7 +100,7 @@ function renderMessage({ text = '', blocks, thread_ts: thread }: Message): Slack
   )
   const pinged = sequences.filter((inner) => /^[!@]/.test(inner)).map((inner) => inner.replace(/^!|\|.*$/g, ''))
   return {
-    shown: texts.map((markup) =>
+    visibleTexts: texts.map((markup) =>
       unescapeEntities(markup.replace(/<[^<>]+>/g, (inner) => (/\|/.test(inner) ? '' : inner))),
     ),
     notification: unescapeEntities(text),

@@ -9,7 +9,7 @@ const SUPPORTED_TAGS = new Set(
 const NAMED_ENTITIES: Readonly<Record<string, string>> = { lt: '<', gt: '>', amp: '&', quot: '"' }
 const TAG_PATTERN = /<(\/?)([a-zA-Z][a-zA-Z0-9-]*|)((?:\s+[a-zA-Z-]+(?:=(?:"[^"]*"|'[^']*'|[^\s"'>]+))?)*)\s*>/y
 
-type OpenTag = { readonly tag: string; readonly from: number; readonly href?: string | undefined }
+type OpenTag = { readonly tag: string; readonly startIndex: number; readonly href?: string | undefined }
 
 /** Parses text with `parse_mode` HTML, as described at https://core.telegram.org/bots/api#html-style. */
 export function parseHtml(source: string): ParsedMarkup {
@@ -41,10 +41,10 @@ export function parseHtml(source: string): ParsedMarkup {
           return parseError(`Unmatched end tag at byte offset ${offset}, expected "</${last.tag}>", found "</${tag}>"`)
         }
         if (last.href !== undefined) links.push(last.href)
-        if (last.tag === 'b') bold.push(text.slice(last.from))
+        if (last.tag === 'b') bold.push(text.slice(last.startIndex))
       } else {
         if (!SUPPORTED_TAGS.has(tag)) return parseError(`Unsupported start tag "${tag}" at byte offset ${offset}`)
-        openTags.push({ tag, from: text.length, href: tag === 'a' ? parseHref(attributes) : undefined })
+        openTags.push({ tag, startIndex: text.length, href: tag === 'a' ? parseHref(attributes) : undefined })
       }
       position += match.length
     }

@@ -10,7 +10,7 @@ beforeEach(async () => {
   now = 0
   manners = new TelegramEmulator({
     chats: { '-1': { topics: [7] }, '-2': { kicked: true }, '-3': { movedTo: -1 } },
-    bucket: { calls: 3, windowMs: 4000, now: () => now },
+    bucket: { maxCalls: 3, windowMs: 4000, now: () => now },
   })
   server = await ChannelServer.open(manners)
 })

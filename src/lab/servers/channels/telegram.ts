@@ -57,7 +57,7 @@ export class TelegramEmulator implements ChannelEmulator {
     this.token = options.token ?? '123456:lab-bot-token'
     this.#chats = options.chats ?? { '-1001234567890': { topics: [7] } }
     // Telegram allows 20 messages per minute in a group.
-    this.#bucketOptions = options.bucket ?? { calls: 20, windowMs: 60_000 }
+    this.#bucketOptions = options.bucket ?? { maxCalls: 20, windowMs: 60_000 }
     this.#retryAfter = options.retryAfter ?? 3
   }
 
@@ -111,8 +111,8 @@ export class TelegramEmulator implements ChannelEmulator {
     }
     const bucket = this.#buckets.get(name) ?? new RateLimitBucket(this.#bucketOptions)
     this.#buckets.set(name, bucket)
-    const { taken, resetAfterMs } = bucket.take()
-    return taken ? handler(name) : rateLimitReply(Math.ceil(resetAfterMs / 1000))
+    const { isAllowed, resetAfterMs } = bucket.consume()
+    return isAllowed ? handler(name) : rateLimitReply(Math.ceil(resetAfterMs / 1000))
   }
 
   #sendMessage(chat: string, parameters: RequestParameters): ChannelReply {

@@ -24,7 +24,7 @@ describe('the webhook receiver', () => {
     const receiver = new WebhookEmulator()
     expect(receiver.reply(request()).status).toBe(202)
     expect(receiver.reply(request()).status).toBe(202)
-    expect([...receiver.deliveries.values()]).toMatchObject([{ key: 'x', times: 2 }])
+    expect([...receiver.deliveries.values()]).toMatchObject([{ key: 'x', receivedCount: 2 }])
   })
 
   it.each([

@@ -6,7 +6,7 @@ export type WebhookDelivery = {
   readonly payload: Readonly<Record<string, unknown>>
   readonly headers: ChannelRequest['headers']
   /** The number of times that this delivery was received. */
-  times: number
+  receivedCount: number
 }
 
 export type WebhookOptions = {
@@ -53,8 +53,8 @@ export class WebhookEmulator implements ChannelEmulator {
     if (typeof key !== 'string' || key !== headers['x-watchdog-delivery'])
       return textReply(400, 'the delivery is not its key')
     const existingDelivery = this.deliveries.get(key)
-    if (existingDelivery === undefined) this.deliveries.set(key, { key, payload, headers, times: 1 })
-    else existingDelivery.times += 1
+    if (existingDelivery === undefined) this.deliveries.set(key, { key, payload, headers, receivedCount: 1 })
+    else existingDelivery.receivedCount += 1
     return textReply(202, 'taken')
   }
 

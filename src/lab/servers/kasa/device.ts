@@ -7,7 +7,7 @@ import { parseObject, type RequestContext, type RequestKind } from './reply.ts'
 import { BoundedLog, type LoggedQuery, type ProtocolViolation, type ViolationCode } from './violations.ts'
 
 /**
- * The parts of the lab that an emulated device uses. `catchUp` runs the simulated events that are due, and `changed`
+ * The parts of the lab that an emulated device uses. `catchUp` runs the simulated events that are due, and `onChange`
  * updates the network sockets to match the simulation.
  */
 export type DeviceEnvironment = {
@@ -15,15 +15,15 @@ export type DeviceEnvironment = {
   readonly realMs: () => number
   readonly randomBytes: (count: number) => Buffer
   catchUp(): void
-  changed(): void
+  onChange(): void
 }
 
 /** The device's response. With `cut`, the connection is reset; with `silence`, it stays open and nothing is sent. */
 export type DeviceResponse =
-  | { readonly how: 'answer'; readonly text: string; readonly twice: boolean }
-  | { readonly how: 'garbage'; readonly garbage: MalformedResponseKind; readonly text: string }
-  | { readonly how: 'cut' }
-  | { readonly how: 'silence' }
+  | { readonly kind: 'answer'; readonly text: string; readonly isDuplicated: boolean }
+  | { readonly kind: 'garbage'; readonly garbage: MalformedResponseKind; readonly text: string }
+  | { readonly kind: 'cut' }
+  | { readonly kind: 'silence' }
 
 const MAX_LOG_ENTRIES = 500
 const MAX_SCHEDULED_FAULTS = 100
@@ -34,7 +34,7 @@ const MAX_SCHEDULED_FAULTS = 100
  */
 export class Device {
   readonly strip: Strip
-  readonly site: DeviceEnvironment
+  readonly environment: DeviceEnvironment
   readonly model: Model
   faults: StripFaults = { ...NO_FAULTS }
   readonly violations = new BoundedLog<ProtocolViolation>(MAX_LOG_ENTRIES)
@@ -43,18 +43,18 @@ export class Device {
   readonly requestStartTimes = new BoundedLog<number>(MAX_LOG_ENTRIES)
   /** The number of delayed commands that never arrived because the client had reset its connection. */
   cancelledCommandCount = 0
-  #scheduledFaults: { left: number; readonly fault: RequestFault }[] = []
+  #scheduledFaults: { remainingCount: number; readonly fault: RequestFault }[] = []
   #busy = false
 
   constructor(strip: Strip, site: DeviceEnvironment, model: Model) {
     this.model = model
     this.strip = strip
-    this.site = site
+    this.environment = site
   }
 
-  plan(fault: RequestFault): void {
+  scheduleFault(fault: RequestFault): void {
     if (this.#scheduledFaults.length >= MAX_SCHEDULED_FAULTS) throw new RangeError('too many faults are scheduled')
-    this.#scheduledFaults.push({ left: fault.count, fault })
+    this.#scheduledFaults.push({ remainingCount: fault.count, fault })
   }
 
   clearScheduledFaults(): void {
@@ -62,14 +62,14 @@ export class Device {
   }
 
   recordViolation(code: ViolationCode, detail: string): void {
-    this.violations.add({ atMs: this.site.world.nowMs, strip: this.strip.name, code, detail })
+    this.violations.add({ atMs: this.environment.world.nowMs, strip: this.strip.name, code, detail })
   }
 
   /**
    * Locks the device for one exchange and returns a function that unlocks it. Returns undefined if the device is busy.
    */
-  enter(): (() => void) | undefined {
-    this.requestStartTimes.add(this.site.realMs())
+  tryLock(): (() => void) | undefined {
+    this.requestStartTimes.add(this.environment.realMs())
     if (this.#busy) {
       this.recordViolation('concurrent-query', 'a request came while another was in progress')
       return undefined
@@ -91,54 +91,54 @@ export class Device {
     const request = parseObject(text)
     if (request === undefined) {
       this.recordViolation('malformed-request', 'a request that is not a JSON object')
-      return { how: 'answer', text: '{"err_code":-2,"err_msg":"invalid json"}', twice: false }
+      return { kind: 'answer', text: '{"err_code":-2,"err_msg":"invalid json"}', isDuplicated: false }
     }
     const { dialect } = this.model
     const { kind, ...summary } = dialect.summarize(this.strip, request)
     const fault = this.#nextFault(kind)
     if (fault?.kind === 'held-command' && (await isCancelledByReset(client, fault.delayMs))) {
       this.cancelledCommandCount += 1
-      return { how: 'silence' }
+      return { kind: 'silence' }
     }
     if (this.faults.responseDelayMs > 0) await setTimeout(this.faults.responseDelayMs)
-    this.site.catchUp()
-    this.queries.add({ atMs: this.site.world.nowMs, realMs: this.site.realMs(), transport, ...summary })
-    if (fault?.kind === 'lose-command') return { how: fault.how ?? 'cut' }
+    this.environment.catchUp()
+    this.queries.add({ atMs: this.environment.world.nowMs, realMs: this.environment.realMs(), transport, ...summary })
+    if (fault?.kind === 'lose-command') return { kind: fault.failureMode ?? 'cut' }
     if (fault?.kind === 'error-answer') return jsonResponse(dialect.error(request, fault.errCode, fault.errMsg))
-    const reply = JSON.stringify(dialect.answer(this.#requestContext(fault), request))
-    this.site.changed()
+    const reply = JSON.stringify(dialect.handleRequest(this.#requestContext(fault), request))
+    this.environment.onChange()
     switch (fault?.kind) {
       case 'lose-answer':
-        return { how: fault.how ?? 'cut' }
+        return { kind: fault.failureMode ?? 'cut' }
       case 'late-command':
-        return { how: 'cut' }
+        return { kind: 'cut' }
       case 'garbage-answer':
-        return { how: 'garbage', garbage: fault.garbage, text: reply }
+        return { kind: 'garbage', garbage: fault.garbage, text: reply }
       default:
-        return { how: 'answer', text: reply, twice: fault?.kind === 'double-answer' }
+        return { kind: 'answer', text: reply, isDuplicated: fault?.kind === 'double-answer' }
     }
   }
 
   #requestContext(fault: RequestFault | undefined): RequestContext {
-    const { world } = this.site
-    const delivery =
+    const { world } = this.environment
+    const commandOptions =
       fault?.kind === 'late-command'
         ? { appliesAtMs: world.nowMs + fault.delayMs }
         : fault?.kind === 'repeat-command'
           ? { repeatsAtMs: world.nowMs + fault.delayMs }
           : { applies: fault?.kind !== 'ack-without-applying' }
     const reportViolation = (code: ViolationCode, detail: string) => this.recordViolation(code, detail)
-    return { world, strip: this.strip, faults: this.faults, delivery, reportViolation }
+    return { world, strip: this.strip, faults: this.faults, commandOptions, reportViolation }
   }
 
   #nextFault(kind: RequestKind): RequestFault | undefined {
     const index = this.#scheduledFaults.findIndex(
-      ({ fault }) => fault.of === 'any' || (fault.of ?? 'switching') === kind,
+      ({ fault }) => fault.appliesTo === 'any' || (fault.appliesTo ?? 'switching') === kind,
     )
     const found = this.#scheduledFaults[index]
     if (found === undefined) return undefined
-    found.left -= 1
-    if (found.left <= 0) this.#scheduledFaults.splice(index, 1)
+    found.remainingCount -= 1
+    if (found.remainingCount <= 0) this.#scheduledFaults.splice(index, 1)
     return found.fault
   }
 }
@@ -159,5 +159,5 @@ async function isCancelledByReset(client: Socket, ms: number): Promise<boolean> 
 }
 
 function jsonResponse(value: unknown): DeviceResponse {
-  return { how: 'answer', text: JSON.stringify(value), twice: false }
+  return { kind: 'answer', text: JSON.stringify(value), isDuplicated: false }
 }

@@ -36,7 +36,7 @@ describe('discovery over UDP', () => {
     expect(await klap()).toBe('silence')
     const info = JSON.parse(xorCipher((await legacy()) as Buffer, false).toString())
     expect(info.system.get_sysinfo).toMatchObject({ model: 'HS300(US)', deviceId: DEVICE_ID })
-    await lab.act({ kind: 'strip-offline', strip: 'strip' })
+    await lab.applyAction({ kind: 'strip-offline', strip: 'strip' })
     expect(await legacy()).toBe('silence')
   })
 })

@@ -51,10 +51,16 @@ function handleLegacyDiscovery({ device, getTransportInfo }: DiscoveryContext, m
   if (getTransportInfo()?.encryption !== 'XOR') return undefined
   const text = xorDecrypt(message)
   if (!text.includes('get_sysinfo')) return undefined
-  const { site, strip, faults } = device
-  site.catchUp()
-  const requestContext = { world: site.world, strip, faults, delivery: { applies: false }, reportViolation: () => {} }
-  return xorEncrypt(JSON.stringify(device.model.dialect.answer(requestContext, { system: { get_sysinfo: {} } })))
+  const { environment, strip, faults } = device
+  environment.catchUp()
+  const requestContext = {
+    world: environment.world,
+    strip,
+    faults,
+    commandOptions: { applies: false },
+    reportViolation: () => {},
+  }
+  return xorEncrypt(JSON.stringify(device.model.dialect.handleRequest(requestContext, { system: { get_sysinfo: {} } })))
 }
 
 function handleKlapDiscovery(

@@ -77,11 +77,11 @@ export const MALFORMED_RESPONSE_KINDS = [
 export type MalformedResponseKind = (typeof MALFORMED_RESPONSE_KINDS)[number]
 
 /**
- * A fault that affects the next `count` matching requests. `of` selects the requests: switching commands (the default),
+ * A fault that affects the next `count` matching requests. `appliesTo` selects the requests: switching commands (the default),
  * commands that set or clear timers, read-only requests (`other`), or any request.
  */
-export type RequestFault = { readonly count: number; readonly of?: 'switching' | 'timers' | 'other' | 'any' } & (
-  | { readonly kind: 'lose-command' | 'lose-answer'; readonly how?: 'cut' | 'silence' }
+export type RequestFault = { readonly count: number; readonly appliesTo?: 'switching' | 'timers' | 'other' | 'any' } & (
+  | { readonly kind: 'lose-command' | 'lose-answer'; readonly failureMode?: 'cut' | 'silence' }
   /** The command gets no response, and is applied after `delayMs` of simulated time. */
   | { readonly kind: 'late-command'; readonly delayMs: number }
   /**

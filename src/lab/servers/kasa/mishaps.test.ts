@@ -22,12 +22,12 @@ describe('injected faults', () => {
   test.each<[string, RequestFault, string, boolean]>([
     ['a lost command', { kind: 'lose-command', count: 1 }, 'ECONNRESET', true],
     ['a lost answer', { kind: 'lose-answer', count: 1 }, 'ECONNRESET', false],
-    ['a silent loss', { kind: 'lose-answer', count: 1, how: 'silence' }, 'TIMEOUT', false],
+    ['a silent loss', { kind: 'lose-answer', count: 1, failureMode: 'silence' }, 'TIMEOUT', false],
     ['an acknowledgement only', { kind: 'ack-without-applying', count: 1 }, 'answered', true],
     ['an error', { kind: 'error-answer', count: 1, errCode: -20, errMsg: 'no' }, 'answered', true],
   ])('a strip simulates this fault: %s', async (_name, mishap, outcome, on) => {
     const lab = await startTestLab()
-    lab.strip('strip').plan(mishap)
+    lab.strip('strip').scheduleFault(mishap)
     const client = await connectTestKlapClient(lab)
     await client.query(SYSINFO_REQUEST)
     expect(await requestOutcome(client.send(relayRequest(0, 0), {}, timeoutFor(outcome)))).toBe(outcome)
@@ -40,8 +40,8 @@ describe('injected faults', () => {
   test('a late command is applied after the client has seen it fail', async () => {
     let nowMs = 0
     const lab = await startTestLab({ realMs: () => nowMs })
-    lab.strip('strip').plan({ kind: 'late-command', count: 1, delayMs: 300_000 })
-    lab.strip('strip').plan({ kind: 'repeat-command', count: 1, delayMs: 300_000 })
+    lab.strip('strip').scheduleFault({ kind: 'late-command', count: 1, delayMs: 300_000 })
+    lab.strip('strip').scheduleFault({ kind: 'repeat-command', count: 1, delayMs: 300_000 })
     const client = await connectTestKlapClient(lab)
     expect(await requestOutcome(client.send(relayRequest(0, 0)))).toBe('ECONNRESET')
     expect(isOutletOn(lab, 0)).toBe(true)
@@ -49,7 +49,7 @@ describe('injected faults', () => {
     expect(lab.state().hosts[0]!.hasPower).toBe(false)
     const again = await connectTestKlapClient(lab)
     await again.query(relayRequest(1, 0))
-    await lab.act({ kind: 'person-switches', strip: 'strip', outlet: 1, on: true })
+    await lab.applyAction({ kind: 'person-switches', strip: 'strip', outlet: 1, on: true })
     expect(isOutletOn(lab, 1)).toBe(true)
     nowMs += 300_000
     lab.catchUp()
@@ -67,7 +67,7 @@ describe('injected faults', () => {
     ['empty', 'answered'],
   ])('a strip can send a malformed response: %s', async (garbage, outcome) => {
     const lab = await startTestLab()
-    lab.strip('strip').plan({ kind: 'garbage-answer', count: 1, garbage })
+    lab.strip('strip').scheduleFault({ kind: 'garbage-answer', count: 1, garbage })
     const client = await connectTestKlapClient(lab)
     const sent = client.send(relayRequest(0, 0), {}, timeoutFor(outcome))
     const result = await requestOutcome(sent)
@@ -82,12 +82,12 @@ describe('injected faults', () => {
 
   test('a strip can send its response twice', async () => {
     const lab = await startTestLab({ transport: 'legacy-xor' })
-    lab.strip('strip').plan({ kind: 'double-answer', count: 1, of: 'any' })
+    lab.strip('strip').scheduleFault({ kind: 'double-answer', count: 1, appliesTo: 'any' })
     const client = createTestXorClient(lab)
     const first = await client.query(SYSINFO_REQUEST)
     expect(JSON.parse(await client.readFrame())).toEqual(first)
     await lab.strip('strip').setTransport('klap-v2')
-    lab.strip('strip').plan({ kind: 'double-answer', count: 1, of: 'any' })
+    lab.strip('strip').scheduleFault({ kind: 'double-answer', count: 1, appliesTo: 'any' })
     const klap = await connectTestKlapClient(lab)
     expect((await klap.query(SYSINFO_REQUEST)).system.get_sysinfo.child_num).toBe(6)
     // The duplicate response is still buffered in the connection, where a client that reuses it would read it.
@@ -103,7 +103,7 @@ describe('injected faults', () => {
     strip.set({ fragmentsResponses: false, closesConnections: false, responseDelayMs: 250 })
     expect(await requestOutcome(client.send(relayRequest(0, 0), {}, 60))).toBe('TIMEOUT')
     expect(isOutletOn(lab, 0)).toBe(true)
-    expect(await lab.until((state) => !state.hosts[0]!.hasPower, 3000)).toBe(true)
+    expect(await lab.waitUntil((state) => !state.hosts[0]!.hasPower, 3000)).toBe(true)
     strip.set({ responseDelayMs: 0, ackWithoutApplying: true })
     const again = await connectTestKlapClient(lab)
     expect(await again.query(relayRequest(0, 1))).toEqual(RELAY_OK_REPLY)

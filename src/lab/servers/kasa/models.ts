@@ -18,17 +18,17 @@ export const MODELS = {
   P316M: {
     label: 'P316M(US)',
     type: 'SMART.TAPOPLUG',
-    dialect: createSmartProtocol({ model: 'P316M', isStrip: true, meter: 'get_emeter_data' }),
+    dialect: createSmartProtocol({ model: 'P316M', isStrip: true, meterMethod: 'get_emeter_data' }),
   },
   P304M: {
     label: 'P304M(UK)',
     type: 'SMART.TAPOPLUG',
-    dialect: createSmartProtocol({ model: 'P304M', isStrip: true, meter: 'get_current_power' }),
+    dialect: createSmartProtocol({ model: 'P304M', isStrip: true, meterMethod: 'get_current_power' }),
   },
   P110: {
     label: 'P110(UK)',
     type: 'SMART.TAPOPLUG',
-    dialect: createSmartProtocol({ model: 'P110', isStrip: false, meter: 'get_energy_usage' }),
+    dialect: createSmartProtocol({ model: 'P110', isStrip: false, meterMethod: 'get_energy_usage' }),
   },
 } satisfies Record<string, Model>
 

@@ -9,12 +9,12 @@ import {
 import type { StripFaults } from './faults.ts'
 import type { LoggedQuery, ViolationCode } from './violations.ts'
 
-/** The state that a request handler can access. `delivery` determines whether and when a command reaches the relay. */
+/** The state that a request handler can access. `commandOptions` determines whether and when a command reaches the relay. */
 export type RequestContext = {
   readonly world: World
   readonly strip: Strip
   readonly faults: StripFaults
-  readonly delivery: RelayCommandOptions
+  readonly commandOptions: RelayCommandOptions
   readonly reportViolation: (code: ViolationCode, detail: string) => void
 }
 
@@ -29,7 +29,7 @@ export type RequestKind = 'switching' | 'timers' | 'other'
 
 /** The JSON protocol of one family of devices. */
 export type DeviceProtocol = {
-  answer(context: RequestContext, request: Reply): Reply
+  handleRequest(context: RequestContext, request: Reply): Reply
   error(request: Reply, code: number, message: string): Reply
   summarize(
     strip: Strip,
@@ -57,7 +57,7 @@ export function parseObject(text: string): Record<string, unknown> | undefined {
   }
 }
 
-export function switchOutlet({ world, faults, delivery }: RequestContext, outlet: Outlet, on: boolean): void {
-  sendRelayCommand(world, outlet, on, faults.ackWithoutApplying ? { applies: false } : delivery)
+export function switchOutlet({ world, faults, commandOptions }: RequestContext, outlet: Outlet, on: boolean): void {
+  sendRelayCommand(world, outlet, on, faults.ackWithoutApplying ? { applies: false } : commandOptions)
   if (faults.offCancelsTimer && !on) clearTimers(outlet)
 }

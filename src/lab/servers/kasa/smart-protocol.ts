@@ -17,7 +17,7 @@ type TapoHardware = {
   readonly model: string
   readonly isStrip: boolean
   /** The most precise power-reading method that the model supports. */
-  readonly meter: 'get_emeter_data' | 'get_energy_usage' | 'get_current_power'
+  readonly meterMethod: 'get_emeter_data' | 'get_energy_usage' | 'get_current_power'
 }
 
 const UNKNOWN_METHOD_REPLY = { error_code: -1002 }
@@ -35,7 +35,7 @@ const findChild = (strip: Strip, id: unknown) => strip.outlets.find((outlet) => 
 
 export function createSmartProtocol(hardware: TapoHardware): DeviceProtocol {
   return {
-    answer: (context, request) =>
+    handleRequest: (context, request) =>
       handleMethodCall(hardware, context, request, hardware.isStrip ? undefined : context.strip.outlets[0]),
     error: (request, code) =>
       request.method === 'control_child' ? successReply({ responseData: { error_code: code } }) : { error_code: code },
@@ -121,7 +121,7 @@ function handleStripRequest(hardware: TapoHardware, context: RequestContext, met
 }
 
 function handleMeterRequest(
-  { meter }: TapoHardware,
+  { meterMethod }: TapoHardware,
   { world, faults }: RequestContext,
   method: string,
   outlet: Outlet,
@@ -133,10 +133,10 @@ function handleMeterRequest(
   if (method === 'get_energy_usage') {
     return successReply({
       month_energy: Math.floor(totalWattHours),
-      current_power: meter === method ? milliwatts : undefined,
+      current_power: meterMethod === method ? milliwatts : undefined,
     })
   }
-  return method === meter ? successReply({ power_mw: milliwatts, voltage_mv: 120_000 }) : UNKNOWN_METHOD_REPLY
+  return method === meterMethod ? successReply({ power_mw: milliwatts, voltage_mv: 120_000 }) : UNKNOWN_METHOD_REPLY
 }
 
 function handleCountdownRequest({ world }: RequestContext, method: string, args: Reply, outlet: Outlet): Reply {

@@ -68,7 +68,7 @@ export class StripServer {
     this.#transport = options.transport
     this.#defaultTransport = options.transport === 'legacy-xor' ? 'klap-v2' : options.transport
     this.#credentials = options.credentials
-    this.#lastBootCount = strip.boots
+    this.#lastBootCount = strip.bootCount
     this.#lastDeviceId = strip.deviceId
   }
 
@@ -109,8 +109,8 @@ export class StripServer {
   }
 
   /** Schedules a fault for upcoming requests. Faults apply in the order in which they were scheduled. */
-  plan(fault: RequestFault): void {
-    this.#device.plan(fault)
+  scheduleFault(fault: RequestFault): void {
+    this.#device.scheduleFault(fault)
   }
 
   clearScheduledFaults(): void {
@@ -164,9 +164,9 @@ export class StripServer {
 
   /** Updates the sockets to match the simulated world. */
   async follow(): Promise<void> {
-    if (this.#strip.boots !== this.#lastBootCount) {
+    if (this.#strip.bootCount !== this.#lastBootCount) {
       // When the strip restarts, it closes the legacy protocol port that was enabled in the account settings.
-      this.#lastBootCount = this.#strip.boots
+      this.#lastBootCount = this.#strip.bootCount
       this.#awaitsDiscovery = this.faults.httpClosedUntilDiscovery
       if (this.#transport === 'legacy-xor') this.#transport = this.#defaultTransport
       this.expireSessions()
@@ -189,7 +189,7 @@ export class StripServer {
   }
 
   #isReachable(): boolean {
-    return isStripReachable(this.#device.site.world, this.#strip)
+    return isStripReachable(this.#device.environment.world, this.#strip)
   }
 
   #handleRequest(request: WebRequest): TransportResult | Promise<TransportResult> {
@@ -213,7 +213,7 @@ export class StripServer {
   async #listen(ports: StripPorts): Promise<void> {
     const http = createWebServer({
       device: this.#device,
-      answers: () => this.#httpListener.isResponding(),
+      isReachable: () => this.#httpListener.isResponding(),
       transport: () => this.#transport,
       handle: (request) => this.#handleRequest(request),
     })

@@ -53,7 +53,7 @@ export function post(
 export type KlapLogin = { readonly version: 1 | 2; readonly username: string; readonly password: string }
 
 export class TestKlapClient {
-  readonly base: string
+  readonly baseUrl: string
   readonly login: KlapLogin
   cookie = ''
   setCookieHeader = ''
@@ -64,7 +64,7 @@ export class TestKlapClient {
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 1 })
 
   constructor(address: string, port: number, login: KlapLogin) {
-    this.base = `http://${address}:${port}`
+    this.baseUrl = `http://${address}:${port}`
     this.login = login
   }
 
@@ -77,7 +77,7 @@ export class TestKlapClient {
       version === 1
         ? digest('md5', digest('md5', username), digest('md5', password))
         : digest('sha256', digest('sha1', username), digest('sha1', password))
-    const firstResponse = await post(`${this.base}/app/handshake1`, localSeed, {}, this.#agent)
+    const firstResponse = await post(`${this.baseUrl}/app/handshake1`, localSeed, {}, this.#agent)
     if (firstResponse.status !== 200) return firstResponse.status
     this.setCookieHeader = String(firstResponse.headers['set-cookie'])
     this.cookie = this.setCookieHeader.split(';')[0] ?? ''
@@ -86,7 +86,12 @@ export class TestKlapClient {
     if (!proof.equals(firstResponse.body.subarray(16))) return 'wrong-hash'
     const clientProof =
       version === 1 ? digest('sha256', remoteSeed, secret) : digest('sha256', remoteSeed, localSeed, secret)
-    const secondResponse = await post(`${this.base}/app/handshake2`, clientProof, { Cookie: this.cookie }, this.#agent)
+    const secondResponse = await post(
+      `${this.baseUrl}/app/handshake2`,
+      clientProof,
+      { Cookie: this.cookie },
+      this.#agent,
+    )
     const ivDigest = digest('sha256', 'iv', localSeed, remoteSeed, secret)
     this.#key = digest('sha256', 'lsk', localSeed, remoteSeed, secret).subarray(0, 16)
     this.#iv = ivDigest.subarray(0, 12)
@@ -110,7 +115,7 @@ export class TestKlapClient {
   /** Sends a request with the next sequence number and returns the raw HTTP response. */
   async send(message: unknown, headers: Record<string, string> = {}, timeoutMs = 60_000): Promise<HttpResponse> {
     this.sequence = this.sequence === 2147483647 ? -2147483648 : this.sequence + 1
-    const url = `${this.base}/app/request?seq=${this.sequence}`
+    const url = `${this.baseUrl}/app/request?seq=${this.sequence}`
     return post(url, this.body(message), { Cookie: this.cookie, ...headers }, this.#agent, timeoutMs)
   }
 

@@ -32,20 +32,22 @@ export async function openBackupServer(
   return PbsServer.open(address, port, () => {
     getLab().catchUp()
     const { world } = getLab()
-    return { nowS: wall.s(world.nowMs), snapshots: listLabSnapshots(world, wall) }
+    return { nowS: wall.toUnixSeconds(world.nowMs), snapshots: listLabSnapshots(world, wall) }
   })
 }
 
 /** Returns a snapshot for each successful backup from the first cluster to the Backup Server. */
-function listLabSnapshots(world: World, wall: NodeWallClock): PbsSnapshot[] {
+function listLabSnapshots(world: World, wallClock: NodeWallClock): PbsSnapshot[] {
   const [cluster] = world.clusters
   if (cluster === undefined) return []
-  return [...runBackupJobs({ world, cluster, wall }), ...cluster.tasks]
+  return [...runBackupJobs({ world, cluster, wallClock }), ...cluster.tasks]
     .filter(({ status, lines }) => status === 'OK' && lines[0]?.includes(`--storage ${PBS_STORAGE_NAME} `))
     .flatMap(({ startMs, lines }) =>
       lines.flatMap((line): PbsSnapshot[] => {
         const [, id, type] = /Starting Backup of VM (\d+) \((\w+)\)/.exec(line) ?? []
-        return id === undefined ? [] : [{ type: type === 'lxc' ? 'ct' : 'vm', id, timeS: wall.s(startMs) }]
+        return id === undefined
+          ? []
+          : [{ type: type === 'lxc' ? 'ct' : 'vm', id, timeS: wallClock.toUnixSeconds(startMs) }]
       }),
     )
 }

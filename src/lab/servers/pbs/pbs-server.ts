@@ -43,7 +43,7 @@ export class PbsServer {
   }
 
   /** Injects a fault. Passing `ok` clears all faults. */
-  async cause(fault: PbsFault): Promise<{ ok: true; sentence: string }> {
+  async injectFault(fault: PbsFault): Promise<{ ok: true; sentence: string }> {
     if (fault === 'ok') this.#faults.clear()
     else this.#faults.add(fault)
     await this.#listener.set(this.#faults.has('off') ? 'closed' : 'answering')

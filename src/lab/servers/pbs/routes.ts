@@ -43,7 +43,7 @@ type RouteParameters = Readonly<Record<string, string | undefined>>
 type Route = {
   readonly path: RegExp
   readonly parameters: (state: PbsState) => Readonly<Record<string, RegExp>>
-  readonly answer: (state: PbsState, parameters: RouteParameters) => unknown
+  readonly handler: (state: PbsState, parameters: RouteParameters) => unknown
 }
 
 const DAY_S = 86_400
@@ -99,13 +99,13 @@ const ROUTES: readonly Route[] = [
   {
     path: /^\/access\/permissions$/,
     parameters: () => ({ path: /^\//, 'auth-id': /@/ }),
-    answer: ({ privileges }, { path = '/' }) =>
+    handler: ({ privileges }, { path = '/' }) =>
       privileges.length === 0 ? {} : { [path]: Object.fromEntries(privileges.map((name) => [name, true])) },
   },
   {
     path: /^\/status\/datastore-usage$/,
     parameters: () => ({}),
-    answer(state) {
+    handler(state) {
       const { faults, version } = state
       if (!hasAuditPrivilege(state)) return []
       const used = (faults.has('full') ? 1.9 : 0.8) * TIB
@@ -127,7 +127,7 @@ const ROUTES: readonly Route[] = [
   {
     path: /^\/admin\/datastore\/(?<store>[^/]+)\/groups$/,
     parameters: () => ({ ns: NAMESPACE_PATTERN }),
-    answer: (state, parameters) =>
+    handler: (state, parameters) =>
       [...Map.groupBy(listSnapshots(state, parameters), ({ type, id }) => `${type}/${id}`).values()].flatMap((group) =>
         group.slice(-1).map((last) => ({
           ...{
@@ -143,7 +143,7 @@ const ROUTES: readonly Route[] = [
   {
     path: /^\/admin\/datastore\/(?<store>[^/]+)\/snapshots$/,
     parameters: () => ({ ns: NAMESPACE_PATTERN, 'backup-type': /^(?:vm|ct|host)$/, 'backup-id': SAFE_ID_PATTERN }),
-    answer(state, parameters) {
+    handler(state, parameters) {
       const damagedSnapshot = state.faults.has('verify-fail') ? state.snapshots[0] : undefined
       return listSnapshots(state, parameters)
         .filter(
@@ -170,7 +170,7 @@ const ROUTES: readonly Route[] = [
   {
     path: /^\/admin\/verify$/,
     parameters: () => ({ store: SAFE_ID_PATTERN }),
-    answer(state) {
+    handler(state) {
       const error = state.faults.has('verify-fail')
         ? 'verification failed - please check the log for details'
         : undefined
@@ -180,7 +180,7 @@ const ROUTES: readonly Route[] = [
   {
     path: /^\/admin\/prune$/,
     parameters: () => ({ store: SAFE_ID_PATTERN }),
-    answer: (state) =>
+    handler: (state) =>
       hasAuditPrivilege(state) ? [{ id: 'p-daily', store: LAB_DATASTORE, 'keep-daily': 7, ...jobStatus(state) }] : [],
   },
   {
@@ -189,7 +189,7 @@ const ROUTES: readonly Route[] = [
       store: SAFE_ID_PATTERN,
       ...(version !== '3.2' && { 'sync-direction': /^(?:all|pull|push)$/ }),
     }),
-    answer(state, { 'sync-direction': requestedDirection = 'pull' }) {
+    handler(state, { 'sync-direction': requestedDirection = 'pull' }) {
       const direction = state.version === '3.2' ? 'pull' : 'push'
       if (
         !hasAuditPrivilege(state) ||
@@ -205,7 +205,7 @@ const ROUTES: readonly Route[] = [
   {
     path: /^\/admin\/gc$/,
     parameters: () => ({ store: SAFE_ID_PATTERN }),
-    answer(state) {
+    handler(state) {
       const { 'last-run-upid': upid, ...status } = jobStatus(state)
       return hasAuditPrivilege(state) && !state.faults.has('maintenance')
         ? [{ store: LAB_DATASTORE, upid, 'removed-bytes': 0, ...status }]
@@ -225,5 +225,5 @@ export function handlePbsRequest(state: PbsState, path: string, query: URLSearch
       : !parameterPatterns[name]?.test(value) && 'value does not match the regex pattern'
     if (problem) throw new PbsError(400, `parameter verification failed - '${name}': ${problem}`)
   }
-  return route.answer(state, { ...Object.fromEntries(query), ...route.path.exec(path)?.groups })
+  return route.handler(state, { ...Object.fromEntries(query), ...route.path.exec(path)?.groups })
 }

@@ -31,7 +31,7 @@ type AclEntry = { path: string; type: 'user' | 'token'; ugid: string; roleid: st
 type Operation = {
   /** The names of the parameters. Optional ones end with `?`. */
   readonly parameterNames: readonly string[]
-  readonly needs?: readonly [path: string, privilege: string]
+  readonly requiredPrivilege?: readonly [path: string, privilege: string]
   readonly run: (params: ApiParameters, version: ProxmoxVersion) => unknown
 }
 
@@ -80,8 +80,9 @@ export class AccessControl implements AccountDirectory {
     const key = [verb, kind, id && '{id}', subresource, name && '{name}'].filter(Boolean).join(' ')
     const operation = this.#operations(id ?? '', name ?? '')[key]
     if (operation === undefined) throw new PveHttpError(501, `Method '${verb} ${path}' not implemented`)
-    const { parameterNames, needs } = operation
-    if (needs !== undefined) checkPermission(['perm', needs[0], [needs[1]]], params, caller)
+    const { parameterNames, requiredPrivilege } = operation
+    if (requiredPrivilege !== undefined)
+      checkPermission(['perm', requiredPrivilege[0], [requiredPrivilege[1]]], params, caller)
     const parameters: ApiMethodSchema['parameters'] = Object.fromEntries(
       parameterNames.map((item) => [item.replace('?', ''), { optional: Number(item.endsWith('?')) }]),
     )
@@ -105,7 +106,7 @@ export class AccessControl implements AccountDirectory {
       },
       'POST users': {
         parameterNames: ['userid', 'comment?'],
-        needs: modifyUsers,
+        requiredPrivilege: modifyUsers,
         run: ({ userid = '' }) => {
           if (this.users.has(userid)) throw new PveHttpError(500, `create user failed: user '${userid}' already exists`)
           this.users.set(userid, { tokens: new Map() })
@@ -113,7 +114,7 @@ export class AccessControl implements AccountDirectory {
       },
       'POST users {id} token {name}': {
         parameterNames: ['privsep?', 'comment?', 'expire?'],
-        needs: modifyUsers,
+        requiredPrivilege: modifyUsers,
         run: ({ privsep = '1' }) => {
           const { tokens } = this.#requireUser(id)
           const errors = { tokenid: 'Token already exists.' }
@@ -125,7 +126,7 @@ export class AccessControl implements AccountDirectory {
       },
       'DELETE users {id} token {name}': {
         parameterNames: [],
-        needs: modifyUsers,
+        requiredPrivilege: modifyUsers,
         run: () => {
           const isDeleted = this.#requireUser(id).tokens.delete(name)
           if (!isDeleted) throw new PveHttpError(500, `no such token '${name}' for user '${id}'`)
@@ -138,7 +139,7 @@ export class AccessControl implements AccountDirectory {
       },
       'POST roles': {
         parameterNames: ['roleid', 'privs?'],
-        needs: modifyRoles,
+        requiredPrivilege: modifyRoles,
         run: ({ roleid = '', privs }, version) => {
           if (this.roles.has(roleid)) throw new PveHttpError(500, `create role failed: role '${roleid}' already exists`)
           this.roles.set(roleid, parsePrivileges(privs, version))
@@ -146,7 +147,7 @@ export class AccessControl implements AccountDirectory {
       },
       'PUT roles {id}': {
         parameterNames: ['privs?', 'append?'],
-        needs: modifyRoles,
+        requiredPrivilege: modifyRoles,
         run: ({ privs, append }, version) => {
           const currentPrivileges = this.roles.get(id)
           if (currentPrivileges === undefined)
@@ -159,7 +160,7 @@ export class AccessControl implements AccountDirectory {
       'GET acl': { parameterNames: [], run: () => this.acl },
       'PUT acl': {
         parameterNames: ['path', 'roles', 'users?', 'tokens?', 'propagate?', 'delete?'],
-        needs: ['{path}', 'Permissions.Modify'],
+        requiredPrivilege: ['{path}', 'Permissions.Modify'],
         run: (params) => this.#updateAcl(params),
       },
     }

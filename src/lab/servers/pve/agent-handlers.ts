@@ -26,7 +26,7 @@ export const readAgentFile: RouteHandler = (call) => {
 }
 
 function readableGuestFiles(guest: Guest): ReadonlyMap<string, string> {
-  const { os, boots, feeder, bootedByWatchdog } = getGuestSystem(guest)
+  const { os, bootCount, feeder, bootedByWatchdog } = getGuestSystem(guest)
   if (os === 'mswindows') return new Map()
   const watchdogFiles = Object.entries({
     dev: '246:0',
@@ -36,7 +36,7 @@ function readableGuestFiles(guest: Guest): ReadonlyMap<string, string> {
     bootstatus: bootedByWatchdog ? '32' : '0',
   }).map(([name, value]) => [`/sys/class/watchdog/watchdog0/${name}`, value] as const)
   return new Map([
-    ['/proc/sys/kernel/random/boot_id', deterministicUuid(guest, `boot/${boots}`)],
+    ['/proc/sys/kernel/random/boot_id', deterministicUuid(guest, `boot/${bootCount}`)],
     ...(hasWatchdogDriver(guest) ? watchdogFiles : []),
   ])
 }

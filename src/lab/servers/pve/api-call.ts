@@ -11,14 +11,14 @@ export type ApiCall = {
   readonly cluster: Cluster
   /** The node that handles the request, which differs from the receiving node if the request was proxied. */
   readonly node: ClusterNode
-  readonly wall: NodeWallClock
+  readonly wallClock: NodeWallClock
   readonly version: ProxmoxVersion
   readonly parameters: ApiParameters
   readonly caller: Caller
   readonly delays: PveDelays
   readonly faults: PveFaults
   /** The node's certificates, in PEM form. */
-  readonly certificates?: { readonly own: string; readonly custom?: string }
+  readonly certificates?: { readonly builtIn: string; readonly custom?: string }
 }
 
 /** A route handler. It returns the `data` field of the response, or throws to send an error response. */

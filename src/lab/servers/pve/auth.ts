@@ -40,7 +40,7 @@ export class PveAuthenticator {
    * first receives a partial ticket, which is valid only as the `challenge` of a second call. In that call, `password`
    * holds the response to the challenge.
    */
-  ticket(username: string, password: string, challenge?: string) {
+  createTicket(username: string, password: string, challenge?: string) {
     const user = this.#findUser(username)
     const isRenewal = this.#verifyTicket(password) === username
     const isAuthenticated =

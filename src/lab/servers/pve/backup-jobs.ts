@@ -7,19 +7,19 @@ const MINUTE_MS = 60_000
 const DAY_MS = 1_440 * MINUTE_MS
 const PAST_RUN_COUNT = 3
 
-type SchedulerContext = Pick<ApiCall, 'world' | 'cluster' | 'wall'>
+type SchedulerContext = Pick<ApiCall, 'world' | 'cluster' | 'wallClock'>
 
 /** Parses a schedule. The lab supports a time of day such as `02:00`, and an interval in minutes such as `*\/5`. */
-function parseSchedule(schedule: string): { readonly everyMs: number; readonly atMs: number } {
+function parseSchedule(schedule: string): { readonly intervalMs: number; readonly atMs: number } {
   const [, step, hour, minute] = /^(?:\*\/(\d+)|(\d+):(\d+))$/.exec(schedule) ?? []
-  if (step !== undefined) return { everyMs: Number(step) * MINUTE_MS, atMs: 0 }
+  if (step !== undefined) return { intervalMs: Number(step) * MINUTE_MS, atMs: 0 }
   if (hour === undefined) throw new RangeError(`the lab does not know the schedule ${schedule}`)
-  return { everyMs: DAY_MS, atMs: (Number(hour) * 60 + Number(minute)) * MINUTE_MS }
+  return { intervalMs: DAY_MS, atMs: (Number(hour) * 60 + Number(minute)) * MINUTE_MS }
 }
 
 export function nextBackupRunMs(schedule: string, wallMs: number): number {
-  const { everyMs, atMs } = parseSchedule(schedule)
-  return (Math.floor((wallMs - atMs) / everyMs) + 1) * everyMs + atMs
+  const { intervalMs, atMs } = parseSchedule(schedule)
+  return (Math.floor((wallMs - atMs) / intervalMs) + 1) * intervalMs + atMs
 }
 
 const schedulers = new WeakMap<Cluster, { lastCheckedMs: number; readonly archive: readonly Task[] }>()
@@ -30,12 +30,12 @@ const schedulers = new WeakMap<Cluster, { lastCheckedMs: number; readonly archiv
  * from before the lab started, oldest first. Those runs appear only in the nodes' task archives.
  */
 export function runBackupJobs(context: SchedulerContext): readonly Task[] {
-  const { world, cluster, wall } = context
+  const { world, cluster, wallClock } = context
   const scheduler = schedulers.get(cluster) ?? { lastCheckedMs: world.nowMs, archive: generatePastRuns(context) }
   schedulers.set(cluster, scheduler)
   for (const job of cluster.backupJobs) {
-    const dueMs = wall.toLabMs(
-      nextBackupRunMs(job.schedule, wall.ms(world.nowMs)) - parseSchedule(job.schedule).everyMs,
+    const dueMs = wallClock.toLabMs(
+      nextBackupRunMs(job.schedule, wallClock.toUnixMs(world.nowMs)) - parseSchedule(job.schedule).intervalMs,
     )
     if (job.enabled === false || dueMs <= scheduler.lastCheckedMs || cluster.backupFault === 'miss') continue
     for (const { name, running, quorate, bootedMs, health } of cluster.nodes) {
@@ -48,15 +48,17 @@ export function runBackupJobs(context: SchedulerContext): readonly Task[] {
   return scheduler.archive
 }
 
-function generatePastRuns({ world, cluster, wall }: SchedulerContext): Task[] {
+function generatePastRuns({ world, cluster, wallClock }: SchedulerContext): Task[] {
   const healthyCluster = { ...cluster, backupsFail: false, backupFault: undefined }
   const jobs = cluster.backupJobs.filter(({ enabled, schedule }) => enabled !== false && schedule.includes(':'))
   const runs = jobs.flatMap((job) =>
     Array.from({ length: PAST_RUN_COUNT }, (_, night) => {
-      const startMs = wall.toLabMs(nextBackupRunMs(job.schedule, wall.ms(world.nowMs)) - (night + 1) * DAY_MS)
+      const startMs = wallClock.toLabMs(
+        nextBackupRunMs(job.schedule, wallClock.toUnixMs(world.nowMs)) - (night + 1) * DAY_MS,
+      )
       return cluster.nodes.flatMap(({ name }) => {
         const run = buildBackupTask(healthyCluster, job, name)
-        const endMs = Math.min(world.nowMs, wall.toLabMs(wall.ms(startMs) + MINUTE_MS))
+        const endMs = Math.min(world.nowMs, wallClock.toLabMs(wallClock.toUnixMs(startMs) + MINUTE_MS))
         return run === undefined ? [] : { ...run, user: 'root@pam', startMs, endMs, endsAtMs: endMs, status: 'OK' }
       })
     }).flat(),

@@ -23,7 +23,7 @@ export function managerVersion({ version: release }: ApiCall): string {
  */
 export const getClusterStatus: RouteHandler = ({ world, cluster, node, faults }) => {
   const { members, quorate } = buildNodeView(world, cluster, node)
-  const name = faults.ownName ?? cluster.ownName
+  const name = faults.reportedClusterName ?? cluster.corosyncName
   const row = {
     type: 'cluster',
     id: 'cluster',
@@ -53,12 +53,12 @@ export const listCorosyncNodes: RouteHandler = ({ cluster }) => {
   })
 }
 
-export const getQdeviceStatus: RouteHandler = ({ world, cluster, node, wall }) => {
+export const getQdeviceStatus: RouteHandler = ({ world, cluster, node, wallClock }) => {
   const { qdevice } = cluster
   // The API queries the node's own QDevice daemon, so a stopped daemon looks as if no QDevice were configured.
   if (qdevice === undefined || node.qdeviceStopped) return {}
   const connected = canReachQdevice(cluster, node)
-  const lastPollTime = new Date(wall.ms(world.nowMs - 4_000)).toISOString().slice(0, 19)
+  const lastPollTime = new Date(wallClock.toUnixMs(world.nowMs - 4_000)).toISOString().slice(0, 19)
   return {
     Algorithm: qdevice.algorithm === 'lms' ? 'LMS' : 'Fifty-Fifty split',
     Model: 'Net',
@@ -89,7 +89,7 @@ function fakeFingerprint(name: string): string {
 
 /** Returns a node's entry in `/cluster/resources`. */
 export function buildNodeRow(call: ApiCall, name: string): Record<string, unknown> {
-  const { world, cluster, node: viewer, wall } = call
+  const { world, cluster, node: viewer, wallClock } = call
   const found = findNode(world, name)
   const view = buildNodeView(world, cluster, viewer)
   const online = view.members.includes(name)
@@ -107,7 +107,7 @@ export function buildNodeRow(call: ApiCall, name: string): Record<string, unknow
     ...(cluster.ha.services.length === 0 ? {} : { hastate: view.ha.nodeStates[name] ?? 'online' }),
   }
   if (!online || found === undefined) return row
-  const uptime = wall.toDurationSeconds(world.nowMs - found.node.bootedMs)
+  const uptime = wallClock.toDurationSeconds(world.nowMs - found.node.bootedMs)
   return {
     ...row,
     cpu: cpuUsage(call, name),

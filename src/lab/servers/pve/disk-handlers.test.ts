@@ -25,13 +25,13 @@ test('the lab records each request that wakes a sleeping disk', async () => {
 })
 
 test('a failed disk degrades its mirror and appears in the journal, until it is replaced', async () => {
-  await lab.act({ kind: 'disk-fail', host: 'pve1', disk: 'sdb' })
+  await lab.applyAction({ kind: 'disk-fail', host: 'pve1', disk: 'sdb' })
   expect(await get('/nodes/pve1/disks/zfs')).toMatchObject([{ name: 'tank', health: 'DEGRADED' }])
   expect(await get('/nodes/pve1/disks/zfs/tank')).toMatchObject({
     children: [{ children: [{ children: [{ state: 'ONLINE' }, { state: 'FAULTED' }] }] }],
   })
   expect(String(await get('/nodes/pve1/journal?lastentries=1'))).toContain('/dev/sdb [SAT], FAILED SMART self-check')
-  await lab.act({ kind: 'disk-replace', host: 'pve1', disk: 'sdb' })
+  await lab.applyAction({ kind: 'disk-replace', host: 'pve1', disk: 'sdb' })
   expect(await get('/nodes/pve1/disks/zfs')).toMatchObject([{ health: 'ONLINE' }])
 })
 
@@ -40,7 +40,7 @@ test.each([
   ['guest-panicked', 'guest-panicked'],
 ] as const)('a VM in the state %s is listed with that state, and is %s after a resume', async (state, after) => {
   const listed = async () => ((await get('/cluster/resources?type=vm')) as { status: string }[])[0]?.status
-  await lab.act({ kind: 'guest-freeze', guest: 'web1', state })
+  await lab.applyAction({ kind: 'guest-freeze', guest: 'web1', state })
   expect(await listed()).toBe(state)
   const resumed = await requestNodeApi(lab, 'pve1', '/nodes/pve1/qemu/100/status/resume', { method: 'POST', form: {} })
   expect(resumed.data).toMatch(/:qmresume:100:/)

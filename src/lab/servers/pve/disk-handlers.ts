@@ -121,10 +121,10 @@ export const getZfsPool: RouteHandler = (call) => {
   }
 }
 
-function describeScrub({ world, wall, node }: ApiCall): string {
+function describeScrub({ world, wallClock, node }: ApiCall): string {
   const { scrubEndsAtMs = node.bootedMs, scrubErrors } = node.health
   const formatCtime = (atMs: number) => {
-    const [weekday, day, month, year, time] = new Date(wall.ms(atMs, node)).toUTCString().split(/,? /)
+    const [weekday, day, month, year, time] = new Date(wallClock.toUnixMs(atMs, node)).toUTCString().split(/,? /)
     return `${weekday} ${month} ${day?.replace(/^0/, ' ')} ${time} ${year}`
   }
   return scrubEndsAtMs > world.nowMs

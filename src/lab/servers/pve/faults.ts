@@ -1,7 +1,7 @@
 import type { ProxmoxVersion } from '../../world/index.ts'
 
 /**
- * Faults of a node's API that are independent of the simulated world. `responseDelayMs` delays each response, and `answers`
+ * Faults of a node's API that are independent of the simulated world. `responseDelayMs` delays each response, and `responseMode`
  * changes it:
  * - `html`: a proxy's HTML page is sent instead of JSON.
  * - `cut-off`: the body is truncated.
@@ -11,7 +11,7 @@ import type { ProxmoxVersion } from '../../world/index.ts'
  */
 export type PveFaults = {
   readonly responseDelayMs: number
-  readonly answers: 'as-usual' | 'html' | 'cut-off' | 'not-json' | 'unauthorized' | 'silent'
+  readonly responseMode: 'as-usual' | 'html' | 'cut-off' | 'not-json' | 'unauthorized' | 'silent'
   /** The faults apply only to paths with this prefix. By default they apply to all paths. */
   readonly only: string
   /** The number of filler lines to insert at the start of the node's journal. */
@@ -19,14 +19,14 @@ export type PveFaults = {
   /** If set, the node reports this Proxmox version and behaves like it. */
   readonly version: ProxmoxVersion | undefined
   /** If set, the node reports this cluster name instead of its own. */
-  readonly ownName: string | undefined
+  readonly reportedClusterName: string | undefined
 }
 
 export const NO_PVE_FAULTS: PveFaults = {
   responseDelayMs: 0,
-  answers: 'as-usual',
+  responseMode: 'as-usual',
   only: '/',
   journalPadding: 0,
   version: undefined,
-  ownName: undefined,
+  reportedClusterName: undefined,
 }

@@ -46,9 +46,9 @@ const CONTAINER_DISK_BYTES = 8 * 1024 ** 3
 
 function usageFields(call: ApiCall, { guest, status, asOfMs }: GuestView) {
   const isRunning = status === 'running'
-  const uptime = isRunning ? call.wall.toDurationSeconds(asOfMs - guest.sinceMs) : 0
+  const uptime = isRunning ? call.wallClock.toDurationSeconds(asOfMs - guest.sinceMs) : 0
   const busyS = isRunning
-    ? call.wall.toDurationSeconds((getGuestSystem(guest).frozen?.sinceMs ?? asOfMs) - guest.sinceMs)
+    ? call.wallClock.toDurationSeconds((getGuestSystem(guest).frozen?.sinceMs ?? asOfMs) - guest.sinceMs)
     : 0
   return {
     uptime,
@@ -204,7 +204,7 @@ export const guestConfigHandler = (type: 'qemu' | 'lxc'): RouteHandler => {
       boot: ' ',
       cores: guest.cores,
       memory: `${memoryMiB}`,
-      meta: `creation-qemu=7.2.22,ctime=${call.wall.s(guest.createdMs)}`,
+      meta: `creation-qemu=7.2.22,ctime=${call.wallClock.toUnixSeconds(guest.createdMs)}`,
       smbios1: `uuid=${deterministicUuid(guest, 'smbios')}`,
       vmgenid: deterministicUuid(guest, 'vmgenid'),
       net0: `virtio=${guestMacAddress(guest)},bridge=${guest.bridge}`,

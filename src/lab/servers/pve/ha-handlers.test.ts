@@ -63,7 +63,7 @@ test('the HA manager drops an ignored service, and its LRM stays active', async 
 
 test('shutting down a locked guest fails immediately, and the task gives the reason', async () => {
   const at = await start()
-  await at.act({ kind: 'guest-lock', guest: '102', lock: 'backup' })
+  await at.applyAction({ kind: 'guest-lock', guest: '102', lock: 'backup' })
   const form = { timeout: '60', forceStop: '1' }
   const { data } = await requestNodeApi(at, 'pve2', '/nodes/pve2/qemu/102/status/shutdown', { method: 'POST', form })
   const status = await requestNodeApi(at, 'pve2', `/nodes/pve2/tasks/${encodeURIComponent(`${data}`)}/status`)

@@ -12,7 +12,7 @@ const MAX_DRIFT_SECONDS = 2
 const SERVICE_LIMITS = { max_restart: 1, max_relocate: 1 }
 
 export const getCurrentHaStatus: RouteHandler = (call) => {
-  const { world, cluster, node, wall } = call
+  const { world, cluster, node, wallClock } = call
   const haView = buildHaView(world, cluster, node)
   const quorum = {
     id: 'quorum',
@@ -25,13 +25,13 @@ export const getCurrentHaStatus: RouteHandler = (call) => {
   if (haView.master !== undefined) {
     const { armed, mode } = cluster.ha
     const disarmSuffix = armed === 'armed' ? '' : ` - ${armed}, resource mode: ${mode}`
-    const status = `${haView.master} (${timestampStatus(call, haView.masterTimestampMs)}, ${wall.words(haView.masterTimestampMs)})${disarmSuffix}`
+    const status = `${haView.master} (${timestampStatus(call, haView.masterTimestampMs)}, ${wallClock.formatCtime(haView.masterTimestampMs)})${disarmSuffix}`
     items.push({
       id: 'master',
       type: 'master',
       node: haView.master,
       status,
-      timestamp: wall.s(haView.masterTimestampMs),
+      timestamp: wallClock.toUnixSeconds(haView.masterTimestampMs),
     })
   }
   if (hasFencingStatus(call)) items.push(fencingStatusEntry(call))
@@ -56,11 +56,11 @@ function hasFencingStatus(call: ApiCall): boolean {
  * configuration is reported. While HA is disarmed in `ignore` mode, the HA manager keeps the service states and only
  * the displayed state changes.
  */
-function serviceStatusEntry(call: ApiCall, { sid, node, state, requested }: ServiceView) {
+function serviceStatusEntry(call: ApiCall, { sid, node, state, requestedState }: ServiceView) {
   const { armed, mode } = call.cluster.ha
   const isSuspended = armed !== 'armed' && mode === 'ignore'
-  const crmState = isSuspended && state === 'ignored' && requested !== 'ignored' ? requested : state
-  const displayedState = isSuspended ? 'ignore' : requested === 'ignored' ? 'ignored' : crmState
+  const crmState = isSuspended && state === 'ignored' && requestedState !== 'ignored' ? requestedState : state
+  const displayedState = isSuspended ? 'ignore' : requestedState === 'ignored' ? 'ignored' : crmState
   return {
     id: `service:${sid}`,
     type: 'service',
@@ -68,7 +68,7 @@ function serviceStatusEntry(call: ApiCall, { sid, node, state, requested }: Serv
     node,
     state: displayedState,
     ...(crmState === 'ignored' ? {} : { crm_state: crmState }),
-    request_state: requested,
+    request_state: requestedState,
     status: `${sid} (${node}, ${displayedState})`,
     ...SERVICE_LIMITS,
     ...(isVersion9(call) ? { failback: 1 } : {}),
@@ -80,7 +80,7 @@ function serviceStatusEntry(call: ApiCall, { sid, node, state, requested }: Serv
  * text, and is not always accurate.
  */
 function lrmStatusEntry(call: ApiCall, name: string, lrm: LrmView | undefined) {
-  const { wall } = call
+  const { wallClock } = call
   const stampMs = lrm?.timestampMs ?? 0
   const freshness = timestampStatus(call, stampMs)
   const state = lrm?.state ?? 'unknown'
@@ -97,8 +97,8 @@ function lrmStatusEntry(call: ApiCall, name: string, lrm: LrmView | undefined) {
     id: `lrm:${name}`,
     type: 'lrm',
     node: name,
-    status: `${name} (${statusText}, ${wall.words(stampMs)})`,
-    timestamp: wall.s(stampMs),
+    status: `${name} (${statusText}, ${wallClock.formatCtime(stampMs)})`,
+    timestamp: wallClock.toUnixSeconds(stampMs),
   }
 }
 
@@ -116,10 +116,10 @@ function hasActiveServices({ cluster }: ApiCall, name: string): boolean {
 }
 
 function timestampStatus(
-  { world, wall }: ApiCall,
+  { world, wallClock }: ApiCall,
   stampMs: number,
 ): 'active' | 'old timestamp - dead?' | 'detected time drift!' {
-  const ageS = wall.s(world.nowMs) - wall.s(stampMs)
+  const ageS = wallClock.toUnixSeconds(world.nowMs) - wallClock.toUnixSeconds(stampMs)
   if (ageS > STALE_AFTER_SECONDS) return 'old timestamp - dead?'
   return ageS < -MAX_DRIFT_SECONDS ? 'detected time drift!' : 'active'
 }
@@ -135,11 +135,11 @@ function fencingStatusEntry({ cluster, node }: ApiCall) {
 }
 
 export const getHaManagerStatus: RouteHandler = (call) => {
-  const { world, cluster, node, wall } = call
+  const { world, cluster, node, wallClock } = call
   const haView = buildHaView(world, cluster, node)
   const { armed, mode: disarmMode } = cluster.ha
   const managedServices = haView.services.filter(
-    ({ state, requested }) => state !== 'ignored' || requested !== 'ignored',
+    ({ state, requestedState }) => state !== 'ignored' || requestedState !== 'ignored',
   )
   const services = managedServices.map(({ sid, node: nodeName, state }) => {
     return [
@@ -148,7 +148,10 @@ export const getHaManagerStatus: RouteHandler = (call) => {
     ] as const
   })
   const lrms = Object.entries(haView.lrms).map(([name, { state, mode, timestampMs }]) => {
-    return [name, { state, mode: reportedLrmMode(call, mode), results: {}, timestamp: wall.s(timestampMs) }] as const
+    return [
+      name,
+      { state, mode: reportedLrmMode(call, mode), results: {}, timestamp: wallClock.toUnixSeconds(timestampMs) },
+    ] as const
   })
   const maintenanceRequests = cluster.nodes
     .filter(({ maintenance }) => maintenance)
@@ -161,7 +164,7 @@ export const getHaManagerStatus: RouteHandler = (call) => {
       service_status: Object.fromEntries(services),
       node_status: haView.nodeStates,
       ...(maintenanceRequests.length === 0 ? {} : { node_request: Object.fromEntries(maintenanceRequests) }),
-      timestamp: wall.s(haView.masterTimestampMs),
+      timestamp: wallClock.toUnixSeconds(haView.masterTimestampMs),
       ...(armed === 'armed' ? {} : { disarm: { mode: disarmMode, state: armed } }),
     },
     lrm_status: Object.fromEntries(lrms),
@@ -170,11 +173,11 @@ export const getHaManagerStatus: RouteHandler = (call) => {
 
 export const listHaResources: RouteHandler = (call) => {
   const groups = isVersion9(call) ? [] : normalizeHaRules(call)
-  return call.cluster.ha.services.map(({ sid, requested, guest }) => {
+  return call.cluster.ha.services.map(({ sid, requestedState, guest }) => {
     const digest = 'afe27bda764ace826e8f8789c1dfcd616b4558e9'
     const group = groups.find(({ sids }) => sids.includes(sid))?.name
     const { maxRelocate } = call.cluster.guests.find(({ id }) => id === guest) ?? {}
-    return { sid, type: sid.split(':')[0], state: requested, digest, group, max_relocate: maxRelocate }
+    return { sid, type: sid.split(':')[0], state: requestedState, digest, group, max_relocate: maxRelocate }
   })
 }
 
@@ -187,7 +190,8 @@ export const setHaResource: RouteHandler = ({ cluster, node, parameters, delays 
   if (!node.quorate) throw noQuorumError(delays.lockMs)
   if (service === undefined) throw new PveHttpError(500, `no such resource '${parameters.sid}'`)
   const { state } = parameters
-  if (state !== undefined) service.requested = REQUESTED_STATE_ALIASES[state as keyof typeof REQUESTED_STATE_ALIASES]
+  if (state !== undefined)
+    service.requestedState = REQUESTED_STATE_ALIASES[state as keyof typeof REQUESTED_STATE_ALIASES]
   return null
 }
 

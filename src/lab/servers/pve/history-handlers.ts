@@ -31,7 +31,7 @@ function generateRrdPoints(
   sinceMs: number,
   values: (atS: number, labS: number) => Record<string, number>,
 ): object[] {
-  const { parameters, world, wall } = call
+  const { parameters, world, wallClock } = call
   const timeframes = isVersion9(call) ? RRD_TIMEFRAMES_PVE9 : RRD_TIMEFRAMES_BEFORE_PVE9
   const resolution = timeframes[parameters.timeframe ?? '']
   if (resolution === undefined) {
@@ -39,8 +39,8 @@ function generateRrdPoints(
     throw new PveHttpError(400, 'Parameter verification failed.', { errors: { timeframe } })
   }
   const [stepS, count] = resolution
-  const lastS = Math.floor(wall.s(world.nowMs) / stepS) * stepS - stepS
-  const sinceS = wall.s(sinceMs)
+  const lastS = Math.floor(wallClock.toUnixSeconds(world.nowMs) / stepS) * stepS - stepS
+  const sinceS = wallClock.toUnixSeconds(sinceMs)
   return Array.from({ length: count }, (_, index) => {
     const time = lastS - (count - 1 - index) * stepS
     return time < sinceS ? { time } : { time, ...values(time, time - sinceS) }
@@ -117,9 +117,9 @@ export const getStorageRrdData: RouteHandler = (call) => {
  * Proxmox VE 8.3.
  */
 export const exportMetrics: RouteHandler = (call) => {
-  const { world, cluster, node: viewer, wall, parameters, version } = call
+  const { world, cluster, node: viewer, wallClock, parameters, version } = call
   if (version === '7.4') throw new PveHttpError(501, "Method 'GET /cluster/metrics/export' not implemented")
-  const timestamp = Math.floor(wall.s(world.nowMs) / 10) * 10
+  const timestamp = Math.floor(wallClock.toUnixSeconds(world.nowMs) / 10) * 10
   const isLocalOnly = /^(1|on|yes|true)$/i.test(parameters['local-only'] ?? '')
   const gauge = (id: string, metric: string, value: number) => ({ id, metric, timestamp, type: 'gauge', value })
   const derive = (id: string, metric: string, value: number) => ({ id, metric, timestamp, type: 'derive', value })
@@ -127,7 +127,7 @@ export const exportMetrics: RouteHandler = (call) => {
     (clusterNode) => clusterNode === viewer || (!isLocalOnly && viewer.peers[clusterNode.name]?.member === true),
   )
   const data = nodes.flatMap((clusterNode) => {
-    const uptime = wall.toDurationSeconds(world.nowMs - clusterNode.bootedMs)
+    const uptime = wallClock.toDurationSeconds(world.nowMs - clusterNode.bootedMs)
     const id = `node/${clusterNode.name}`
     const guests = cluster.guests.filter((guest) => guest.node === clusterNode.name && guest.running)
     return [

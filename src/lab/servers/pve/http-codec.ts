@@ -100,7 +100,7 @@ function toReasonPhrase(text: string): string {
 }
 
 /** Sends a malformed response for the given injected fault. */
-export function sendMalformed(response: ServerResponse, kind: PveFaults['answers'], reply: Reply): void {
+export function sendMalformed(response: ServerResponse, kind: PveFaults['responseMode'], reply: Reply): void {
   const jsonHeaders = { 'Content-Type': 'application/json;charset=UTF-8' }
   if (kind === 'html') {
     response.writeHead(200, { 'Content-Type': 'text/html' })

@@ -19,9 +19,11 @@ export const getJournal: RouteHandler = (call) => {
   }
   const allLines = allJournalLines(call)
   let lines = allLines
-  const { wall, node } = call
-  if (since !== undefined) lines = lines.filter(({ entry }) => wall.s(entry.atMs, node) >= Number(since))
-  if (until !== undefined) lines = lines.filter(({ entry }) => wall.s(entry.atMs, node) <= Number(until))
+  const { wallClock, node } = call
+  if (since !== undefined)
+    lines = lines.filter(({ entry }) => wallClock.toUnixSeconds(entry.atMs, node) >= Number(since))
+  if (until !== undefined)
+    lines = lines.filter(({ entry }) => wallClock.toUnixSeconds(entry.atMs, node) <= Number(until))
   if (startcursor !== undefined) lines = lines.filter(({ entry }) => entry.serial > parseCursorSerial(startcursor))
   if (endcursor !== undefined) lines = lines.filter(({ entry }) => entry.serial <= parseCursorSerial(endcursor))
   if (lastentries !== undefined && Number(lastentries) > 0) lines = lines.slice(-Number(lastentries))
@@ -45,27 +47,30 @@ function allJournalLines({ node, world, faults }: ApiCall): JournalLine[] {
   const [first] = lines
   if (faults.journalPadding === 0 || first === undefined) return lines
   const text = `${'a line of a very long journal, '.repeat(6)}of which there is no end`
-  const entry = { serial: 0, atMs: Math.min(first.entry.atMs, world.nowMs), who: 'pvestatd[128]', text }
+  const entry = { serial: 0, atMs: Math.min(first.entry.atMs, world.nowMs), source: 'pvestatd[128]', text }
   return [...Array.from({ length: faults.journalPadding }, () => ({ entry, boot: first.boot })), ...lines]
 }
 
-function formatLines({ wall, node }: ApiCall, lines: readonly JournalLine[]): string[] {
+function formatLines({ wallClock, node }: ApiCall, lines: readonly JournalLine[]): string[] {
   let boot = lines[0]?.boot
   return lines.flatMap((line) => {
-    const { atMs, who, text } = line.entry
-    const formattedLine = `${wall.formatSyslog(atMs, node)} ${node.name} ${who}: ${text}`
+    const { atMs, source, text } = line.entry
+    const formattedLine = `${wallClock.formatSyslog(atMs, node)} ${node.name} ${source}: ${text}`
     if (line.boot === boot) return [formattedLine]
     boot = line.boot
     return ['-- Reboot --', formattedLine]
   })
 }
 
-function journalCursor({ wall, node }: ApiCall, { entry, boot }: JournalLine): string {
+function journalCursor({ wallClock, node }: ApiCall, { entry, boot }: JournalLine): string {
   const fileId = [0, 1, 2, 3]
     .map((part) => fnvHash(`${node.name}/journal/${part}`).toString(16).padStart(8, '0'))
     .join('')
-  const monotonicUs = Math.max(0, Math.floor((wall.ms(entry.atMs) - wall.ms(boot.startMs)) * 1000))
-  const realtimeUs = Math.floor(wall.ms(entry.atMs, node) * 1000)
+  const monotonicUs = Math.max(
+    0,
+    Math.floor((wallClock.toUnixMs(entry.atMs) - wallClock.toUnixMs(boot.startMs)) * 1000),
+  )
+  const realtimeUs = Math.floor(wallClock.toUnixMs(entry.atMs, node) * 1000)
   const checksum = fnvHash(`${node.name}/${entry.serial}`).toString(16)
   const parts = {
     s: fileId,

@@ -22,8 +22,8 @@ export class NodeCertificates {
     this.#options = options
   }
 
-  of(host: string): { readonly own: string; readonly custom?: string } {
-    return { own: this.#getNodeCertificate(host), custom: this.#options.customCertificates?.[host] }
+  get(host: string): { readonly builtIn: string; readonly custom?: string } {
+    return { builtIn: this.#getNodeCertificate(host), custom: this.#options.customCertificates?.[host] }
   }
 
   #getNodeCertificate(host: string): string {

@@ -18,7 +18,7 @@ import { PveHttpError } from './http-error.ts'
 const GIB = 1024 ** 3
 
 export const getNodeStatus: RouteHandler = (call) => {
-  const { world, node, wall } = call
+  const { world, node, wallClock } = call
   const used = memoryUsedBytes(node)
   const rootUsed = rootUsedBytes(node)
   const load = cpuUsage(call, node.name) * node.cpus
@@ -26,7 +26,7 @@ export const getNodeStatus: RouteHandler = (call) => {
   const kernel = `#1 SMP PREEMPT_DYNAMIC PMX ${node.runningKernel}`
   const available = isVersion9(call) ? { available: node.memoryBytes - used } : {}
   const status = {
-    uptime: wall.toDurationSeconds(world.nowMs - node.bootedMs),
+    uptime: wallClock.toDurationSeconds(world.nowMs - node.bootedMs),
     pveversion: managerVersion(call),
     kversion: `Linux ${node.runningKernel} ${kernel}`,
     loadavg: [load, load * 0.9, load * 0.8].map((value) => value.toFixed(2)),
@@ -103,7 +103,7 @@ function serviceState({ health }: ClusterNode, { standalone }: Cluster, name: st
 
 /** Lists the node's replication jobs. This needs a cluster lock, so it fails without quorum. */
 export const listNodeReplications: RouteHandler = (call) => {
-  const { world, cluster, node, wall, caller, delays } = call
+  const { world, cluster, node, wallClock, caller, delays } = call
   if (!node.quorate) {
     throw new PveHttpError(500, "cfs-lock 'file-replication_cfg' error: no quorum!", { afterMs: delays.lockMs })
   }
@@ -120,9 +120,9 @@ export const listNodeReplications: RouteHandler = (call) => {
       target: job.target,
       vmtype: guest.type,
       schedule: `*/${Math.round(job.everyMs / 60_000)}`,
-      last_sync: wall.s(runStatus.lastSyncMs),
-      last_try: wall.s(runStatus.lastTryMs),
-      next_sync: wall.s(runStatus.nextSyncMs),
+      last_sync: wallClock.toUnixSeconds(runStatus.lastSyncMs),
+      last_try: wallClock.toUnixSeconds(runStatus.lastTryMs),
+      next_sync: wallClock.toUnixSeconds(runStatus.nextSyncMs),
       duration: 3.482134,
       fail_count: runStatus.failures,
       ...(job.disabled === true ? { disable: 1 } : {}),
@@ -160,9 +160,9 @@ export const listClusterReplications: RouteHandler = ({ cluster }) => {
   })
 }
 
-export const listBackupJobs: RouteHandler = ({ cluster, world, wall }) => {
+export const listBackupJobs: RouteHandler = ({ cluster, world, wallClock }) => {
   return cluster.backupJobs.map(({ id, schedule, storage, vmids, enabled }) => {
-    const nextS = nextBackupRunMs(schedule, wall.ms(world.nowMs)) / 1000
+    const nextS = nextBackupRunMs(schedule, wallClock.toUnixMs(world.nowMs)) / 1000
     const guestSelection = vmids === undefined ? { all: 1 } : { vmid: vmids.join(',') }
     const job = { id, type: 'vzdump', schedule, storage, mode: 'snapshot', ...guestSelection }
     return enabled === false ? { ...job, enabled: 0 } : { ...job, enabled: 1, 'next-run': nextS }
@@ -180,13 +180,13 @@ export const listGuestsWithoutBackup: RouteHandler = ({ cluster, caller }) => {
     .map(({ vmid, name, type }) => ({ vmid, name, type }))
 }
 
-export const getSubscription: RouteHandler = ({ wall, world }) => {
+export const getSubscription: RouteHandler = ({ wallClock, world }) => {
   const url = 'https://www.proxmox.com/en/proxmox-virtual-environment/pricing'
   const message = 'There is no subscription key'
-  return { status: 'notfound', message, serverid: '0'.repeat(32), url, checktime: wall.s(world.nowMs) }
+  return { status: 'notfound', message, serverid: '0'.repeat(32), url, checktime: wallClock.toUnixSeconds(world.nowMs) }
 }
 
-export const getNodeTime: RouteHandler = ({ wall, world, node }) => {
-  const nowS = wall.s(world.nowMs, node)
+export const getNodeTime: RouteHandler = ({ wallClock, world, node }) => {
+  const nowS = wallClock.toUnixSeconds(world.nowMs, node)
   return { time: nowS, localtime: nowS, timezone: 'Etc/UTC' }
 }

@@ -16,7 +16,7 @@ export class NodeWallClock {
   }
 
   /** Converts a simulated time to Unix milliseconds, including the clock skew of `node` if it is given. */
-  ms(labMs: number, node?: ClusterNode): number {
+  toUnixMs(labMs: number, node?: ClusterNode): number {
     return this.#startMs + (labMs - this.#labStartMs) / this.#scale + (node?.clockSkewMs ?? 0)
   }
 
@@ -26,8 +26,8 @@ export class NodeWallClock {
   }
 
   /** Converts a simulated time to whole Unix seconds. */
-  s(labMs: number, node?: ClusterNode): number {
-    return Math.floor(this.ms(labMs, node) / 1000)
+  toUnixSeconds(labMs: number, node?: ClusterNode): number {
+    return Math.floor(this.toUnixMs(labMs, node) / 1000)
   }
 
   /** Converts a simulated duration to whole wall-clock seconds. */
@@ -36,15 +36,15 @@ export class NodeWallClock {
   }
 
   /** Formats a time like `Fri Nov 20 18:47:16 2026`. */
-  words(labMs: number, node?: ClusterNode): string {
-    const date = new Date(this.ms(labMs, node))
+  formatCtime(labMs: number, node?: ClusterNode): string {
+    const date = new Date(this.toUnixMs(labMs, node))
     const day = DAYS[date.getUTCDay()]
     return `${day} ${formatMonthAndDay(date)} ${formatTimeOfDay(date)} ${date.getUTCFullYear()}`
   }
 
   /** Formats a time like `Nov 20 18:47:14`. */
   formatSyslog(labMs: number, node: ClusterNode): string {
-    const date = new Date(this.ms(labMs, node))
+    const date = new Date(this.toUnixMs(labMs, node))
     return `${formatMonthAndDay(date)} ${formatTimeOfDay(date)}`
   }
 }

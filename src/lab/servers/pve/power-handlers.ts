@@ -56,7 +56,7 @@ export const stopGuest = (type: 'qemu' | 'lxc', action: 'shutdown' | 'stop'): Ro
     const taskType = `${type === 'qemu' ? 'qm' : 'vz'}${action}`
     if (isHaManaged(cluster, guest)) {
       const service = cluster.ha.services.find((candidate) => candidate.guest === guest.id)
-      if (service !== undefined) service.requested = 'stopped'
+      if (service !== undefined) service.requestedState = 'stopped'
       return startTask(call, 'hastop', `${guest.vmid}`, 0)
     }
     if (guest.running && guest.lock !== undefined)

@@ -140,7 +140,7 @@ describe('requests', () => {
   test('a request for another node is proxied, and fails with 595 if that node is unreachable', async () => {
     const lab = await start()
     expect((await requestNodeApi(lab, 'pve1', '/nodes/pve3/status')).status).toBe(200)
-    await lab.act({ kind: 'hang', host: 'pve3' })
+    await lab.applyAction({ kind: 'hang', host: 'pve3' })
     const gone = await requestNodeApi(lab, 'pve1', '/nodes/pve3/status')
     expect([gone.status, gone.reasonPhrase, gone.body]).toEqual([595, 'No route to host', ''])
   })
@@ -162,8 +162,8 @@ describe('requests', () => {
 describe('a cluster with failures', () => {
   test('an isolated node reports its own view and stale resources, and rejects writes', async () => {
     const lab = await start({ qdevice: undefined } as unknown as Partial<ClusterSpec>, {}, { timeScale: TIME_SCALE })
-    await lab.act({ kind: 'partition', host: 'pve4' })
-    expect(await lab.until((state) => !state.clusters[0]!.nodes[3]!.quorate, 10_000)).toBe(true)
+    await lab.applyAction({ kind: 'partition', host: 'pve4' })
+    expect(await lab.waitUntil((state) => !state.clusters[0]!.nodes[3]!.quorate, 10_000)).toBe(true)
     const online = async (node: string) =>
       (await rows(lab, node, '/cluster/status')).filter((row) => row.online === 1).map(({ name }) => name)
     expect(await online('pve1')).toEqual(['pve1', 'pve2', 'pve3'])
@@ -183,11 +183,11 @@ describe('a cluster with failures', () => {
 
   test('when a node hangs, its resources go stale, HA fences it, and its guest starts elsewhere', async () => {
     const lab = await start({}, {}, { timeScale: TIME_SCALE })
-    await lab.act({ kind: 'hang', host: 'pve2' })
-    expect(await lab.until((state) => !state.clusters[0]!.nodes[0]!.members.includes('pve2'), 10_000)).toBe(true)
+    await lab.applyAction({ kind: 'hang', host: 'pve2' })
+    expect(await lab.waitUntil((state) => !state.clusters[0]!.nodes[0]!.members.includes('pve2'), 10_000)).toBe(true)
     const nodes = await rows(lab, 'pve1', '/nodes')
     expect(nodes.find(({ node }) => node === 'pve2')).toMatchObject({ status: 'offline' })
-    const moved = await lab.until(
+    const moved = await lab.waitUntil(
       (state) =>
         state.clusters[0]!.guests.some(({ id, node, running }) => id === 'qemu/101' && node !== 'pve2' && running),
       20_000,
@@ -204,10 +204,10 @@ describe('a cluster with failures', () => {
     const lab = await start()
     const state = async () => ((await requestNodeApi(lab, 'pve1', '/cluster/config/qdevice')).data as Row).State
     expect(await state()).toBe('Connected')
-    await lab.act({ kind: 'qdevice-down' })
+    await lab.applyAction({ kind: 'qdevice-down' })
     expect(await state()).toBe('Connect failed')
     expect((await rows(lab, 'pve1', '/cluster/status'))[0]).toMatchObject({ quorate: 1 })
-    await lab.act({ kind: 'qdevice-daemon-stop', host: 'pve1' })
+    await lab.applyAction({ kind: 'qdevice-daemon-stop', host: 'pve1' })
     expect((await requestNodeApi(lab, 'pve1', '/cluster/config/qdevice')).data).toEqual({})
     expect(((await requestNodeApi(lab, 'pve2', '/cluster/config/qdevice')).data as Row).State).toBe('Connect failed')
     const network = await reserveSubnet()
@@ -218,9 +218,9 @@ describe('a cluster with failures', () => {
   test('storage is inactive while its server is down, and full storage is reported as full', async () => {
     const lab = await start()
     const nas = async () => (await rows(lab, 'pve1', '/nodes/pve1/storage')).find(({ storage }) => storage === 'nas')!
-    await lab.act({ kind: 'storage-full', storage: 'nas' })
+    await lab.applyAction({ kind: 'storage-full', storage: 'nas' })
     expect((await nas()).used_fraction).toBeGreaterThan(0.95)
-    await lab.act({ kind: 'hang', host: 'nas' })
+    await lab.applyAction({ kind: 'hang', host: 'nas' })
     expect(await nas()).toMatchObject({ active: 0, total: 0 })
   })
 })
@@ -285,7 +285,7 @@ describe('write operations', () => {
 
   test('a backup of several guests is one task, whose log has the result for each guest', async () => {
     const lab = await start()
-    await lab.act({ kind: 'backup-fail' })
+    await lab.applyAction({ kind: 'backup-fail' })
     const tasks = await rows(lab, 'pve1', '/cluster/tasks')
     const job = tasks.find(({ type, node }) => type === 'vzdump' && node === 'pve2')
     expect(job).toMatchObject({ id: '', status: 'job errors' })
@@ -315,9 +315,9 @@ describe('write operations', () => {
     const cursor = ((await requestNodeApi(lab, 'pve3', '/nodes/pve3/journal?lastentries=1')).data as string[]).at(-1)!
     const reboot = { method: 'POST', form: { command: 'reboot' } } as const
     expect((await requestNodeApi(lab, 'pve3', '/nodes/pve3/status', reboot)).data).toBeNull()
-    await lab.until((state) => state.hosts[2]!.state === 'booting', 5_000)
-    await lab.until((state) => state.hosts[2]!.state === 'up', 5_000)
-    await lab.settled()
+    await lab.waitUntil((state) => state.hosts[2]!.state === 'booting', 5_000)
+    await lab.waitUntil((state) => state.hosts[2]!.state === 'up', 5_000)
+    await lab.waitUntilSynced()
     const heard = await requestNodeApi(lab, 'pve3', `/nodes/pve3/journal?startcursor=${encodeURIComponent(cursor)}`)
     const lines = heard.data as string[]
     expect(heard.headers['content-encoding']).toBe('gzip')
@@ -346,15 +346,15 @@ describe('write operations', () => {
 
 test('a node with clock skew reports its own time', async () => {
   const lab = await start({}, { wallStartMs: () => 1_795_200_000_000 }, { realMs: () => 0 })
-  await lab.act({ kind: 'clock-skew', host: 'pve2', skewMs: 90_000 })
+  await lab.applyAction({ kind: 'clock-skew', host: 'pve2', skewMs: 90_000 })
   const [right, wrong] = [await requestNodeApi(lab, 'pve1', '/version'), await requestNodeApi(lab, 'pve2', '/version')]
   expect(Date.parse(wrong.headers.date!) - Date.parse(right.headers.date!)).toBe(90_000)
 })
 
 test('an LRM reports its shutdown or reboot mode while its node is still up', async () => {
   const lab = await start({}, {}, { realMs: () => 0 })
-  await lab.act({ kind: 'reboot', host: 'pve2' })
-  await lab.act({ kind: 'node-maintenance', host: 'pve3' })
+  await lab.applyAction({ kind: 'reboot', host: 'pve2' })
+  await lab.applyAction({ kind: 'node-maintenance', host: 'pve3' })
   const status = async (id: string) =>
     (await rows(lab, 'pve1', '/cluster/ha/status/current')).find((row) => row.id === id)?.status
   expect(await status('lrm:pve2')).toMatch(/^pve2 \(restart mode, /)
@@ -365,16 +365,16 @@ describe('injected API faults', () => {
   test('the API can return HTML, truncated or invalid JSON, 401, another version, slow responses and long journals', async () => {
     const lab = await start()
     const api = lab.proxmox()
-    api.setFaults('pve1', { answers: 'html' })
+    api.setFaults('pve1', { responseMode: 'html' })
     expect((await requestNodeApi(lab, 'pve1', '/version')).body).toContain('<html>')
-    api.setFaults('pve1', { answers: 'not-json' })
+    api.setFaults('pve1', { responseMode: 'not-json' })
     expect((await requestNodeApi(lab, 'pve1', '/version')).json).toBeUndefined()
-    api.setFaults('pve1', { answers: 'cut-off' })
+    api.setFaults('pve1', { responseMode: 'cut-off' })
     await expect(requestNodeApi(lab, 'pve1', '/version')).rejects.toThrow()
-    api.setFaults('pve1', { answers: 'unauthorized', only: '/cluster' })
+    api.setFaults('pve1', { responseMode: 'unauthorized', only: '/cluster' })
     expect((await requestNodeApi(lab, 'pve1', '/cluster/status')).status).toBe(401)
     expect((await requestNodeApi(lab, 'pve1', '/version')).status).toBe(200)
-    api.setFaults('pve1', { version: '7.4', ownName: 'other' })
+    api.setFaults('pve1', { version: '7.4', reportedClusterName: 'other' })
     expect((await requestNodeApi(lab, 'pve1', '/version')).data).toMatchObject({ release: '7.4' })
     expect((await rows(lab, 'pve1', '/cluster/status'))[0]).toMatchObject({ name: 'other' })
     api.setFaults('pve1', { journalPadding: 20_000 })
@@ -387,7 +387,7 @@ describe('injected API faults', () => {
 
   test('an unresponsive or slow node sends no response and does not delay stopping the lab', async () => {
     const lab = await start()
-    lab.proxmox().setFaults('pve1', { answers: 'silent' })
+    lab.proxmox().setFaults('pve1', { responseMode: 'silent' })
     lab.proxmox().setFaults('pve2', { responseDelayMs: 20_000 })
     const waiting = [requestNodeApi(lab, 'pve1', '/version'), requestNodeApi(lab, 'pve2', '/version')]
     expect((await requestNodeApi(lab, 'pve3', '/version')).status).toBe(200)

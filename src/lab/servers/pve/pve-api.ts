@@ -21,10 +21,10 @@ const MAX_RECORDED_CALLS = 2_000
 /** The lab state and callbacks that the emulated API uses. */
 export type PveEnvironment = {
   readonly world: World
-  readonly wall: NodeWallClock
+  readonly wallClock: NodeWallClock
   readonly catchUp: () => void
   /** Called after a request has changed the simulated world. */
-  readonly changed: () => void
+  readonly onWorldChange: () => void
 }
 
 export type RecordedCall = {
@@ -54,15 +54,15 @@ export class PveApi {
   constructor(environment: PveEnvironment, options: PveOptions) {
     this.#environment = environment
     this.#delays = { ...DEFAULT_PVE_DELAYS, ...options.delays }
-    const nowS = () => environment.wall.s(environment.world.nowMs)
+    const nowS = () => environment.wallClock.toUnixSeconds(environment.world.nowMs)
     this.#authenticator = new PveAuthenticator(options, this.accessControl, this.#delays, nowS)
     this.#certificates = new NodeCertificates(environment.world, options)
   }
 
   /** Returns the certificate that a host presents, in PEM form. */
   getCertificate(host: string): string {
-    const { own, custom } = this.#certificates.of(host)
-    return custom ?? own
+    const { builtIn, custom } = this.#certificates.get(host)
+    return custom ?? builtIn
   }
 
   /** Replaces the faults of a node's API. Pass `{}` to clear them. */
@@ -103,14 +103,14 @@ export class PveApi {
     if (faultsApply && faults.responseDelayMs > 0) await this.#wait(faults.responseDelayMs)
     if (this.#stopController.signal.aborted || response.destroyed || !isResponding()) return
     this.#recordCall({ node: host, verb: request.method ?? '', path, status: reply.status })
-    if (!faultsApply || faults.answers === 'as-usual' || faults.answers === 'unauthorized') {
-      const clockMs = this.#environment.wall.ms(
+    if (!faultsApply || faults.responseMode === 'as-usual' || faults.responseMode === 'unauthorized') {
+      const clockMs = this.#environment.wallClock.toUnixMs(
         this.#environment.world.nowMs,
         findNode(this.#environment.world, host)?.node,
       )
       sendReply(request, response, reply, { compressed: isJournal && reply.status === 200, clockMs })
-    } else if (faults.answers !== 'silent') {
-      sendMalformed(response, faults.answers, reply)
+    } else if (faults.responseMode !== 'silent') {
+      sendMalformed(response, faults.responseMode, reply)
     }
   }
 
@@ -127,7 +127,7 @@ export class PveApi {
       if (found === undefined) throw new PveHttpError(401, 'No ticket')
       const requestParameters = await readParameters(request, url)
       const isWrite = request.method !== 'GET'
-      if (faults.answers === 'unauthorized') throw new PveHttpError(401, 'permission denied - invalid PVE ticket')
+      if (faults.responseMode === 'unauthorized') throw new PveHttpError(401, 'permission denied - invalid PVE ticket')
       if (path === '/access/ticket')
         return { reply: toSuccessReply(this.#handleTicketRequest(request, requestParameters), false), isJournal: false }
       const caller = this.#authenticator.caller(request.headers, isWrite)
@@ -155,10 +155,20 @@ export class PveApi {
       checkPermission(getRequiredPermission(route, version), parameters, caller)
       const node = this.#resolveTargetNode(found.node, route, parameters)
       checkParameters(route.path, route.method, parameters, version)
-      const { world, wall } = this.#environment
+      const { world, wallClock } = this.#environment
       const { cluster } = found
-      const call: ApiCall = { world, cluster, node, wall, version, parameters, caller, delays: this.#delays, faults }
-      const result = route.answer({ ...call, certificates: this.#certificates.of(node.name) })
+      const call: ApiCall = {
+        world,
+        cluster,
+        node,
+        wallClock,
+        version,
+        parameters,
+        caller,
+        delays: this.#delays,
+        faults,
+      }
+      const result = route.handler({ ...call, certificates: this.#certificates.get(node.name) })
       if (isWrite) this.#applyWrites()
       const isJournal = route.path.endsWith('/journal')
       if (!(result instanceof ResultWithEffect)) return { reply: toSuccessReply(result, isJournal), isJournal }
@@ -181,7 +191,7 @@ export class PveApi {
   #applyWrites(): void {
     scheduleClusterSteps(this.#environment.world)
     this.#environment.catchUp()
-    this.#environment.changed()
+    this.#environment.onWorldChange()
   }
 
   #handleTicketRequest(request: IncomingMessage, requestParameters: ApiParameters) {
@@ -190,7 +200,7 @@ export class PveApi {
     checkParameters('/access/ticket', method, requestParameters, '9.2')
     const { username = '', password = '', realm } = requestParameters
     const user = username.includes('@') ? username : `${username}@${realm ?? 'pam'}`
-    return this.#authenticator.ticket(user, password, requestParameters['tfa-challenge'])
+    return this.#authenticator.createTicket(user, password, requestParameters['tfa-challenge'])
   }
 
   /**

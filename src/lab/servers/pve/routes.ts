@@ -184,7 +184,7 @@ const DELETE_ROUTES: Readonly<Record<string, RouteHandler>> = {
 export type Route = {
   readonly path: string
   readonly method: ApiMethodSchema
-  readonly answer: RouteHandler
+  readonly handler: RouteHandler
   /** The parameters that were extracted from the path. */
   readonly pathParameters: Readonly<Record<string, string>>
 }
@@ -195,10 +195,10 @@ export type Route = {
 export function findRoute(verb: string | undefined, path: string): Route | undefined {
   const handlers = { GET: GET_ROUTES, POST: POST_ROUTES, PUT: PUT_ROUTES, DELETE: DELETE_ROUTES }[verb ?? ''] ?? {}
   const parts = path.split('/')
-  for (const [template, answer] of Object.entries(handlers)) {
+  for (const [template, handler] of Object.entries(handlers)) {
     const pathParameters = matchPathTemplate(template.split('/'), parts)
     const method = API_SCHEMA[template]?.[verb ?? '']
-    if (pathParameters !== undefined && method !== undefined) return { path: template, method, answer, pathParameters }
+    if (pathParameters !== undefined && method !== undefined) return { path: template, method, handler, pathParameters }
   }
   return undefined
 }

@@ -63,7 +63,7 @@ const ANSWERS: readonly (readonly [string, string])[] = [
 ]
 
 test.each(ANSWERS)('%s has every field of the recorded response, with the same type', async (name, path) => {
-  if (name.endsWith('_tasks')) await lab.act({ kind: 'backup-ok' })
+  if (name.endsWith('_tasks')) await lab.applyAction({ kind: 'backup-ok' })
   const file = new URL(`${name}.json`, RECORDED)
   if (!existsSync(file)) throw new Error(`${file.pathname} is missing`)
   const recorded = JSON.parse(readFileSync(file, 'utf8')) as unknown

@@ -25,7 +25,7 @@ export const listSnapshots =
       name,
       // Proxmox stores the description as comment lines in the configuration, which adds a newline.
       description: `${description}\n`,
-      snaptime: call.wall.s(atMs),
+      snaptime: call.wallClock.toUnixSeconds(atMs),
     }))
     return [
       ...snapshotRows.reverse(),
@@ -95,7 +95,7 @@ function runSnapshotTask(
 /**
  * Lists backups, silently omitting those that the caller may not access (`check_volume_access` of pve-storage 9.1.7).
  */
-export const listStorageContent: RouteHandler = ({ world, cluster, node, caller, parameters, wall }) => {
+export const listStorageContent: RouteHandler = ({ world, cluster, node, caller, parameters, wallClock }) => {
   const storage = cluster.storages.find(({ name }) => name === parameters.storage)
   if (storage === undefined) throw new PveHttpError(500, `storage '${parameters.storage}' does not exist`)
   if (!isStorageActive(world, storage, node)) throw new PveHttpError(500, `storage '${storage.name}' is not online`)
@@ -111,7 +111,7 @@ export const listStorageContent: RouteHandler = ({ world, cluster, node, caller,
     backups
       .filter((backup) => backup.storage === storage.name)
       .map(({ ageMs, verification }) => {
-        const ctime = wall.s(0) - Math.round(ageMs / 1000)
+        const ctime = wallClock.toUnixSeconds(0) - Math.round(ageMs / 1000)
         const kind = type === 'qemu' ? 'vm' : 'ct'
         const volid = `${storage.name}:backup/${kind}/${vmid}/${new Date(ctime * 1000).toISOString().slice(0, 19)}Z`
         const verificationStatus = verification && {

@@ -5,8 +5,8 @@ import { runBackupJobs } from './backup-jobs.ts'
 import { PveHttpError } from './http-error.ts'
 
 /** Returns a task's UPID, such as `UPID:pve3:000000A5:0004C75B:6B0094B1:qmstart:103:root@pam:`. */
-export function formatUpid({ wall }: ApiCall, task: Task): string {
-  const start = wall.s(task.startMs)
+export function formatUpid({ wallClock }: ApiCall, task: Task): string {
+  const start = wallClock.toUnixSeconds(task.startMs)
   const parts = [taskPid(task), taskProcessStart(task), start].map((part) =>
     part.toString(16).toUpperCase().padStart(8, '0'),
   )
@@ -60,7 +60,7 @@ function isTaskVisible({ caller }: ApiCall, task: Task): boolean {
 }
 
 function buildTaskRow(call: ApiCall, task: Task, untilMs = Number.POSITIVE_INFINITY) {
-  const { wall } = call
+  const { wallClock } = call
   const [user, tokenid] = task.user.split('!')
   const row = {
     upid: formatUpid(call, task),
@@ -69,16 +69,16 @@ function buildTaskRow(call: ApiCall, task: Task, untilMs = Number.POSITIVE_INFIN
     id: task.id,
     user,
     ...(tokenid === undefined ? {} : { tokenid }),
-    starttime: wall.s(task.startMs),
+    starttime: wallClock.toUnixSeconds(task.startMs),
     pid: taskPid(task),
     pstart: taskProcessStart(task),
   }
   if (task.endMs === undefined || task.endMs > untilMs) return row
-  return { ...row, endtime: wall.s(task.endMs), status: task.status }
+  return { ...row, endtime: wallClock.toUnixSeconds(task.endMs), status: task.status }
 }
 
 export const listNodeTasks: RouteHandler = (call) => {
-  const { cluster, node, parameters, wall } = call
+  const { cluster, node, parameters, wallClock } = call
   const { source = 'archive', since, until, typefilter, userfilter, vmid, statusfilter } = parameters
   const start = Number(parameters.start ?? 0)
   const limit = Number(parameters.limit ?? 50)
@@ -87,8 +87,8 @@ export const listNodeTasks: RouteHandler = (call) => {
     const running = task.endMs === undefined
     if (task.node !== node.name || !isTaskVisible(call, task)) return false
     if ((source === 'archive' && running) || (source === 'active' && !running)) return false
-    if (since !== undefined && wall.s(task.startMs) < Number(since)) return false
-    if (until !== undefined && wall.s(task.startMs) > Number(until)) return false
+    if (since !== undefined && wallClock.toUnixSeconds(task.startMs) < Number(since)) return false
+    if (until !== undefined && wallClock.toUnixSeconds(task.startMs) > Number(until)) return false
     if (typefilter !== undefined && task.type !== typefilter) return false
     if (vmid !== undefined && task.id !== vmid) return false
     if (userfilter !== undefined && !task.user.includes(userfilter)) return false
@@ -130,7 +130,7 @@ export const getTaskLog: RouteHandler = (call) => {
 }
 
 export const getClusterLog: RouteHandler = (call) => {
-  const { cluster, node, wall, parameters } = call
+  const { cluster, node, wallClock, parameters } = call
   const entries = cluster.tasks.flatMap((task) => {
     const tag = task.user === 'root@pam' ? 'pve-ha-lrm' : 'pvedaemon'
     const upid = formatUpid(call, task)
@@ -140,7 +140,7 @@ export const getClusterLog: RouteHandler = (call) => {
         id: `${uid}:${task.node}`,
         uid,
         node: task.node,
-        time: wall.s(atMs),
+        time: wallClock.toUnixSeconds(atMs),
         user: task.user,
         tag,
         pid: 110,
@@ -152,7 +152,14 @@ export const getClusterLog: RouteHandler = (call) => {
     if (task.endMs === undefined) return [startEntry]
     return [startEntry, buildEntry(task.endMs, `end task ${upid} ${task.status}`, task.status === 'OK' ? 6 : 3, 1)]
   })
-  const first = { id: '1:first', uid: '1', node: node.name, time: wall.s(node.bootedMs), user: 'root', tag: 'cluster' }
+  const first = {
+    id: '1:first',
+    uid: '1',
+    node: node.name,
+    time: wallClock.toUnixSeconds(node.bootedMs),
+    user: 'root',
+    tag: 'cluster',
+  }
   const allEntries = [{ ...first, pid: 70, pri: 6, msg: 'starting cluster log' }, ...entries]
   return allEntries.toReversed().slice(0, Number(parameters.max ?? 500))
 }

@@ -58,11 +58,11 @@ export const listPackageVersions: RouteHandler = ({ node, version }) => {
   ]
 }
 
-export const listCertificates: RouteHandler = ({ node, wall, certificates }) => {
-  const { own = LAB_CERTIFICATE, custom } = certificates ?? {}
+export const listCertificates: RouteHandler = ({ node, wallClock, certificates }) => {
+  const { builtIn = LAB_CERTIFICATE, custom } = certificates ?? {}
   const listAltNames = (pem: string) =>
     new X509Certificate(pem).subjectAltName?.split(', ').map((name) => name.split(':')[1])
-  const notafter = wall.s(node.certificateExpiresAtMs)
+  const notafter = wallClock.toUnixSeconds(node.certificateExpiresAtMs)
   const buildEntry = (filename: string, pem: string, subject: string) => ({
     filename,
     subject,
@@ -84,7 +84,11 @@ export const listCertificates: RouteHandler = ({ node, wall, certificates }) => 
       ),
       san: [],
     },
-    buildEntry('pve-ssl.pem', own, `/OU=PVE Cluster Node/O=Proxmox Virtual Environment/CN=${node.name}.lab.invalid`),
+    buildEntry(
+      'pve-ssl.pem',
+      builtIn,
+      `/OU=PVE Cluster Node/O=Proxmox Virtual Environment/CN=${node.name}.lab.invalid`,
+    ),
     ...(custom === undefined
       ? []
       : [{ ...buildEntry('pveproxy-ssl.pem', custom, `/CN=${node.name}`), san: listAltNames(custom) }]),

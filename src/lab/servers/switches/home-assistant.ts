@@ -50,7 +50,7 @@ export class HomeAssistantServer extends HttpSwitchServer {
     for (const { entity_id, state, attributes } of retained) this.#setEntityState(entity_id, state, attributes)
   }
 
-  protected answer({ method, url, headers, body }: SwitchRequest): SwitchResponse {
+  protected handleRequest({ method, url, headers, body }: SwitchRequest): SwitchResponse {
     if (headers.authorization !== `Bearer ${this.login?.password}`) return UNAUTHORIZED
     if (this.#entities.size === 0 || (this.integration === 'push' && this.isDeviceReachable)) this.#refreshEntities()
     const [, resource, rest] = /^\/api\/(\w+)(?:\/(.+))?$/.exec(url.pathname) ?? []
@@ -61,7 +61,7 @@ export class HomeAssistantServer extends HttpSwitchServer {
       case 'POST services':
         return this.#callService(
           rest,
-          this.site.strip.outlets.find(({ index }) => this.#switchEntityId(index) === data.entity_id),
+          this.environment.strip.outlets.find(({ index }) => this.#switchEntityId(index) === data.entity_id),
         )
       case 'POST template':
         return this.#renderTemplate(String(data.template))
@@ -99,13 +99,15 @@ export class HomeAssistantServer extends HttpSwitchServer {
     if (!this.isAdministrator) return UNAUTHORIZED
     const id = /^\{\{\s*device_id\('([\w.]+)'\)\s*\|\s*to_json\s*\}\}$/.exec(template)?.[1]
     if (id === undefined) return BAD_REQUEST
-    return { body: JSON.stringify(this.#entities.has(id) ? this.site.strip.deviceId.slice(-32).toLowerCase() : null) }
+    return {
+      body: JSON.stringify(this.#entities.has(id) ? this.environment.strip.deviceId.slice(-32).toLowerCase() : null),
+    }
   }
 
   #refreshEntities(): void {
     this.#refreshCount += 1
     const orUnavailable = (state: string) => (this.isDeviceReachable ? state : 'unavailable')
-    for (const outlet of this.site.strip.outlets) {
+    for (const outlet of this.environment.strip.outlets) {
       // Add some jitter, because real loads are never constant.
       const watts = outlet.watts === 0 ? 0 : outlet.watts + (this.#refreshCount % 7) / 20
       this.#setEntityState(
@@ -127,7 +129,7 @@ export class HomeAssistantServer extends HttpSwitchServer {
   #setEntityState(entity_id: string, state: string, attributes: object): void {
     const previous = this.#entities.get(entity_id)
     this.#writeCount += 1
-    const now = new Date(this.site.world.nowMs + this.#writeCount).toISOString()
+    const now = new Date(this.environment.world.nowMs + this.#writeCount).toISOString()
     this.#entities.set(entity_id, {
       entity_id,
       state,

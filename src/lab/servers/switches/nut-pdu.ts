@@ -79,14 +79,14 @@ export class NutPduServer extends SwitchServer {
   // serve as the driver for a real upsd.
 
   commands(): string[] {
-    const outletNames = this.site.strip.outlets.map(({ index }) => `outlet.${index + 1}`)
+    const outletNames = this.environment.strip.outlets.map(({ index }) => `outlet.${index + 1}`)
     return ['outlet', ...outletNames].flatMap((outlet) =>
       ['off', 'on', 'on.delay'].map((subcommand) => `${outlet}.load.${subcommand}`),
     )
   }
 
   poll(): [string, string][] {
-    const { outlets, deviceId } = this.site.strip
+    const { outlets, deviceId } = this.environment.strip
     return [
       ['device.model', 'Lab ePDU'],
       ['device.serial', deviceId.slice(-10)],
@@ -100,7 +100,7 @@ export class NutPduServer extends SwitchServer {
 
   executeCommand(command: string, argument: string | undefined): void {
     const [, number, subcommand] = /^outlet(?:\.(\d+))?\.load\.(.+)$/.exec(command) ?? []
-    for (const outlet of this.site.strip.outlets) {
+    for (const outlet of this.environment.strip.outlets) {
       if (number !== undefined && Number(number) !== outlet.index + 1) continue
       if (subcommand !== 'on.delay') this.switchRelay(outlet, subcommand === 'on')
       else this.#scheduleDelayedOn(outlet, Number(argument))
@@ -109,6 +109,6 @@ export class NutPduServer extends SwitchServer {
 
   #scheduleDelayedOn(outlet: Outlet, seconds: number): void {
     clearTimers(outlet)
-    if (seconds >= 0) armTimer(this.site.world, outlet, seconds * 1000, true)
+    if (seconds >= 0) armTimer(this.environment.world, outlet, seconds * 1000, true)
   }
 }

@@ -21,14 +21,14 @@ abstract class ShellyServer extends HttpSwitchServer {
   }
 
   protected get mac(): string {
-    return this.site.strip.deviceId.slice(-12)
+    return this.environment.strip.deviceId.slice(-12)
   }
 
   /** Switches a relay and cancels its running timer. A new timer switches the relay back to the opposite state. */
   protected set(outlet: Outlet, on: boolean, flipAfterSeconds = on ? this.autoOffSeconds : undefined): void {
     if (!this.switchRelay(outlet, on)) return
     clearTimers(outlet)
-    if (flipAfterSeconds !== undefined) armTimer(this.site.world, outlet, flipAfterSeconds * 1000, !on)
+    if (flipAfterSeconds !== undefined) armTimer(this.environment.world, outlet, flipAfterSeconds * 1000, !on)
   }
 }
 
@@ -41,9 +41,9 @@ export class ShellyGen1Server extends ShellyServer {
    */
   hasMeter = true
 
-  protected answer({ url, headers }: SwitchRequest): SwitchResponse {
+  protected handleRequest({ url, headers }: SwitchRequest): SwitchResponse {
     const { login, mac } = this
-    const { outlets } = this.site.strip
+    const { outlets } = this.environment.strip
     if (url.pathname === '/shelly') {
       return { body: { type: 'SHSW-25', mac, auth: login !== undefined, fw: '20230913-113421/v1.14.0-gcb84623' } }
     }
@@ -77,7 +77,7 @@ export class ShellyGen1Server extends ShellyServer {
   }
 
   #handleRelayRequest({ pathname, searchParams }: URL): SwitchResponse {
-    const outlet = this.site.strip.outlets[Number(/^\/relay\/(\d+)$/.exec(pathname)?.[1])]
+    const outlet = this.environment.strip.outlets[Number(/^\/relay\/(\d+)$/.exec(pathname)?.[1])]
     if (outlet === undefined) return NOT_FOUND
     const turn = searchParams.get('turn')
     if (turn !== null && turn !== 'on' && turn !== 'off') return { status: 400, body: 'Bad turn!' }
@@ -101,7 +101,7 @@ export class ShellyGen2Server extends ShellyServer {
     return `shellypro4pm-${this.mac.toLowerCase()}`
   }
 
-  protected answer(request: SwitchRequest): SwitchResponse {
+  protected handleRequest(request: SwitchRequest): SwitchResponse {
     const { login, mac } = this
     if (request.url.pathname === '/shelly') {
       const auth_en = login !== undefined
@@ -117,7 +117,10 @@ export class ShellyGen2Server extends ShellyServer {
   #handleRpc(method: unknown, params: Record<string, unknown>): object {
     const mapSwitches = (describe: (outlet: Outlet) => object) =>
       Object.fromEntries(
-        this.site.strip.outlets.map((outlet) => [`switch:${outlet.index}`, { id: outlet.index, ...describe(outlet) }]),
+        this.environment.strip.outlets.map((outlet) => [
+          `switch:${outlet.index}`,
+          { id: outlet.index, ...describe(outlet) },
+        ]),
       )
     switch (method) {
       case 'Shelly.GetConfig':
@@ -148,7 +151,7 @@ export class ShellyGen2Server extends ShellyServer {
   }
 
   #handleSwitchSet({ id, on, toggle_after: toggleAfterSeconds }: Record<string, unknown>): object {
-    const outlet = typeof id === 'number' ? this.site.strip.outlets[id] : undefined
+    const outlet = typeof id === 'number' ? this.environment.strip.outlets[id] : undefined
     if (outlet === undefined) return { error: { code: -105, message: `Argument 'id', value ${id} not found!` } }
     if (
       typeof on !== 'boolean' ||
@@ -163,9 +166,10 @@ export class ShellyGen2Server extends ShellyServer {
 
   #digestChallenge(): SwitchResponse {
     const value = (this.#nonces.at(-1)?.value ?? 1_700_000_000) + 1
-    this.#nonces = [...this.#nonces, { value, untilMs: this.site.world.nowMs + NONCE_LIFETIME_MS, count: 0 }].slice(
-      -MAX_NONCES,
-    )
+    this.#nonces = [
+      ...this.#nonces,
+      { value, untilMs: this.environment.world.nowMs + NONCE_LIFETIME_MS, count: 0 },
+    ].slice(-MAX_NONCES)
     const challenge = `Digest qop="auth", realm="${this.#id}", nonce="${value}", algorithm=SHA-256`
     return { status: 401, headers: { 'www-authenticate': challenge }, body: '' }
   }
@@ -176,7 +180,7 @@ export class ShellyGen2Server extends ShellyServer {
     const authParams = Object.fromEntries(pairs.map(([, key, quoted, unquoted]) => [key, quoted ?? unquoted]))
     const count = Number.parseInt(authParams.nc, 16)
     const nonce = this.#nonces.find(({ value }) => String(value) === authParams.nonce)
-    if (nonce === undefined || this.site.world.nowMs > nonce.untilMs || !(count > nonce.count)) return false
+    if (nonce === undefined || this.environment.world.nowMs > nonce.untilMs || !(count > nonce.count)) return false
     nonce.count = count
     const sha256 = (text: string) => createHash('sha256').update(text).digest('hex')
     const [ha1, ha2] = [sha256(`admin:${this.#id}:${password}`), sha256(`${method}:${url.pathname}${url.search}`)]

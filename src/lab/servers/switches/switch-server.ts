@@ -9,10 +9,10 @@ import { Listener, type ListenerMode } from '../listener.ts'
 export type Login = { readonly username: string; readonly password: string }
 
 /**
- * The parts of the lab that an emulated device uses. `catchUp` runs the simulated events that are due, and `changed`
+ * The parts of the lab that an emulated device uses. `catchUp` runs the simulated events that are due, and `onChange`
  * updates the network sockets to match the simulation.
  */
-export type SwitchEnvironment = { readonly world: World; readonly strip: Strip; catchUp(): void; changed(): void }
+export type SwitchEnvironment = { readonly world: World; readonly strip: Strip; catchUp(): void; onChange(): void }
 
 /** A fault that affects the next `count` switching commands. Delays are in milliseconds of simulated time. */
 export type SwitchFault = { readonly count: number } & (
@@ -31,7 +31,7 @@ export abstract class SwitchServer {
    * the listening socket so that the change takes effect.
    */
   isHubDown = false
-  protected readonly site: SwitchEnvironment
+  protected readonly environment: SwitchEnvironment
   /**
    * Whether this server is a hub, such as Home Assistant, which keeps responding while the device behind it is offline.
    */
@@ -41,7 +41,7 @@ export abstract class SwitchServer {
   #dropsResponse = false
 
   constructor(environment: SwitchEnvironment, login?: Login) {
-    this.site = environment
+    this.environment = environment
     this.login = login
   }
 
@@ -72,7 +72,7 @@ export abstract class SwitchServer {
     return this.#listener.port
   }
 
-  plan(fault: SwitchFault): void {
+  scheduleFault(fault: SwitchFault): void {
     this.#scheduledFault = fault
   }
 
@@ -86,16 +86,16 @@ export abstract class SwitchServer {
 
   #listenerMode(): ListenerMode {
     if (this.isHubDown) return 'closed'
-    return (this.isHub ? !this.site.world.isWatchdogIsolated : this.isDeviceReachable) ? 'answering' : 'silent'
+    return (this.isHub ? !this.environment.world.isWatchdogIsolated : this.isDeviceReachable) ? 'answering' : 'silent'
   }
 
   protected get isDeviceReachable(): boolean {
-    return isStripReachable(this.site.world, this.site.strip)
+    return isStripReachable(this.environment.world, this.environment.strip)
   }
 
   /** Switches a relay, subject to any scheduled fault. Returns whether the relay is now in the requested state. */
   protected switchRelay(outlet: Outlet, on: boolean): boolean {
-    const { world } = this.site
+    const { world } = this.environment
     const fault = this.#scheduledFault
     this.#scheduledFault = fault !== undefined && fault.count > 1 ? { ...fault, count: fault.count - 1 } : undefined
     this.#dropsResponse = fault?.kind === 'lose-answer'
@@ -112,11 +112,11 @@ export abstract class SwitchServer {
    * should close the connection.
    */
   protected exchange<Answer>(handler: () => Answer): Answer | undefined {
-    this.site.catchUp()
+    this.environment.catchUp()
     if (!this.#listener.isResponding()) return undefined
     this.#dropsResponse = false
     const reply = handler()
-    this.site.changed()
+    this.environment.onChange()
     return this.#dropsResponse ? undefined : reply
   }
 }
@@ -140,7 +140,7 @@ export abstract class HttpSwitchServer extends SwitchServer {
   hasTls = false
   readonly #http = createServer((request, response) => void this.#respond(request, response))
 
-  protected abstract answer(request: SwitchRequest): SwitchResponse
+  protected abstract handleRequest(request: SwitchRequest): SwitchResponse
 
   protected serve(socket: Socket): void {
     const createTlsSocket = () => new TLSSocket(socket, { isServer: true, cert: LAB_CERTIFICATE, key: LAB_KEY })
@@ -152,7 +152,7 @@ export abstract class HttpSwitchServer extends SwitchServer {
     const url = URL.parse(request.url ?? '', 'http://device')
     if (body === undefined || url === null) return void response.destroy()
     const { method = 'GET', headers } = request
-    const reply = this.exchange(() => this.answer({ method, url, headers, body }))
+    const reply = this.exchange(() => this.handleRequest({ method, url, headers, body }))
     if (reply === undefined) return void response.destroy()
     const isText = typeof reply.body === 'string'
     response.writeHead(reply.status ?? 200, {

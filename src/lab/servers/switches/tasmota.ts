@@ -31,7 +31,7 @@ export class TasmotaServer extends HttpSwitchServer {
     return String(index + 1)
   }
 
-  protected answer({ url, headers }: SwitchRequest): SwitchResponse {
+  protected handleRequest({ url, headers }: SwitchRequest): SwitchResponse {
     if (url.pathname !== '/cm') return { status: 404, body: 'File Not Found' }
     if (headers.referer?.indexOf(this.address) !== 'http://'.length) return { body: '' }
     const { user, password, cmnd = '' } = Object.fromEntries(url.searchParams)
@@ -48,7 +48,9 @@ export class TasmotaServer extends HttpSwitchServer {
       return { PulseTime: { Set: Array(32).fill(this.pulseTime), Remaining: Array(32).fill(0) } }
     const [, timed, index, payload] = /^(timed)?power(\d*)(?: (.+))?$/.exec(text) ?? []
     if (index === undefined || (timed !== undefined && this.hasOldFirmware)) return { Command: 'Unknown' }
-    const outlets = this.site.strip.outlets.filter((item) => index === '0' || item.index + 1 === Number(index || 1))
+    const outlets = this.environment.strip.outlets.filter(
+      (item) => index === '0' || item.index + 1 === Number(index || 1),
+    )
     if (outlets.length === 0) return { Command: 'Error' }
     for (const outlet of outlets) {
       if (this.powerOnState === 4 || (this.powerLock >> outlet.index) & 1) continue
@@ -64,17 +66,17 @@ export class TasmotaServer extends HttpSwitchServer {
     clearTimers(outlet)
     if (payload === undefined) return
     const [ms, state = 'on'] = payload.split(',')
-    armTimer(this.site.world, outlet, Math.max(50, Number(ms) | 0), !isOnPayload(state))
+    armTimer(this.environment.world, outlet, Math.max(50, Number(ms) | 0), !isOnPayload(state))
     this.switchRelay(outlet, isOnPayload(state))
   }
 
   #relayStates(outlets: readonly Outlet[]): object {
-    const key = (index: number) => (this.site.strip.outlets.length === 1 ? 'POWER' : `POWER${index + 1}`)
+    const key = (index: number) => (this.environment.strip.outlets.length === 1 ? 'POWER' : `POWER${index + 1}`)
     return Object.fromEntries(outlets.map(({ index, on }) => [key(index), this.stateText[on ? 'on' : 'off']]))
   }
 
   #status(): object {
-    const { outlets, deviceId } = this.site.strip
+    const { outlets, deviceId } = this.environment.strip
     const bits = outlets.reduce((lowerBits, { on }) => `${Number(on)}${lowerBits}`, '')
     const watts = outlets.map((item) => Math.round(item.watts))
     const hasOneMeter = this.sharesMeter || outlets.length === 1
@@ -90,7 +92,7 @@ export class TasmotaServer extends HttpSwitchServer {
       StatusFWR: { Version: this.hasOldFirmware ? '8.1.0(tasmota)' : '14.2.0(release-tasmota)' },
       StatusNET: { IPAddress: this.address, Mac: deviceId.slice(-12).match(/../g)?.join(':') },
       StatusSNS: { ENERGY: { Power: hasOneMeter ? watts.reduce((sum, item) => sum + item) : watts } },
-      StatusSTS: { UptimeSec: Math.floor(this.site.world.nowMs / 1000), ...this.#relayStates(outlets) },
+      StatusSTS: { UptimeSec: Math.floor(this.environment.world.nowMs / 1000), ...this.#relayStates(outlets) },
     }
   }
 }

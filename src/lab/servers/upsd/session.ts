@@ -12,7 +12,7 @@ export type UpsdEnvironment = {
   readonly world: World
   /** Advances the simulated world to the current time. */
   readonly catchUp: () => void
-  readonly changed: () => void
+  readonly onChange: () => void
   /** The sessions that are logged in to each UPS, keyed by UPS name. */
   readonly logins: Map<string, Set<UpsdSession>>
 }
@@ -32,7 +32,7 @@ export class UpsdSession {
     this.#environment = environment
   }
 
-  answer(line: string): UpsdResponse {
+  handleLine(line: string): UpsdResponse {
     this.#environment.catchUp()
     const args = splitNutLine(line)
     if (args === undefined) return { lines: ['ERR UNKNOWN-COMMAND'] }
@@ -124,7 +124,7 @@ export class UpsdSession {
   #forceShutdown({ name }: Ups): string {
     if (!this.#isAuthenticated()) return ACCESS_DENIED
     applyLabAction(this.#environment.world, { kind: 'ups-fsd', ups: name })
-    this.#environment.changed()
+    this.#environment.onChange()
     return 'OK FSD-SET'
   }
 
@@ -133,7 +133,7 @@ export class UpsdSession {
     if (!this.#isAuthenticated()) return ACCESS_DENIED
     if (!isUpsCommand(command)) return 'ERR CMD-NOT-SUPPORTED'
     const result = applyLabAction(this.#environment.world, { kind: 'ups-command', ups: name, command })
-    this.#environment.changed()
+    this.#environment.onChange()
     if (!result.ok) return 'ERR INSTCMD-FAILED'
     if (!this.#isTracking) return 'OK'
     this.#lastTrackingId += 1

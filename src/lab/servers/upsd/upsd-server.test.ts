@@ -88,7 +88,7 @@ test('upsd lists its UPS and the variables of that UPS', async () => {
   expect(rows).toContain('VAR ups battery.charge "100"')
   expect(rows).toContain('VAR ups ups.realpower "330"')
   expect(rows.at(-1)).toBe('END LIST VAR ups')
-  await lab?.act({ kind: 'mains-off' })
+  await lab?.applyAction({ kind: 'mains-off' })
   expect(await upsd.ask('GET VAR "ups" ups.status')).toBe('VAR ups ups.status "OB DISCHRG"')
 })
 
@@ -144,21 +144,21 @@ test('upsd runs and tracks instant commands, and a forced shutdown sets a status
 
 test('the upsd emulator fails in the same ways as the real one', async () => {
   const upsd = await begin()
-  await lab?.act({ kind: 'ups-stale', ups: 'ups' })
+  await lab?.applyAction({ kind: 'ups-stale', ups: 'ups' })
   expect(await upsd.ask('GET VAR ups ups.status')).toBe('ERR DATA-STALE')
-  await lab?.act({ kind: 'ups-driver-gone', ups: 'ups' })
+  await lab?.applyAction({ kind: 'ups-driver-gone', ups: 'ups' })
   expect(await upsd.list('LIST VAR ups')).toEqual(['ERR DRIVER-NOT-CONNECTED'])
-  await lab?.act({ kind: 'ups-heard', ups: 'ups' })
+  await lab?.applyAction({ kind: 'ups-heard', ups: 'ups' })
   expect(await upsd.ask('GET VAR ups ups.status')).toBe('VAR ups ups.status "OL"')
 })
 
 test('upsd reports overridden variables until the UPS is reset to normal', async () => {
   const upsd = await begin()
   const variables = { 'ups.status': 'ALARM OFF', 'ups.alarm': 'No battery installed!', 'battery.runtime': '0' }
-  await lab?.act({ kind: 'ups-says', ups: 'ups', variables })
+  await lab?.applyAction({ kind: 'ups-says', ups: 'ups', variables })
   expect(await upsd.ask('GET VAR ups ups.status')).toBe('VAR ups ups.status "ALARM OFF"')
   expect(await upsd.list('LIST VAR ups')).toContain('VAR ups ups.alarm "No battery installed!"')
-  await lab?.act({ kind: 'ups-heard', ups: 'ups' })
+  await lab?.applyAction({ kind: 'ups-heard', ups: 'ups' })
   expect(await upsd.ask('GET VAR ups ups.status')).toBe('VAR ups ups.status "OL"')
 })
 

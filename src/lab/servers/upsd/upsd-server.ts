@@ -58,7 +58,7 @@ function serveConnection(socket: Socket, environment: UpsdEnvironment, isRespond
       const line = pending.slice(0, end).replace(/\r$/, '')
       pending = pending.slice(end + 1)
       if (!isResponding()) continue
-      const { lines, close } = session.answer(line)
+      const { lines, close } = session.handleLine(line)
       socket.write(`${lines.join('\n')}\n`)
       if (close === true) return socket.end()
     }

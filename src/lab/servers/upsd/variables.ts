@@ -22,7 +22,7 @@ export function buildNutVariables(world: World, ups: Ups): Readonly<Record<strin
     'ups.realpower.nominal': String(ups.nominalWatts),
     'ups.status': view.status.join(' '),
     'ups.test.result': batteryTestResult(view.isTestingBattery, ups),
-    ...ups.says,
+    ...ups.variableOverrides,
   }
 }
 

@@ -77,7 +77,7 @@ test('after any sequence of faults, at most one partition has quorum, no guest r
         }
       }
       advanceTo(world, world.nowMs + 2 * 3_600_000)
-      expect(world.queue.filter(({ due }) => due.kind === 'cluster-step')).toEqual([])
+      expect(world.queue.filter(({ event }) => event.kind === 'cluster-step')).toEqual([])
     }),
     { numRuns: Number(process.env.SIM_RUNS ?? 300) },
   )

@@ -29,7 +29,7 @@ const view = (world: World, name: string) => buildNodeView(world, cluster(world)
 const does = (world: World, action: Action) => expect(applyLabAction(world, action)).toMatchObject({ ok: true })
 const pass = (world: World, ms: number) => advanceTo(world, world.nowMs + ms)
 const words = (world: World, name: string, boot = -1) =>
-  (node(world, name).boots.at(boot)?.lines ?? []).map(({ who, text }) => `${who}: ${text}`)
+  (node(world, name).boots.at(boot)?.lines ?? []).map(({ source, text }) => `${source}: ${text}`)
 const NONE = { qdevice: undefined } as unknown as Partial<ClusterSpec>
 
 /** Advances time second by second until the condition holds, and returns the number of seconds. */
@@ -260,7 +260,7 @@ describe('high availability', () => {
 
   test('HA keeps its watchdogs for ten minutes after all its services are set to ignored', () => {
     const world = lab()
-    for (const each of cluster(world).ha.services) each.requested = 'ignored'
+    for (const each of cluster(world).ha.services) each.requestedState = 'ignored'
     scheduleClusterSteps(world)
     const holds = () => cluster(world).nodes.some(({ lrm }) => lrm.state === 'active')
     pass(world, 9 * 60 * S)
@@ -311,7 +311,7 @@ describe('journals', () => {
     const { lines } = node(world, 'pve4').boots[0]!
     expect(lines).toHaveLength(600)
     expect(lines.map(({ atMs }) => atMs)).toEqual(lines.map(({ atMs }) => atMs).toSorted((a, b) => a - b))
-    expect(words(lab({ journals: false }), 'pve1')).toEqual([])
+    expect(words(lab({ hasJournals: false }), 'pve1')).toEqual([])
   })
 })
 

@@ -37,7 +37,7 @@ export function createCluster(world: World, spec: ClusterSpec): Cluster {
   const guests = (spec.guests ?? []).map((guest) => createGuest(world, guest, defaultStorage, bootTimeMs))
   const cluster: Cluster = {
     name: spec.name,
-    ownName: spec.ownName ?? 'lab',
+    corosyncName: spec.corosyncName ?? 'lab',
     standalone: spec.standalone ?? false,
     version: spec.version ?? '9.2',
     cephFlags: spec.ceph === true ? new Set() : undefined,
@@ -62,7 +62,7 @@ export function createCluster(world: World, spec: ClusterSpec): Cluster {
     cutLinks: new Set(),
     ha: createHa(world, spec, nodes, guests),
     backupsFail: false,
-    journalsEnabled: spec.journals ?? true,
+    journalsEnabled: spec.hasJournals ?? true,
     nextMs: undefined,
     changed: false,
     ringSequence: 4,
@@ -204,11 +204,13 @@ function createGuest(world: World, spec: GuestSpec, defaultStorage: string, boot
 
 function createHa(world: World, spec: ClusterSpec, nodes: readonly Node[], guests: readonly Guest[]): Cluster['ha'] {
   const services = guests.flatMap((guest): Service[] => {
-    const requested = spec.guests?.find(({ vmid }) => vmid === guest.vmid)?.ha
-    if (requested === undefined) return []
+    const requestedState = spec.guests?.find(({ vmid }) => vmid === guest.vmid)?.ha
+    if (requestedState === undefined) return []
     const sid = `${guest.type === 'qemu' ? 'vm' : 'ct'}:${guest.vmid}`
     const { node } = guest
-    return [{ sid, guest: guest.id, requested, state: requested, node, sinceMs: world.nowMs, target: undefined }]
+    return [
+      { sid, guest: guest.id, requestedState, state: requestedState, node, sinceMs: world.nowMs, target: undefined },
+    ]
   })
   return {
     services,

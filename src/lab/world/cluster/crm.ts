@@ -167,22 +167,23 @@ function beginMigration(world: World, cluster: Cluster, master: Node, service: S
  * iteration. Returns whether the requested state has changed.
  */
 function applyRequestedState(world: World, cluster: Cluster, master: Node, service: Service, guest: Guest): boolean {
-  const { requested, state } = service
+  const { requestedState, state } = service
   const isInRequestedState =
-    requested === 'ignored' || requested === 'started'
-      ? state === requested
+    requestedState === 'ignored' || requestedState === 'started'
+      ? state === requestedState
       : state !== 'started' && state !== 'ignored'
-  const canTransition = state === 'started' || state === 'stopped' || state === 'ignored' || requested === 'ignored'
+  const canTransition =
+    state === 'started' || state === 'stopped' || state === 'ignored' || requestedState === 'ignored'
   if (cluster.ha.armed !== 'armed' || isInRequestedState || !canTransition) return false
   const nextLoopAtMs = Math.ceil(world.nowMs / CRM_LOOP_INTERVAL_MS) * CRM_LOOP_INTERVAL_MS
   if (world.nowMs < nextLoopAtMs) {
     scheduleStepAt(world, cluster, nextLoopAtMs)
     return true
   }
-  if (requested === 'stopped' || requested === 'disabled') {
+  if (requestedState === 'stopped' || requestedState === 'disabled') {
     guest.running = false
     setServiceState(world, cluster, master, service, 'stopped')
-  } else setServiceState(world, cluster, master, service, requested)
+  } else setServiceState(world, cluster, master, service, requestedState)
   return true
 }
 

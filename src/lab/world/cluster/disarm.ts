@@ -22,7 +22,7 @@ export function armHa(world: World, cluster: Cluster): LabActionResult {
   ha.mode = undefined
   ha.armedSinceMs = world.nowMs
   for (const service of ha.services) {
-    if (service.state === 'ignored' && service.requested !== 'ignored') service.state = service.requested
+    if (service.state === 'ignored' && service.requestedState !== 'ignored') service.state = service.requestedState
   }
   return actionSucceeded(`HA in cluster ${cluster.name} is armed`)
 }

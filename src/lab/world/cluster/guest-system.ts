@@ -17,7 +17,7 @@ export function getGuestSystem(guest: Guest): GuestSystem {
     startedMs: guest.sinceMs,
     node: guest.node,
     processCount: 0,
-    boots: 0,
+    bootCount: 0,
     bootedMs: guest.sinceMs,
     bootedByWatchdog: false,
     commands: {},
@@ -28,7 +28,12 @@ export function getGuestSystem(guest: Guest): GuestSystem {
   system.node = guest.node
   if (!restarted) return system
   if (system.pending !== undefined) guest.watchdog = system.pending.watchdog
-  const boot = { boots: system.boots + 1, startedMs: guest.sinceMs, bootedMs: guest.sinceMs, bootedByWatchdog: false }
+  const boot = {
+    bootCount: system.bootCount + 1,
+    startedMs: guest.sinceMs,
+    bootedMs: guest.sinceMs,
+    bootedByWatchdog: false,
+  }
   return Object.assign(system, boot, { frozen: undefined, halted: undefined, pending: undefined })
 }
 
@@ -76,7 +81,7 @@ export function stepGuestSystems(world: World, cluster: Cluster): void {
       runWatchdogAction(world, cluster, guest)
     } else if (isDue(frozen.rebootsAtMs)) resetGuest(world, cluster, guest)
     else if (isDue(frozen.upMs))
-      Object.assign(system, { frozen: undefined, boots: system.boots + 1, bootedMs: world.nowMs })
+      Object.assign(system, { frozen: undefined, boots: system.bootCount + 1, bootedMs: world.nowMs })
   }
 }
 

@@ -61,12 +61,12 @@ function parseStartupOrder(guest: Guest): number {
 /** Reports whether HA manages a guest. No guest is managed while HA is disarmed in `ignore` mode. */
 export function isHaManaged(cluster: Cluster, guest: Guest): boolean {
   if (cluster.ha.mode === 'ignore') return false
-  return cluster.ha.services.some((service) => service.guest === guest.id && service.requested !== 'ignored')
+  return cluster.ha.services.some((service) => service.guest === guest.id && service.requestedState !== 'ignored')
 }
 
 function startIfHaRequests(world: World, cluster: Cluster, guest: Guest): void {
   const service = cluster.ha.services.find((candidate) => candidate.guest === guest.id)
-  if (service?.state !== 'started' || service.requested !== 'started') return
+  if (service?.state !== 'started' || service.requestedState !== 'started') return
   if (guest.running || guest.startsAtMs !== undefined) return
   const node = cluster.nodes.find(({ name }) => name === guest.node)
   if (!canRunGuests(node) || node.lrm.state !== 'active') return

@@ -43,7 +43,7 @@ export function appendJournal(
   const lastLineAtMs = boot.lines.at(-1)?.atMs ?? boot.startMs
   node.lineCount += 1
   const taggedSource = pid === undefined ? who : `${who}[${pid}]`
-  boot.lines.push({ serial: node.lineCount, atMs: Math.max(lastLineAtMs, atMs), who: taggedSource, text })
+  boot.lines.push({ serial: node.lineCount, atMs: Math.max(lastLineAtMs, atMs), source: taggedSource, text })
   if (boot.lines.length > MAX_LINES) boot.lines.splice(0, boot.lines.length - MAX_LINES)
 }
 

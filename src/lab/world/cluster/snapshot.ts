@@ -24,7 +24,13 @@ export function takeClusterSnapshot(world: World, cluster: Cluster): ClusterFsSn
   return {
     atMs: world.nowMs,
     guestNodes: Object.fromEntries(cluster.guests.map(({ id, node }) => [id, node])),
-    services: ha.services.map(({ sid, guest, requested, state, node }) => ({ sid, guest, requested, state, node })),
+    services: ha.services.map(({ sid, guest, requestedState, state, node }) => ({
+      sid,
+      guest,
+      requestedState,
+      state,
+      node,
+    })),
     master: ha.master,
     masterTimestampMs: masterTimestampMs(world, cluster),
     nodeStates: { ...ha.nodeStates } as Readonly<Record<string, NodeState>>,

@@ -124,7 +124,7 @@ export type ClusterSpec = {
   /** The name that the hosts use in their `cluster` field. */
   readonly name: string
   /** The cluster name in corosync, by default `lab`. */
-  readonly ownName?: string
+  readonly corosyncName?: string
   /** Whether this is a single node outside any cluster, for which the API reports no cluster. */
   readonly standalone?: boolean
   /** The Proxmox VE release, by default `9.2`. */
@@ -154,5 +154,5 @@ export type ClusterSpec = {
   /** The initial uptime of the nodes, by default 40 days. */
   readonly initialUptimeMs?: number
   /** Whether the nodes keep journals. The default is true, but long simulations turn this off. */
-  readonly journals?: boolean
+  readonly hasJournals?: boolean
 }

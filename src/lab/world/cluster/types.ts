@@ -47,7 +47,7 @@ export type Lrm = {
 export type JournalEntry = {
   readonly serial: number
   readonly atMs: number
-  readonly who: string
+  readonly source: string
   readonly text: string
 }
 export type Boot = {
@@ -222,7 +222,7 @@ export type ServiceView = {
   /** The HA service ID, such as `vm:100` or `ct:101`. */
   readonly sid: string
   readonly guest: string
-  readonly requested: 'started' | 'stopped' | 'ignored' | 'disabled'
+  readonly requestedState: 'started' | 'stopped' | 'ignored' | 'disabled'
   readonly state: ServiceState
   readonly node: string
 }
@@ -305,7 +305,7 @@ export type QDevice = { readonly algorithm: 'ffsplit' | 'lms'; readonly host: st
 
 export type Cluster = {
   readonly name: string
-  readonly ownName: string
+  readonly corosyncName: string
   readonly standalone: boolean
   readonly version: ProxmoxVersion
   readonly disarmsHa: boolean
@@ -355,7 +355,7 @@ export type GuestSystem = GuestSoftware & {
   startedMs: number
   node: string
   processCount: number
-  boots: number
+  bootCount: number
   bootedMs: number
   bootedByWatchdog: boolean
   /** Set from a hang until the next boot has finished. The guest makes no progress during that time. */

@@ -24,10 +24,10 @@ export function actOnUps(world: World, ups: Ups, action: UpsAction): LabActionRe
     case 'ups-heard':
       ups.fault = 'none'
       ups.fsd = false
-      ups.says = {}
+      ups.variableOverrides = {}
       return actionSucceeded(`${ups.name} is responding again`)
     case 'ups-says':
-      ups.says = { ...ups.says, ...action.variables }
+      ups.variableOverrides = { ...ups.variableOverrides, ...action.variables }
       return actionSucceeded(`${ups.name} reports the given values`)
     case 'ups-fsd':
       ups.fsd = true

@@ -28,7 +28,7 @@ export function createUps(world: World, spec: UpsSpec): Ups {
     output: true,
     fsd: false,
     fault: 'none',
-    says: {},
+    variableOverrides: {},
     beeperEnabled: true,
     epoch: 0,
   }

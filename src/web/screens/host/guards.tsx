@@ -17,7 +17,7 @@ export function GuardsCard({ report }: { report: HostReport }) {
             ? 'The host is healthy, so it will not be power-cycled.'
             : 'No safety guard is blocking a power cycle.'}
       </p>
-      <StatusList remarks={blockingGuards.map(({ sentence }) => ({ tone: 'info', sentence }))} />
+      <StatusList messages={blockingGuards.map(({ sentence }) => ({ tone: 'info', sentence }))} />
       <details>
         <summary>All {report.guards.length} guards</summary>
         <ul class="tight sentences">

@@ -39,8 +39,8 @@ export function HostScreen({ name, overview }: { name: string; overview: Overvie
 
 function HostDetailsView({ host, overview }: { host: HostRow; overview: Overview }) {
   const { id, cluster, node, availability } = host
-  const report = useFetch<HostReport>(encodedPath`/api/v1/hosts/${id}`, { everyMs: 2_000, on: host })
-  const log = useFetch<EventsResponse>(encodedPath`/api/v1/events?host=${id}&limit=10`, { on: overview.events })
+  const report = useFetch<HostReport>(encodedPath`/api/v1/hosts/${id}`, { refreshIntervalMs: 2_000, refetchKey: host })
+  const log = useFetch<EventsResponse>(encodedPath`/api/v1/events?host=${id}&limit=10`, { refetchKey: overview.events })
   return (
     <>
       <div class="row spread">
@@ -51,7 +51,7 @@ function HostDetailsView({ host, overview }: { host: HostRow; overview: Overview
       </div>
       <div class="columns">
         <div class="stack">
-          <FetchedContent from={report}>
+          <FetchedContent state={report}>
             {(value) => (
               <>
                 <HostStateCard host={host} report={value} />
@@ -84,7 +84,7 @@ function HostDetailsView({ host, overview }: { host: HostRow; overview: Overview
               </a>
             }
           >
-            <FetchedContent from={log}>{({ events }) => <EventList events={events.toReversed()} />}</FetchedContent>
+            <FetchedContent state={log}>{({ events }) => <EventList events={events.toReversed()} />}</FetchedContent>
           </Card>
         </div>
       </div>
@@ -112,7 +112,10 @@ function HostStateCard({ host, report }: { host: HostRow; report: HostReport }) 
         ))}
       </ul>
       <SentenceList
-        of={[...describeFailedRounds(report.host).map(capitalizeProse), ...describePowerRequests(report.requests)]}
+        sentences={[
+          ...describeFailedRounds(report.host).map(capitalizeProse),
+          ...describePowerRequests(report.requests),
+        ]}
       />
       <div class="row">
         {(host.lockedOut || report.host.mapping.suspect) && (
@@ -143,13 +146,13 @@ function HostPowerCard({ report }: { report: HostReport }) {
           <p>{formatOperationTitle(operation)}</p>
           <b>Now: {describeOperationStep({ ...operation, holdEnds: undefined })}</b>
           <SentenceList
-            of={[operation.aborted, ...operation.legs.map(({ lastError }) => lastError)].flatMap(
+            sentences={[operation.aborted, ...operation.legs.map(({ lastError }) => lastError)].flatMap(
               (problem) => problem?.sentence ?? [],
             )}
           />
         </Note>
       ))}
-      <SentenceList of={describeHostPower(withoutTimers, ' · ').map(capitalizeProse)} />
+      <SentenceList sentences={describeHostPower(withoutTimers, ' · ').map(capitalizeProse)} />
       {!watchedOnly && (
         <div class="row">
           {(['on', 'off', 'cycle'] as const).map((goal) => (

@@ -16,13 +16,13 @@ import { Badge, SEVERITY_TONE } from '../../parts/tone.tsx'
 
 export function LastReboot({ cluster, node, verdict }: { cluster: string; node: string; verdict: string }) {
   const history = useFetch<RebootsResponse>(encodedPath`/api/v1/nodes/${`${cluster}/${node}`}/reboots`, {
-    everyMs: 60_000,
-    on: verdict,
-    slow: true,
+    refreshIntervalMs: 60_000,
+    refetchKey: verdict,
+    useLongTimeout: true,
   })
   return (
     <Card title="Why it last rebooted">
-      <FetchedContent from={history}>
+      <FetchedContent state={history}>
         {({ reboots: [last] }) =>
           last === undefined ? (
             <p class="dim">No reboot has been recorded yet.</p>
@@ -49,7 +49,7 @@ function RebootCauseDetails({ reboot }: { reboot: Reboot }) {
           {formatDowntimeSuffix(reboot)}
         </span>
       </p>
-      <SentenceList of={[sentence]} />
+      <SentenceList sentences={[sentence]} />
       <details>
         <summary>Evidence and advice</summary>
         <div class="tight">

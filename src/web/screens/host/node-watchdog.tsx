@@ -27,7 +27,7 @@ export function NodeWatchdog({ cluster, node, fencing }: NodeProps & Pick<NodeSu
   const progress = useFetch<NodeWatchdogProgressResponse>(
     encodedPath`/api/v1/nodes/${node}/watchdog/work?cluster=${cluster}`,
     {
-      everyMs: 2_000,
+      refreshIntervalMs: 2_000,
     },
   )
   // An inspection logs in to the node, so it starts only on request and not when the screen opens.
@@ -35,7 +35,7 @@ export function NodeWatchdog({ cluster, node, fencing }: NodeProps & Pick<NodeSu
   return (
     <Card title="Node watchdog">
       <p class="dim">{explanation}</p>
-      <FetchedContent from={progress}>
+      <FetchedContent state={progress}>
         {({ request, steps }) => (
           <>
             {request && (
@@ -56,22 +56,22 @@ export function NodeWatchdog({ cluster, node, fencing }: NodeProps & Pick<NodeSu
       </div>
       <details onToggle={({ currentTarget }) => setInspecting(currentTarget.open)}>
         <summary>Inspect the node’s watchdog</summary>
-        {inspecting && <WatchdogInspection cluster={cluster} node={node} working={progress.value?.working} />}
+        {inspecting && <WatchdogInspection cluster={cluster} node={node} isInProgress={progress.value?.working} />}
       </details>
     </Card>
   )
 }
 
-function WatchdogInspection({ cluster, node, working }: NodeProps & { working?: boolean }) {
+function WatchdogInspection({ cluster, node, isInProgress }: NodeProps & { isInProgress?: boolean }) {
   const status = useFetch<NodeWatchdogStatusResponse>(encodedPath`/api/v1/nodes/${node}/watchdog?cluster=${cluster}`, {
-    on: working,
-    slow: true,
+    refetchKey: isInProgress,
+    useLongTimeout: true,
   })
   return (
-    <FetchedContent from={status}>
+    <FetchedContent state={status}>
       {(value) => (
         <DefinitionList
-          rows={[...describeNodeWatchdog(value), ['inspected', `${formatServerAge(status.at ?? 0)} ago`]]}
+          rows={[...describeNodeWatchdog(value), ['inspected', `${formatServerAge(status.fetchedAt ?? 0)} ago`]]}
         />
       )}
     </FetchedContent>

@@ -6,17 +6,17 @@ import { SentenceList, StatusList } from '../../parts/text.tsx'
 
 /** Shows what would happen to a host, its cluster and its guests if it failed now. */
 export function WhatIfCard({ host }: { host: string }) {
-  const prediction = useFetch<WhatIfResponse>(encodedPath`/api/v1/what-if/${host}`, { everyMs: 15_000 })
+  const prediction = useFetch<WhatIfResponse>(encodedPath`/api/v1/what-if/${host}`, { refreshIntervalMs: 15_000 })
   return (
     <Card title={`If ${host} fails now`}>
-      <FetchedContent from={prediction}>
+      <FetchedContent state={prediction}>
         {({ lines, unseen }) => (
           <>
-            <StatusList remarks={lines.map(({ severity, sentence }) => ({ tone: severity, sentence }))} />
+            <StatusList messages={lines.map(({ severity, sentence }) => ({ tone: severity, sentence }))} />
             {unseen.length > 0 && (
               <div class="tight dim">
                 <b>Not checked</b>
-                <SentenceList of={unseen} />
+                <SentenceList sentences={unseen} />
               </div>
             )}
           </>

@@ -46,7 +46,7 @@ class IpmiProtocol implements DeviceProtocol {
     if (!id.ok) return id
     const agent = await this.#checkAgent(signal)
     if (!agent.ok) return agent
-    const status = await this.#ipmitool.ask(['chassis', 'power', 'status'], signal)
+    const status = await this.#ipmitool.run(['chassis', 'power', 'status'], signal)
     if (!status.ok) return status
     const state = /^Chassis Power is (\w+)$/m.exec(status.value)?.[1]
     if (state !== 'on' && state !== 'off') return failed('malformed-answer', 'the BMC did not report a power state')
@@ -64,7 +64,7 @@ class IpmiProtocol implements DeviceProtocol {
    */
   async #readId(signal: AbortSignal): Promise<DeviceOutcome<string>> {
     const { address, port } = this.#settings
-    const result = await this.#ipmitool.ask(GET_SYSTEM_GUID, signal)
+    const result = await this.#ipmitool.run(GET_SYSTEM_GUID, signal)
     if (!result.ok) return result.error.code === 'not-supported' ? { ok: true, value: `${address}:${port}` } : result
     const guid = result.value.replace(/\s/g, '')
     return /^[0-9a-f]{32}$/.test(guid)

@@ -66,7 +66,7 @@ export class Ipmitool {
   }
 
   /** Runs `ipmitool COMMAND` and returns its standard output. */
-  async ask(command: readonly string[], signal: AbortSignal): Promise<DeviceOutcome<string>> {
+  async run(command: readonly string[], signal: AbortSignal): Promise<DeviceOutcome<string>> {
     const password = this.#settings.password.reveal()
     if (Buffer.byteLength(password) > MAX_PASSWORD_BYTES) {
       return failed(
@@ -74,7 +74,7 @@ export class Ipmitool {
         `the password is longer than the ${MAX_PASSWORD_BYTES} bytes that IPMI allows`,
       )
     }
-    const backoffReason = this.#loginBackoff.holds(password)
+    const backoffReason = this.#loginBackoff.getBlockReason(password)
     if (backoffReason !== undefined) return failed('credentials-refused', backoffReason)
     let result = await this.#run(command, password, signal)
     if (this.#settings.cipher === undefined && mayNeedOtherCipher(result)) {
@@ -84,8 +84,8 @@ export class Ipmitool {
       if (!retryResult.ok && retryResult.error.code === 'protocol-unsupported') this.cipher = previousCipher
       else result = retryResult
     }
-    if (result.ok) this.#loginBackoff.accepted()
-    else if (result.error.code === 'credentials-refused') this.#loginBackoff.refused(password)
+    if (result.ok) this.#loginBackoff.recordSuccess()
+    else if (result.error.code === 'credentials-refused') this.#loginBackoff.recordRejection(password)
     return result
   }
 
@@ -119,13 +119,15 @@ export class Ipmitool {
     })
     if (run.aborted) return failed('aborted', 'the call was cancelled')
     if (run.timedOut) return failed('timeout', 'timed out waiting for a response')
-    if (run.end.kind === 'not-started') {
+    if (run.termination.kind === 'not-started') {
       return failed(
         'agent-failed',
-        run.end.code === 'ENOENT' ? `${ipmitool} is missing: install the package ipmitool` : run.end.sentence,
+        run.termination.code === 'ENOENT'
+          ? `${ipmitool} is missing: install the package ipmitool`
+          : run.termination.sentence,
       )
     }
-    if (run.end.kind === 'exited' && run.end.exitCode === 0) return { ok: true, value: run.stdout }
+    if (run.termination.kind === 'exited' && run.termination.exitCode === 0) return { ok: true, value: run.stdout }
     const knownError = KNOWN_ERRORS.find(([pattern]) => pattern.test(run.stderr))
     return knownError === undefined
       ? failed('agent-failed', `ipmitool failed: ${lastOutputLine(run, [password])}`)

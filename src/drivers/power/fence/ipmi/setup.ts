@@ -14,13 +14,13 @@ const IPMI_SUPPORTED_FLAG = 0x80
 export const setup: DeviceSetup = {
   name: 'bmc',
   login: {
-    variable: 'BMC_PASSWORD',
+    secretVariable: 'BMC_PASSWORD',
     usernameVariable: 'BMC_USERNAME',
-    secret: 'password',
-    needed: 'with-username',
+    secretKind: 'password',
+    requirement: 'with-username',
     hint: 'Specify a BMC user with --username.',
   },
-  async section({ address, port, username, secret, overrides }) {
+  async buildConfigSection({ address, port, username, secret, overrides }) {
     if ((username ?? overrides.username) === undefined)
       return failed('credentials-refused', 'IPMI requires a username and password.')
     const value = [
@@ -39,7 +39,7 @@ export function pingBmcs(
   port = 623,
 ): Promise<DeviceOutcome<readonly FoundDevice[]>> {
   return searchByUdp({
-    what: 'BMCs',
+    targetDescription: 'BMCs',
     bindAddress,
     address: broadcastAddress,
     waitMs,

@@ -11,15 +11,15 @@ export type OutletTarget = ChildTarget | { readonly kind: 'plug' }
 /** A parsed reply. `refused` is an error from the device, and `busy` is an error that a new session may avoid. */
 export type ParsedReply =
   | { readonly kind: 'answer'; readonly value: JsonObject }
-  | { readonly kind: 'refused'; readonly code: DeviceErrorCode; readonly errorCode: number; readonly words: string }
+  | { readonly kind: 'refused'; readonly code: DeviceErrorCode; readonly errorCode: number; readonly message: string }
   | { readonly kind: 'busy'; readonly errorCode: number }
-  | { readonly kind: 'malformed'; readonly odd: string; readonly isProtocolMismatch?: boolean }
+  | { readonly kind: 'malformed'; readonly reason: string; readonly isProtocolMismatch?: boolean }
 
 /** A request to the device, with the parser for its reply. */
 export type KasaRequest = {
   readonly text: string
   /** Whether the request changes the device's state, so that a lost reply leaves the outcome unknown. */
-  readonly changes: boolean
+  readonly isWrite: boolean
   read(reply: JsonObject): ParsedReply
 }
 
@@ -27,7 +27,7 @@ export type QueryFailure = {
   readonly ok: false
   readonly code: DeviceErrorCode
   /** The description of the failure, without a trailing full stop. */
-  readonly what: string
+  readonly description: string
   readonly mayHaveTakenEffect: boolean
   /** The error code that the device returned, if any. */
   readonly errorCode?: number
@@ -40,10 +40,10 @@ export type QueryFailure = {
 
 export type KasaResult<T> = { readonly ok: true; readonly value: T } | QueryFailure
 
-export const failed = (code: DeviceErrorCode, what: string, mayHaveTakenEffect = false): QueryFailure => ({
+export const failed = (code: DeviceErrorCode, description: string, mayHaveTakenEffect = false): QueryFailure => ({
   ok: false,
   code,
-  what,
+  description,
   mayHaveTakenEffect,
 })
 
@@ -68,15 +68,15 @@ export type Sysinfo = {
 
 export type SendRequestFn = (message: KasaRequest) => Promise<KasaResult<JsonObject>>
 
-export type Meter = { message(target: OutletTarget): KasaRequest; watts(response: JsonObject): number | undefined }
+export type Meter = { message(target: OutletTarget): KasaRequest; parseWatts(response: JsonObject): number | undefined }
 
 /** The JSON protocol of a family of devices, independent of the transport. */
 export type Dialect = {
   /** Returns the request for the device's description. */
-  greeting(): KasaRequest
+  buildInfoRequest(): KasaRequest
   /** Parses the device's description and requests any details that it lacks. */
-  describe(response: JsonObject, send: SendRequestFn): Promise<KasaResult<Sysinfo>>
-  relay(target: OutletTarget, state: 'on' | 'off'): KasaRequest
+  readSysinfo(response: JsonObject, send: SendRequestFn): Promise<KasaResult<Sysinfo>>
+  buildRelayRequest(target: OutletTarget, state: 'on' | 'off'): KasaRequest
   /** The methods for reading watts, starting with the most precise. */
   readonly meters: readonly Meter[]
   readonly timers: {

@@ -5,7 +5,7 @@ import { aliasField, type ChildTarget, type Outlet, type Sysinfo, sanitizeText }
 
 export type ParsedSysinfo =
   | { readonly ok: true; readonly value: Sysinfo }
-  | { readonly ok: false; readonly odd: string }
+  | { readonly ok: false; readonly reason: string }
 
 const CHILD_ID_PATTERN = /^[0-9A-Za-z_-]+$/
 
@@ -51,11 +51,11 @@ export function parseSysinfo(response: unknown): ParsedSysinfo {
   const parsed = sysinfoSchema.safeParse(response)
   if (!parsed.success) {
     const path = parsed.error.issues[0]?.path.join('.') ?? ''
-    return { ok: false, odd: `the get_sysinfo response has no valid ${path === '' ? 'content' : path}` }
+    return { ok: false, reason: `the get_sysinfo response has no valid ${path === '' ? 'content' : path}` }
   }
   const info = parsed.data
   const outlets = (info.children?.length ?? 0) > 0 ? parseStripOutlets(info) : parsePlugOutlet(info)
-  if (typeof outlets === 'string') return { ok: false, odd: outlets }
+  if (typeof outlets === 'string') return { ok: false, reason: outlets }
   const firmware = [info.hw_ver, info.sw_ver].filter((part) => part !== undefined).join(' / ')
   const value: Sysinfo = {
     deviceId: info.deviceId,

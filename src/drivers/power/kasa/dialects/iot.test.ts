@@ -112,7 +112,7 @@ describe('get_sysinfo', () => {
     ['nothing', undefined],
     ['a list', []],
   ])('%s is malformed and is never treated as a plug', (_, info) => {
-    expect(parseSysinfo(info)).toMatchObject({ ok: false, odd: expect.any(String) })
+    expect(parseSysinfo(info)).toMatchObject({ ok: false, reason: expect.any(String) })
   })
 })
 

@@ -26,14 +26,14 @@ function buildMessage(
   module: 'system' | 'emeter' | 'count_down',
   method: string,
   parameters: object,
-  changes: boolean,
+  isWrite: boolean,
 ): KasaRequest {
   const body = { [module]: { [method]: parameters } }
   // Each command addresses a single outlet. If a command names several, hardware version 2.0 switches only the first
   // but still reports success.
   const isChild = typeof target === 'object' && target.kind === 'child'
   const payload = isChild ? { context: { child_ids: [target.childId] }, ...body } : body
-  return { text: JSON.stringify(payload), changes, read: (reply) => parseReply({ module, method, changes }, reply) }
+  return { text: JSON.stringify(payload), isWrite, read: (reply) => parseReply({ module, method, isWrite }, reply) }
 }
 
 export const buildSysinfoMessage = (): KasaRequest => buildMessage('device', 'system', 'get_sysinfo', {}, false)
@@ -61,30 +61,30 @@ const errorReplySchema = z.looseObject({
 })
 
 /** Extracts the method's result from a reply, or the nearest error that encloses it. */
-function parseReply(message: { module: string; method: string; changes: boolean }, reply: JsonObject): ParsedReply {
+function parseReply(message: { module: string; method: string; isWrite: boolean }, reply: JsonObject): ParsedReply {
   const module = recordSchema.safeParse(reply[message.module]).data
   const method = recordSchema.safeParse(module?.[message.method]).data
   for (const level of [method, module, reply]) {
     const error = errorReplySchema.safeParse(level).data
     if (error !== undefined) {
-      const words = typeof error.err_msg === 'string' ? sanitizeText(error.err_msg) : ''
+      const message = typeof error.err_msg === 'string' ? sanitizeText(error.err_msg) : ''
       return {
         kind: 'refused',
         code: DEVICE_ERROR_BY_CODE[error.err_code] ?? 'refused',
         errorCode: error.err_code,
-        words,
+        message,
       }
     }
   }
   if (method === undefined) {
     return {
       kind: 'malformed',
-      odd: `the response has no result for ${message.module}.${message.method}`,
+      reason: `the response has no result for ${message.module}.${message.method}`,
       isProtocolMismatch: 'error_code' in reply,
     }
   }
-  if (message.changes && method.err_code !== 0) {
-    return { kind: 'malformed', odd: `the response to ${message.module}.${message.method} has no err_code` }
+  if (message.isWrite && method.err_code !== 0) {
+    return { kind: 'malformed', reason: `the response to ${message.module}.${message.method} has no err_code` }
   }
   return { kind: 'answer', value: method }
 }
@@ -108,16 +108,16 @@ export function hasTurnOnRule(response: JsonObject): boolean | undefined {
 
 /** The JSON protocol of the original Kasa devices, such as the HS300. */
 export const iotDialect: Dialect = {
-  greeting: buildSysinfoMessage,
-  async describe(response) {
+  buildInfoRequest: buildSysinfoMessage,
+  async readSysinfo(response) {
     const parsed = parseSysinfo(response)
     if (parsed.ok) return parsed
     const type = response.mic_type ?? response.type
     const reason = typeof type === 'string' ? unsupportedTypeReason(type) : undefined
-    return reason === undefined ? failed('malformed-answer', parsed.odd) : failed('not-supported', reason)
+    return reason === undefined ? failed('malformed-answer', parsed.reason) : failed('not-supported', reason)
   },
-  relay: buildRelayMessage,
-  meters: [{ message: buildMeterMessage, watts: parseWatts }],
+  buildRelayRequest: buildRelayMessage,
+  meters: [{ message: buildMeterMessage, parseWatts }],
   timers: {
     clear: (target) => buildMessage(target, 'count_down', 'delete_all_rules', {}, true),
     add: buildAddTimerMessage,

@@ -4,7 +4,7 @@ import { smartDialect } from './smart.ts'
 const STRIP = { device_id: 'A1', type: 'SMART.TAPOPLUG', model: 'P300' }
 const child = (position: number, id = `A10${position}`) => ({ device_id: id, position, device_on: true })
 const describe = (info: object, list: object[], sum = list.length) =>
-  smartDialect.describe({ ...STRIP, ...info }, async () => ({ ok: true, value: { child_device_list: list, sum } }))
+  smartDialect.readSysinfo({ ...STRIP, ...info }, async () => ({ ok: true, value: { child_device_list: list, sum } }))
 
 test('a strip that reports a state of its own is still not switched as a whole', async () => {
   expect(await describe({ device_on: true }, [child(2), child(1)])).toMatchObject({

@@ -46,14 +46,14 @@ const STRIP_MODEL_PATTERN = /^(?:P2\d\d|P3\d\d|P400|EP40|HS300|KP303|KS240|TP25)
 
 const TERMINAL_UUID = randomBytes(16).toString('base64')
 
-function buildMessage(target: OutletTarget | 'device', method: string, params?: object, changes = false): KasaRequest {
+function buildMessage(target: OutletTarget | 'device', method: string, params?: object, isWrite = false): KasaRequest {
   const isChild = target !== 'device' && target.kind === 'child'
   const call = isChild
     ? { method: 'control_child', params: { device_id: target.childId, requestData: { method, params } } }
     : { method, params }
   return {
     text: JSON.stringify({ ...call, request_time_milis: Date.now(), terminal_uuid: TERMINAL_UUID }),
-    changes,
+    isWrite,
     read(reply) {
       const parsed = parseReply(reply, method)
       // The outer result only says that the strip forwarded the call to the outlet, so the nested result is checked
@@ -65,13 +65,17 @@ function buildMessage(target: OutletTarget | 'device', method: string, params?: 
 
 function parseReply(reply: unknown, method: string): ParsedReply {
   if (!isRecord(reply) || typeof reply.error_code !== 'number') {
-    return { kind: 'malformed', odd: `the response has no result for ${method}`, isProtocolMismatch: isRecord(reply) }
+    return {
+      kind: 'malformed',
+      reason: `the response has no result for ${method}`,
+      isProtocolMismatch: isRecord(reply),
+    }
   }
   const { error_code: errorCode, result } = reply
   if (errorCode === 0) return { kind: 'answer', value: isRecord(result) ? result : {} }
   if (TRANSIENT_ERROR_CODES.includes(errorCode)) return { kind: 'busy', errorCode }
   const code = errorCode === UNKNOWN_METHOD_CODE ? 'not-supported' : 'refused'
-  return { kind: 'refused', code, errorCode, words: ERROR_TEXTS[errorCode] ?? '' }
+  return { kind: 'refused', code, errorCode, message: ERROR_TEXTS[errorCode] ?? '' }
 }
 
 const optionalTextSchema = z.string().optional().catch(undefined)
@@ -179,7 +183,7 @@ function sortBySocketNumber(children: readonly Child[]): Child[] | undefined {
 
 const createMeter = (method: string, field: string, unitsPerWatt: number): Meter => ({
   message: (target) => buildMessage(target, method),
-  watts: (response) => toWatts(response[field], unitsPerWatt),
+  parseWatts: (response) => toWatts(response[field], unitsPerWatt),
 })
 
 const ruleListSchema = z.object({
@@ -188,9 +192,9 @@ const ruleListSchema = z.object({
 
 /** The JSON protocol of Tapo and newer Kasa devices. */
 export const smartDialect: Dialect = {
-  greeting: () => buildMessage('device', 'get_device_info'),
-  describe: describeDevice,
-  relay: (target, state) => buildMessage(target, 'set_device_info', { device_on: state === 'on' }, true),
+  buildInfoRequest: () => buildMessage('device', 'get_device_info'),
+  readSysinfo: describeDevice,
+  buildRelayRequest: (target, state) => buildMessage(target, 'set_device_info', { device_on: state === 'on' }, true),
   meters: [
     createMeter('get_emeter_data', 'power_mw', 1000),
     createMeter('get_energy_usage', 'current_power', 1000),

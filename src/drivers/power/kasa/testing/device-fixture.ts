@@ -15,7 +15,7 @@ export const PASSWORD = 'sesame-open'
 export type DeviceFixture = {
   device: ScriptedDevice
   clients: KasaDevice[]
-  slept: number[]
+  sleepDurationsMs: number[]
   monoMs: number
   /** Called during each pause of the client, so that a test can change the device between two attempts. */
   onSleep: () => void | Promise<void>
@@ -59,7 +59,7 @@ export function connect(fixture: DeviceFixture, overrides: Partial<KasaSettings>
     ...realRuntime,
     monoMs: () => fixture.monoMs,
     sleep: async (ms) => {
-      fixture.slept.push(ms)
+      fixture.sleepDurationsMs.push(ms)
       await fixture.onSleep()
     },
   })
@@ -76,7 +76,9 @@ export function expectFailure<T>(outcome: DeviceOutcome<T>) {
 }
 
 export const listRelayMessages = ({ device }: DeviceFixture) =>
-  device.asked.filter((message) => JSON.stringify(message).includes('set_relay_state')) as { context?: object }[]
+  device.receivedRequests.filter((message) => JSON.stringify(message).includes('set_relay_state')) as {
+    context?: object
+  }[]
 
 /** Returns the switch commands that named no outlet. A strip must never receive one. */
 export const listCommandsWithoutOutlet = (fixture: DeviceFixture) =>

@@ -32,7 +32,7 @@ type Json = Record<string, unknown>
 /** A minimal fake device for client tests, which misbehaves as the test scripts it. */
 export class ScriptedDevice {
   readonly deviceId = '8006AAAABBBBCCCCDDDDEEEEFFFF00001111AB12'
-  readonly asked: Json[] = []
+  readonly receivedRequests: Json[] = []
   readonly paths: string[] = []
   readonly cookies: (string | undefined)[] = []
   readonly states = [1, 1, 1, 1, 1, 1]
@@ -40,7 +40,7 @@ export class ScriptedDevice {
   version: KlapVersion = 'v2'
   cookieTimeout = 86_400
   /** Overrides the reply to a message. If it returns undefined, the default reply is sent. */
-  answer: (message: Json) => Json | undefined = () => undefined
+  respond: (message: Json) => Json | undefined = () => undefined
   sysinfo: () => Json = () => this.stripSysinfo()
   httpPort = 0
   legacyPort = 0
@@ -51,7 +51,7 @@ export class ScriptedDevice {
   readonly #sockets = new Set<Socket>()
   #http: HttpServer | undefined
   #legacy: TcpServer | undefined
-  #session: { local: Buffer; remote: Buffer; auth: Buffer; keys: KlapKeys; cookie: string } | undefined
+  #session: { localSeed: Buffer; remote: Buffer; authHash: Buffer; keys: KlapKeys; cookie: string } | undefined
 
   static async start(): Promise<ScriptedDevice> {
     const device = new ScriptedDevice()
@@ -135,20 +135,21 @@ export class ScriptedDevice {
     else this.#request(body, path, request, response, fault)
   }
 
-  #handshake1(local: Buffer, response: ServerResponse, fault: ScriptedFault | 'ok'): void {
+  #handshake1(localSeed: Buffer, response: ServerResponse, fault: ScriptedFault | 'ok'): void {
     this.handshakes += 1
     const remote = randomBytes(16)
     const auth = authHash(this.version, this.credentials)
     const cookie = `TP_SESSIONID=${randomBytes(8).toString('hex').toUpperCase()}`
-    this.#session = { local, remote, auth, keys: deriveKeys(local, remote, auth), cookie }
+    this.#session = { localSeed, remote, authHash: auth, keys: deriveKeys(localSeed, remote, auth), cookie }
     response.setHeader('Set-Cookie', `${cookie};TIMEOUT=${this.cookieTimeout}`)
-    const proof = fault === 'mismatch' ? randomBytes(32) : serverProof(this.version, local, remote, auth)
+    const proof = fault === 'mismatch' ? randomBytes(32) : serverProof(this.version, localSeed, remote, auth)
     this.#reply(response, fault, Buffer.concat([remote, proof]))
   }
 
   #handshake2(body: Buffer, response: ServerResponse, fault: ScriptedFault | 'ok'): void {
     const session = this.#session
-    const validAuth = session !== undefined && clientProof(this.version, session.local, session.remote, session.auth)
+    const validAuth =
+      session !== undefined && clientProof(this.version, session.localSeed, session.remote, session.authHash)
     this.#reply(response, validAuth !== false && body.equals(validAuth) ? fault : { status: 403 }, Buffer.alloc(0))
   }
 
@@ -219,8 +220,8 @@ export class ScriptedDevice {
 
   #execute(text: string): string {
     const message = JSON.parse(text) as Json
-    this.asked.push(message)
-    return JSON.stringify(this.answer(message) ?? this.#defaultReply(message))
+    this.receivedRequests.push(message)
+    return JSON.stringify(this.respond(message) ?? this.#defaultReply(message))
   }
 
   #defaultReply(message: Json): Json {

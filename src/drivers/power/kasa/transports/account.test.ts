@@ -27,5 +27,5 @@ test.each([
   [{}, 'no username and password are configured'],
 ])('without a password only the default accounts are tried, and the error says why', (configured, why) => {
   expect(names(new Account(configured))).toEqual(DEFAULTS)
-  expect(new Account(configured).refusal()).toContain(why)
+  expect(new Account(configured).describeRejection()).toContain(why)
 })

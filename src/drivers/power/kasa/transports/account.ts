@@ -63,7 +63,7 @@ export class Account {
   }
 
   /** Returns the message for a device that rejected both this account and the default accounts. */
-  refusal(): string {
+  describeRejection(): string {
     const credentials = this.read()
     return typeof credentials === 'string'
       ? `the device rejected the default credentials, and ${credentials}`

@@ -68,7 +68,7 @@ export function aesHandshake(
       if (session !== 'refused') return session
     }
     const hint = mayRevealPassword ? '' : ' (the earliest Tapo firmware needs transport: aes)'
-    return handshakeFailure('denied', account.refusal() + hint)
+    return handshakeFailure('denied', account.describeRejection() + hint)
   }
 }
 
@@ -134,7 +134,7 @@ function decryptSessionKey(encryptedKey: string, key: KeyObject): Buffer | undef
 async function logIn(tunnel: Tunnel, params: object, signal: AbortSignal): Promise<StepResult<Session> | 'refused'> {
   const login = JSON.stringify({ method: 'login_device', params, request_time_milis: Date.now() })
   const reply = await createRequestSender(tunnel, '/app')(login, signal, alwaysSend)
-  if (!reply.ok) return handshakeFailure(reply.cause, reply.what)
+  if (!reply.ok) return handshakeFailure(reply.cause, reply.description)
   const envelope = envelopeSchema.safeParse(parseJson(reply.text)).data
   if (envelope !== undefined && LOGIN_REJECTED_CODES.includes(envelope.error_code)) return 'refused'
   const token = envelope?.result?.token
@@ -149,7 +149,7 @@ function createRequestSender({ endpoint, headers, key, iv }: Tunnel, path: strin
     const request = Buffer.concat([cipher.update(payload), cipher.final()]).toString('base64')
     const body = Buffer.from(JSON.stringify({ method: 'securePassthrough', params: { request } }))
     const reply = await post(endpoint, path, body, headers, signal, canSend)
-    if (!reply.ok) return requestFailure(reply.cause, reply.what, reply.connected)
+    if (!reply.ok) return requestFailure(reply.cause, reply.description, reply.connected)
     const envelope = envelopeSchema.safeParse(parseJson(reply.body.toString())).data
     if (envelope === undefined)
       return requestFailure('garbage', `the response (HTTP ${reply.status}) is not an AES message`)
@@ -162,7 +162,7 @@ function createRequestSender({ endpoint, headers, key, iv }: Tunnel, path: strin
     try {
       const decipher = createDecipheriv('aes-128-cbc', key, iv)
       const plaintext = Buffer.concat([decipher.update(envelope.result?.response ?? '', 'base64'), decipher.final()])
-      return { ok: true, text: plaintext.toString(), via: 'aes' }
+      return { ok: true, text: plaintext.toString(), transport: 'aes' }
     } catch {
       return requestFailure('garbage', 'could not decrypt the response')
     }

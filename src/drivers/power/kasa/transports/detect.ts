@@ -15,7 +15,7 @@ import { handshakeFailure, requestFailure } from './session.ts'
 export type DetectedReply = {
   readonly ok: true
   readonly reply: Readonly<Record<string, unknown>>
-  readonly via: TransportLabel
+  readonly transport: TransportLabel
   readonly kind: TransportKind
 }
 
@@ -51,8 +51,8 @@ export class TransportDetector {
     this.#transports = transports
   }
 
-  forget(): void {
-    for (const transport of this.#transports) transport.forget()
+  discardSessions(): void {
+    for (const transport of this.#transports) transport.discardSession()
   }
 
   prepareSession(signal: AbortSignal): Promise<void> {
@@ -96,10 +96,12 @@ export class TransportDetector {
   #combineFailures(failures: readonly ExchangeFailure[]): ExchangeFailure {
     const others = failures.filter(({ cause }) => cause !== 'foreign')
     const foreignCount = failures.length - others.length
-    const legacyIsClosed = others.every(({ cause, sent }) => !sent && (cause === 'refused' || cause === 'timeout'))
+    const legacyIsClosed = others.every(
+      ({ cause, wasSent }) => !wasSent && (cause === 'refused' || cause === 'timeout'),
+    )
     const supportsNone = foreignCount > 0 && foreignCount === this.#transports.filter(usesHttp).length && legacyIsClosed
     if (!supportsNone) return others.reduce(mergeFailures)
-    const details = failures.map(({ what }) => what).join('; ')
+    const details = failures.map(({ description }) => description).join('; ')
     return handshakeFailure(
       'unsupported',
       this.#transports.length === 1
@@ -123,8 +125,8 @@ async function exchangeJson(
   const result = await transport.exchange(payload, signal, canSend)
   if (!result.ok) return result
   const reply = parseJsonObject(result.text)
-  if (reply !== undefined) return { ok: true, reply, via: result.via, kind: transport.kind }
-  transport.forget()
+  if (reply !== undefined) return { ok: true, reply, transport: result.transport, kind: transport.kind }
+  transport.discardSession()
   return requestFailure('garbage', 'the response is not a JSON object')
 }
 
@@ -143,5 +145,9 @@ function mergeFailures(previous: ExchangeFailure, latest: ExchangeFailure): Exch
   const [first, second] = isLatestMoreRelevant ? [latest, previous] : [previous, latest]
   // If the device has reported the actual problem, mentioning its closed legacy port would be misleading.
   const isNoise = second.cause === 'refused' && ['mismatch', 'denied', 'unsupported'].includes(first.cause)
-  return { ...first, what: isNoise ? first.what : `${first.what}; ${second.what}`, sent: previous.sent || latest.sent }
+  return {
+    ...first,
+    description: isNoise ? first.description : `${first.description}; ${second.description}`,
+    wasSent: previous.wasSent || latest.wasSent,
+  }
 }

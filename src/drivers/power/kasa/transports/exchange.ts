@@ -38,8 +38,8 @@ export const alwaysSend: SendGuard = () => true
 export const DEADLINE_PASSED_FAILURE: ExchangeFailure = {
   ok: false,
   cause: 'late',
-  what: 'the command could not be sent before its deadline',
-  sent: false,
+  description: 'the command could not be sent before its deadline',
+  wasSent: false,
   stage: 'connect',
 }
 
@@ -47,9 +47,9 @@ export type ExchangeFailure = {
   readonly ok: false
   readonly cause: FailureCause
   /** The description of the failure for use inside a message, without a trailing full stop or any secret. */
-  readonly what: string
+  readonly description: string
   /** Whether any byte of the request may have reached the device. Handshakes do not count. */
-  readonly sent: boolean
+  readonly wasSent: boolean
   /** The stage at which the exchange failed. */
   readonly stage: 'connect' | 'handshake' | 'request'
   /** Whether the request was sent in an existing session. */
@@ -57,7 +57,7 @@ export type ExchangeFailure = {
 }
 
 export type ExchangeResult =
-  | { readonly ok: true; readonly text: string; readonly via: TransportLabel }
+  | { readonly ok: true; readonly text: string; readonly transport: TransportLabel }
   | ExchangeFailure
 
 export type TransportLabel = 'klap-v2' | 'klap-v1' | 'legacy-xor' | 'aes' | 'tpap'
@@ -74,22 +74,25 @@ export interface Transport {
   /** Performs the handshake in advance, so that the next request can be sent immediately. This is best effort. */
   prepareSession(signal: AbortSignal): Promise<void>
   /** Discards the session state, so that the next exchange starts afresh. */
-  forget(): void
+  discardSession(): void
 }
 
 /** Returns the cause and the description of a socket error. */
-export function classifySocketError(error: NodeJS.ErrnoException, port: number): { cause: FailureCause; what: string } {
+export function classifySocketError(
+  error: NodeJS.ErrnoException,
+  port: number,
+): { cause: FailureCause; description: string } {
   const code = error.code ?? 'unknown error'
-  if (code === 'ECONNREFUSED') return { cause: 'refused', what: `port ${port} is closed (connection refused)` }
+  if (code === 'ECONNREFUSED') return { cause: 'refused', description: `port ${port} is closed (connection refused)` }
   if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') {
-    return { cause: 'unreachable', what: `could not resolve the hostname (${code})` }
+    return { cause: 'unreachable', description: `could not resolve the hostname (${code})` }
   }
-  if (code.startsWith('HPE_')) return { cause: 'garbage', what: `port ${port} did not respond with HTTP` }
+  if (code.startsWith('HPE_')) return { cause: 'garbage', description: `port ${port} did not respond with HTTP` }
   if (code === 'ECONNRESET' || code === 'EPIPE') {
-    return { cause: 'disconnected', what: `the connection to port ${port} was reset (${code})` }
+    return { cause: 'disconnected', description: `the connection to port ${port} was reset (${code})` }
   }
-  if (code === 'ETIMEDOUT') return { cause: 'timeout', what: `port ${port} did not respond (${code})` }
-  return { cause: 'unreachable', what: `port ${port} cannot be reached (${code})` }
+  if (code === 'ETIMEDOUT') return { cause: 'timeout', description: `port ${port} did not respond (${code})` }
+  return { cause: 'unreachable', description: `port ${port} cannot be reached (${code})` }
 }
 
 /**

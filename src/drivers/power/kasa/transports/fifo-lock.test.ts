@@ -5,7 +5,7 @@ import { FifoLock } from './fifo-lock.ts'
 const signal = () => new AbortController().signal
 
 async function taken(turn: FifoLock, by: AbortSignal): Promise<() => void> {
-  const release = await turn.take(by)
+  const release = await turn.acquire(by)
   if (typeof release === 'string') throw new Error(`a turn was expected, not ${release}`)
   return release
 }
@@ -31,7 +31,7 @@ test('a cancelled waiter passes the lock on only when its turn comes', async () 
   const turn = new FifoLock()
   const release = await taken(turn, signal())
   const leaving = new AbortController()
-  const second = turn.take(leaving.signal)
+  const second = turn.acquire(leaving.signal)
   let thirdIsIn = false
   const third = taken(turn, signal()).then((releaseThird) => {
     thirdIsIn = true
@@ -48,13 +48,13 @@ test('a cancelled waiter passes the lock on only when its turn comes', async () 
 
 test('the lock rejects an aborted caller and limits the queue length', async () => {
   const turn = new FifoLock()
-  expect(await turn.take(AbortSignal.abort())).toBe('aborted')
+  expect(await turn.acquire(AbortSignal.abort())).toBe('aborted')
   const release = await taken(turn, signal())
   const leaving = new AbortController()
-  const crowd = Array.from({ length: 64 }, () => turn.take(leaving.signal))
-  expect(await turn.take(signal())).toBe('crowded')
+  const crowd = Array.from({ length: 64 }, () => turn.acquire(leaving.signal))
+  expect(await turn.acquire(signal())).toBe('crowded')
   leaving.abort()
   expect(new Set(await Promise.all(crowd))).toEqual(new Set(['aborted']))
   release()
-  expect(await turn.take(signal())).toBeTypeOf('function')
+  expect(await turn.acquire(signal())).toBeTypeOf('function')
 })

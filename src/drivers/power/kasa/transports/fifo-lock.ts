@@ -10,7 +10,7 @@ export class FifoLock {
   #waiterCount = 0
 
   /** Acquires the lock and returns the function that releases it, or `aborted` or `crowded` if it was not acquired. */
-  async take(signal: AbortSignal): Promise<(() => void) | 'aborted' | 'crowded'> {
+  async acquire(signal: AbortSignal): Promise<(() => void) | 'aborted' | 'crowded'> {
     if (signal.aborted) return 'aborted'
     if (this.#waiterCount >= MAX_WAITERS) return 'crowded'
     const released = Promise.withResolvers<void>()

@@ -20,7 +20,7 @@ export type Endpoint = { readonly address: string; readonly port: number; readon
 
 export type HttpReply =
   | { readonly ok: true; readonly status: number; readonly body: Buffer; readonly setCookie: readonly string[] }
-  | { readonly ok: false; readonly cause: FailureCause; readonly what: string; readonly connected: boolean }
+  | { readonly ok: false; readonly cause: FailureCause; readonly description: string; readonly connected: boolean }
 
 /** Request headers. The devices' web server recognises header names only in their canonical capitalization. */
 export type Headers = Readonly<Record<string, string>>
@@ -54,7 +54,7 @@ export function post(
 ): Promise<HttpReply> {
   const { promise, resolve } = Promise.withResolvers<HttpReply>()
   if (signal.aborted)
-    return Promise.resolve({ ok: false, cause: 'aborted', what: 'the call was cancelled', connected: false })
+    return Promise.resolve({ ok: false, cause: 'aborted', description: 'the call was cancelled', connected: false })
   let connected = false
   const outgoing = request({
     host: endpoint.address,
@@ -73,7 +73,7 @@ export function post(
     resolve(reply)
   }
   const fail = (failure: Failure) => settle({ ok: false, ...failure, connected })
-  const onAbort = () => fail({ cause: 'aborted', what: 'the call was cancelled' })
+  const onAbort = () => fail({ cause: 'aborted', description: 'the call was cancelled' })
   const timer = setTimeout(() => fail(timeoutFailure(endpoint, path, connected)), endpoint.timeoutMs)
   signal.addEventListener('abort', onAbort, { once: true })
   readResponse(outgoing, endpoint.port, settle, fail)
@@ -92,7 +92,7 @@ function timeoutFailure(endpoint: Endpoint, path: string, connected: boolean): F
   const limit = formatDurationText(endpoint.timeoutMs)
   // The path is shown without the session token, which is secret.
   const summary = connected ? `no complete response to ${path.replace(/\?.*|\/stok=[^/]*/, '')}` : 'no connection'
-  return { cause: 'timeout', what: `${summary} on port ${endpoint.port} within ${limit}` }
+  return { cause: 'timeout', description: `${summary} on port ${endpoint.port} within ${limit}` }
 }
 
 function readResponse(
@@ -104,7 +104,7 @@ function readResponse(
   let incoming: IncomingMessage | undefined
   const closedEarly: Failure = {
     cause: 'disconnected',
-    what: `the connection to port ${port} closed before the response was complete`,
+    description: `the connection to port ${port} closed before the response was complete`,
   }
   outgoing.on('response', (response) => {
     incoming = response
@@ -112,7 +112,7 @@ function readResponse(
     let bytes = 0
     response.on('data', (chunk: Buffer) => {
       bytes += chunk.length
-      if (bytes > MAX_REPLY_BYTES) fail({ cause: 'garbage', what: `port ${port} sent an oversized response` })
+      if (bytes > MAX_REPLY_BYTES) fail({ cause: 'garbage', description: `port ${port} sent an oversized response` })
       else chunks.push(chunk)
     })
     response.on('end', () => {

@@ -37,19 +37,19 @@ export type Handshake = (signal: AbortSignal) => Promise<StepResult<Session>>
 
 export type TransportContext = { readonly endpoint: Endpoint; readonly account: Account; readonly runtime: KasaRuntime }
 
-export const handshakeFailure = (cause: FailureCause, what: string): ExchangeFailure => ({
+export const handshakeFailure = (cause: FailureCause, description: string): ExchangeFailure => ({
   ok: false,
   cause,
-  what,
-  sent: false,
+  description,
+  wasSent: false,
   stage: 'handshake',
 })
 
-export const requestFailure = (cause: FailureCause, what: string, sent = true): ExchangeFailure => ({
+export const requestFailure = (cause: FailureCause, description: string, wasSent = true): ExchangeFailure => ({
   ok: false,
   cause,
-  what,
-  sent,
+  description,
+  wasSent,
   stage: 'request',
 })
 
@@ -57,7 +57,7 @@ export const requestFailure = (cause: FailureCause, what: string, sent = true): 
  * Parses the JSON reply to a protocol's first message. Firmware without that protocol may send anything or disconnect.
  */
 export function parseFirstReply(reply: HttpReply, protocol: string): StepResult<Readonly<Record<string, unknown>>> {
-  if (!reply.ok && !SESSION_DROP_CAUSES.includes(reply.cause)) return handshakeFailure(reply.cause, reply.what)
+  if (!reply.ok && !SESSION_DROP_CAUSES.includes(reply.cause)) return handshakeFailure(reply.cause, reply.description)
   const value = reply.ok && reply.status === 200 ? parseJsonObject(reply.body.toString()) : undefined
   return value === undefined
     ? handshakeFailure('foreign', `the device does not support ${protocol}`)
@@ -76,7 +76,7 @@ export function parseSessionCookie(headers: readonly string[]): { cookie: string
   }
 }
 
-type CachedSession = { readonly session: Session; readonly expiresAtMonoMs: number; used: boolean }
+type CachedSession = { readonly session: Session; readonly expiresAtMonoMs: number; wasUsed: boolean }
 
 /**
  * A transport that keeps its session between exchanges. It does not retry: after any failure it discards the session,
@@ -96,14 +96,14 @@ export class SessionTransport implements Transport {
     this.#runtime = runtime
   }
 
-  forget(): void {
+  discardSession(): void {
     this.#cachedSession = undefined
   }
 
   /** Opens a session for the next request if needed, because a slow device takes seconds to complete a handshake. */
   async prepareSession(signal: AbortSignal): Promise<void> {
     const current = this.#getValidSession()
-    if (current === undefined || (current.used && this.#consecutiveDrops >= SINGLE_USE_SESSION_DROPS))
+    if (current === undefined || (current.wasUsed && this.#consecutiveDrops >= SINGLE_USE_SESSION_DROPS))
       await this.#open(signal)
   }
 
@@ -111,13 +111,13 @@ export class SessionTransport implements Transport {
     const current = this.#getValidSession()
     const opened = current === undefined ? await this.#open(signal) : { ok: true as const, value: current }
     if (!opened.ok) return opened
-    const wasUsed = opened.value.used
-    opened.value.used = true
+    const wasUsed = opened.value.wasUsed
+    opened.value.wasUsed = true
     const result = await opened.value.session.request(payload, signal, canSend)
     if (wasUsed && result.ok) this.#consecutiveDrops = 0
     else if (wasUsed && !result.ok && SESSION_DROP_CAUSES.includes(result.cause)) this.#consecutiveDrops += 1
     if (result.ok) return result
-    this.forget()
+    this.discardSession()
     return { ...result, reusedSession: current !== undefined }
   }
 
@@ -127,12 +127,12 @@ export class SessionTransport implements Transport {
   }
 
   async #open(signal: AbortSignal): Promise<StepResult<CachedSession>> {
-    this.forget()
+    this.discardSession()
     const startMonoMs = this.#runtime.monoMs()
     const opened = await this.#handshake(signal)
     if (!opened.ok) return opened
     const expiresAtMonoMs = startMonoMs + (opened.value.timeoutSeconds - EXPIRY_MARGIN_SECONDS) * 1000
-    this.#cachedSession = { session: opened.value, expiresAtMonoMs, used: false }
+    this.#cachedSession = { session: opened.value, expiresAtMonoMs, wasUsed: false }
     return { ok: true, value: this.#cachedSession }
   }
 }

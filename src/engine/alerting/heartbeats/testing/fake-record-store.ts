@@ -9,16 +9,16 @@ export class FakeRecordStore {
   transact<T>(work: (rows: AlertRows) => T): TransactionResult<T> {
     const draft = new Map(this.#rows)
     let wrote = false
-    const rows: Pick<AlertRows, 'keep' | 'kept' | 'forget'> = {
-      keep: (kind, key, value) => {
+    const rows: Pick<AlertRows, 'putRecord' | 'listRecords' | 'deleteRecord'> = {
+      putRecord: (kind, key, value) => {
         wrote = true
         draft.set(`${kind}/${key}`, JSON.stringify(value))
       },
-      kept: (kind) =>
+      listRecords: (kind) =>
         [...draft].flatMap(([key, text]) =>
           key.startsWith(`${kind}/`) ? [[key.slice(kind.length + 1), JSON.parse(text)] as const] : [],
         ),
-      forget: (kind, key) => {
+      deleteRecord: (kind, key) => {
         wrote = true
         draft.delete(`${kind}/${key}`)
       },

@@ -3,7 +3,7 @@ import type { ManualClock } from '../../../testing/manual-clock.ts'
 
 export type RecordedHeartbeat = {
   readonly kind: 'start' | 'beat'
-  readonly well: boolean
+  readonly isHealthy: boolean
   readonly reasons: readonly string[]
   readonly atMs: number
 }
@@ -15,15 +15,15 @@ export class FakeSender implements HeartbeatSender {
   readonly messages: RecordedHeartbeat[] = []
   readonly #clock: ManualClock
   callsInFlight = 0
-  max = 0
-  answer: (report: HeartbeatReport, signal: AbortSignal) => Promise<HeartbeatOutcome> = async () => ({ ok: true })
+  maxCallsInFlight = 0
+  respond: (report: HeartbeatReport, signal: AbortSignal) => Promise<HeartbeatOutcome> = async () => ({ ok: true })
 
   constructor(name: string, clock: ManualClock) {
     this.name = name
     this.#clock = clock
   }
 
-  beat(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
+  send(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome> {
     return this.#recordCall('beat', report, signal)
   }
 
@@ -36,12 +36,12 @@ export class FakeSender implements HeartbeatSender {
     report: HeartbeatReport,
     signal: AbortSignal,
   ): Promise<HeartbeatOutcome> {
-    const { well, reasons } = report
-    this.messages.push({ kind, well, reasons, atMs: this.#clock.now().monoMs })
+    const { isHealthy, reasons } = report
+    this.messages.push({ kind, isHealthy, reasons, atMs: this.#clock.now().monoMs })
     this.callsInFlight += 1
-    this.max = Math.max(this.max, this.callsInFlight)
+    this.maxCallsInFlight = Math.max(this.maxCallsInFlight, this.callsInFlight)
     try {
-      return await this.answer(report, signal)
+      return await this.respond(report, signal)
     } finally {
       this.callsInFlight -= 1
     }

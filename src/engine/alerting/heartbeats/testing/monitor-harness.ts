@@ -7,51 +7,51 @@ import { ManualClock } from '../../../testing/manual-clock.ts'
 import { HeartbeatMonitor } from '../heartbeats-in.ts'
 import { FakeRecordStore } from './fake-record-store.ts'
 
-const HEALTHY = { well: true, reasons: [] }
+const HEALTHY = { isHealthy: true, reasons: [] }
 
 /** A manual clock that can simulate wall clock jumps and reboots. */
 export class SettableClock extends ManualClock {
   aheadMs = 0
-  boot = 'boot'
+  bootId = 'boot'
 
   override now(): Instant {
     const { wallMs, monoMs } = super.now()
-    return { wallMs: wallMs + this.aheadMs, bootId: this.boot, monoMs }
+    return { wallMs: wallMs + this.aheadMs, bootId: this.bootId, monoMs }
   }
 }
 
 /** Runs a dead man's switch in virtual time and records what it stores and reports. */
 export class HeartbeatMonitorHarness {
   readonly clock = new SettableClock()
-  readonly disk = new FakeRecordStore()
+  readonly recordStore = new FakeRecordStore()
   readonly emitted: AlertUpdate[] = []
   readonly changes: string[] = []
   commitHandler: (updates: readonly AlertUpdate[]) => Promise<CommitOutcome> = async () => ({ ok: true })
-  switch: HeartbeatMonitor
+  monitor: HeartbeatMonitor
   #generation = 0
   readonly #expectations: readonly ExpectedSender[]
 
   constructor(...expectations: ExpectedSender[]) {
     this.#expectations = expectations
-    this.switch = this.#createMonitor()
-    this.switch.start()
+    this.monitor = this.#createMonitor()
+    this.monitor.start()
   }
 
   /** Simulates a new process that restores the state of the previous one. */
   restart(expectations = this.#expectations): void {
-    this.switch = this.#createMonitor(expectations)
-    this.switch.start()
+    this.monitor = this.#createMonitor(expectations)
+    this.monitor.start()
   }
 
-  async beats(name: string, count: number, everyMs: number): Promise<void> {
+  async sendHeartbeats(name: string, count: number, everyMs: number): Promise<void> {
     for (let beat = 0; beat < count; beat += 1) {
-      this.beat(name)
-      await this.clock.pass(everyMs)
+      this.receiveHeartbeat(name)
+      await this.clock.advance(everyMs)
     }
   }
 
-  beat(name: string, beat: { well: boolean; reasons: readonly string[] } = HEALTHY) {
-    return this.switch.take(name, beat, this.clock.now().wallMs)
+  receiveHeartbeat(name: string, beat: { isHealthy: boolean; reasons: readonly string[] } = HEALTHY) {
+    return this.monitor.recordHeartbeat(name, beat, this.clock.now().wallMs)
   }
 
   received(): string[] {
@@ -62,10 +62,10 @@ export class HeartbeatMonitorHarness {
   #createMonitor(expectations = this.#expectations): HeartbeatMonitor {
     this.#generation += 1
     const generation = this.#generation
-    const { disk } = this
+    const { recordStore } = this
     const store = {
       transact: <T>(work: (rows: AlertRows) => T): TransactionResult<T> =>
-        generation === this.#generation ? disk.transact(work) : { ok: false, code: 'closed', sentence: 'dead' },
+        generation === this.#generation ? recordStore.transact(work) : { ok: false, code: 'closed', sentence: 'dead' },
     } as unknown as AlertStore
     return new HeartbeatMonitor({
       clock: this.clock,

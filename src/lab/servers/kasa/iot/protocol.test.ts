@@ -94,13 +94,13 @@ describe('the HS300 dialect', () => {
       enable: 1,
     })
     await client.query(relayRequest(0, 0))
-    expect(await lab.until((state) => state.hosts[0]!.hasPower, 5000)).toBe(true)
+    expect(await lab.waitUntil((state) => state.hosts[0]!.hasPower, 5000)).toBe(true)
     expect(lab.state().relayChanges.at(-1)).toMatchObject({ outlet: 0, on: true, by: 'timer' })
     expect((await count('add_rule', rule)).count_down.add_rule.err_code).toBe(-10)
     expect((await count('delete_all_rules')).count_down.delete_all_rules).toEqual({ err_code: 0 })
     expect((await count('add_rule', { ...rule, delay: 0 })).count_down.add_rule.err_code).toBe(-3)
     expect((await count('add_rule', rule)).count_down.add_rule.err_code).toBe(0)
-    await lab.act({ kind: 'set-timers', strip: 'strip', supported: false })
+    await lab.applyAction({ kind: 'set-timers', strip: 'strip', supported: false })
     expect(await count('add_rule', rule)).toEqual({ count_down: { err_code: -1, err_msg: 'module not support' } })
   })
 

@@ -14,7 +14,7 @@ import { handleSystemRequest } from './system.ts'
 
 /** The JSON protocol of the HS300, based on the requests and responses of real devices. */
 export const iotProtocol: DeviceProtocol = {
-  answer: handleRequest,
+  handleRequest,
   error: buildErrorReply,
   summarize(strip, request) {
     const { context, ...modules } = request

@@ -54,11 +54,11 @@ export class AesServer {
   }
 
   #handshake(pem: string): TransportResult {
-    const { site, faults } = this.#device
-    const secret = site.randomBytes(32)
+    const { environment, faults } = this.#device
+    const secret = environment.randomBytes(32)
     const key = encryptSessionKey(pem, secret)
     if (key === undefined) return jsonResponse({ error_code: -1010 })
-    const id = site.randomBytes(16).toString('hex').toUpperCase()
+    const id = environment.randomBytes(16).toString('hex').toUpperCase()
     this.#session = { id, key: secret.subarray(0, 16), iv: secret.subarray(16) }
     return {
       ...jsonResponse({ error_code: 0, result: { key } }),
@@ -76,7 +76,7 @@ export class AesServer {
       this.clearSession()
       return { error_code: -1501 }
     }
-    session.token = this.#device.site.randomBytes(16).toString('hex').toUpperCase()
+    session.token = this.#device.environment.randomBytes(16).toString('hex').toUpperCase()
     return { error_code: 0, result: { token: session.token } }
   }
 }

@@ -15,18 +15,18 @@ export async function deliverDeviceResponse(
   seal: (text: string) => Buffer,
 ): Promise<void> {
   const { socket } = response
-  if (deviceResponse.how === 'silence') return
-  if (deviceResponse.how === 'cut') {
+  if (deviceResponse.kind === 'silence') return
+  if (deviceResponse.kind === 'cut') {
     socket?.resetAndDestroy()
     return
   }
-  if (deviceResponse.how === 'answer') {
+  if (deviceResponse.kind === 'answer') {
     const body = seal(deviceResponse.text)
     await sendHttpResponse(device, response, 200, body)
-    if (deviceResponse.twice) socket?.write(buildRawHttpResponse(body, body.length))
+    if (deviceResponse.isDuplicated) socket?.write(buildRawHttpResponse(body, body.length))
     return
   }
-  const random = device.site.randomBytes
+  const random = device.environment.randomBytes
   switch (deviceResponse.garbage) {
     case 'undecryptable':
       return sendHttpResponse(device, response, 200, random(32 + 64))

@@ -35,8 +35,8 @@ describe('KLAP sessions', () => {
 
   test('KLAP responses have the same headers as those of a real device', async () => {
     const lab = await startTestLab()
-    const { base } = createTestKlapClient(lab)
-    const { headers } = await post(`${base}/app/handshake1`, Buffer.alloc(16))
+    const { baseUrl } = createTestKlapClient(lab)
+    const { headers } = await post(`${baseUrl}/app/handshake1`, Buffer.alloc(16))
     expect(headers.server).toBe('SHIP 2.0')
     expect(headers['set-cookie']).toHaveLength(1)
     expect(headers.date).toBeUndefined()
@@ -52,13 +52,13 @@ describe('KLAP sessions', () => {
 
   test('KLAP rejects a second handshake that does not prove the secret', async () => {
     const lab = await startTestLab()
-    const { base } = createTestKlapClient(lab)
-    const first = await post(`${base}/app/handshake1`, Buffer.alloc(16))
+    const { baseUrl } = createTestKlapClient(lab)
+    const first = await post(`${baseUrl}/app/handshake1`, Buffer.alloc(16))
     const cookie = String(first.headers['set-cookie']).split(';')[0]!
-    expect((await post(`${base}/app/handshake2`, Buffer.alloc(32), { Cookie: cookie })).status).toBe(403)
-    expect((await post(`${base}/app/handshake2`, Buffer.alloc(32))).status).toBe(403)
-    expect((await post(`${base}/app/handshake1`, Buffer.alloc(15))).status).toBe(400)
-    expect((await post(`${base}/elsewhere`, Buffer.alloc(0))).status).toBe(404)
+    expect((await post(`${baseUrl}/app/handshake2`, Buffer.alloc(32), { Cookie: cookie })).status).toBe(403)
+    expect((await post(`${baseUrl}/app/handshake2`, Buffer.alloc(32))).status).toBe(403)
+    expect((await post(`${baseUrl}/app/handshake1`, Buffer.alloc(15))).status).toBe(400)
+    expect((await post(`${baseUrl}/elsewhere`, Buffer.alloc(0))).status).toBe(404)
     expect(violationCodes(lab)).toEqual(['malformed-request'])
   })
 
@@ -73,9 +73,9 @@ describe('KLAP sessions', () => {
     spoilt.sequence += 1
     const body = spoilt.body(SYSINFO_REQUEST)
     body[0] = body[0]! ^ 1
-    const url = `${spoilt.base}/app/request?seq=${spoilt.sequence}`
+    const url = `${spoilt.baseUrl}/app/request?seq=${spoilt.sequence}`
     expect((await post(url, body, { Cookie: spoilt.cookie })).status).toBe(403)
-    expect((await post(`${spoilt.base}/app/request?seq=x`, body, { Cookie: spoilt.cookie })).status).toBe(400)
+    expect((await post(`${spoilt.baseUrl}/app/request?seq=x`, body, { Cookie: spoilt.cookie })).status).toBe(400)
     expect(violationCodes(lab)).toEqual(['bad-sequence', 'bad-signature', 'malformed-request'])
   })
 
@@ -96,7 +96,7 @@ describe('KLAP sessions', () => {
     expect((await client.send(SYSINFO_REQUEST, { Connection: 'close, x' })).status).toBe(400)
     expect((await client.send(SYSINFO_REQUEST, { Connection: 'Upgrade', Upgrade: 'h2c' })).status).toBe(400)
     expect((await client.send(SYSINFO_REQUEST, { Expect: '100-continue' })).status).toBe(400)
-    const fetched = await fetch(`${client.base}/app/handshake1`, { method: 'POST', body: Buffer.alloc(16) })
+    const fetched = await fetch(`${client.baseUrl}/app/handshake1`, { method: 'POST', body: Buffer.alloc(16) })
     expect(fetched.status).toBe(400)
     expect(violationCodes(lab).toSorted()).toEqual(['cookie-with-attributes', ...Array(6).fill('unusual-http')])
   })
@@ -112,7 +112,7 @@ describe('KLAP sessions', () => {
     for (const kill of [
       () => strip.expireSessions(),
       () => strip.set({ sessionTimeoutSeconds: 0 }),
-      () => lab.act({ kind: 'swap-identity', strip: 'strip', deviceId: 'F'.repeat(40) }),
+      () => lab.applyAction({ kind: 'swap-identity', strip: 'strip', deviceId: 'F'.repeat(40) }),
     ]) {
       strip.set({ sessionTimeoutSeconds: 86_400 })
       const fresh = await connectTestKlapClient(lab)
@@ -122,9 +122,9 @@ describe('KLAP sessions', () => {
     }
     strip.set({ sessionTimeoutSeconds: 86_400 })
     const last = await connectTestKlapClient(lab)
-    await lab.act({ kind: 'strip-reboot', strip: 'strip', outlets: 'last' })
-    expect(await lab.until((state) => state.strips[0]!.reachable, 5000)).toBe(true)
-    await lab.settled()
+    await lab.applyAction({ kind: 'strip-reboot', strip: 'strip', outlets: 'last' })
+    expect(await lab.waitUntil((state) => state.strips[0]!.reachable, 5000)).toBe(true)
+    await lab.waitUntilSynced()
     await expect
       .poll(() => last.send(SYSINFO_REQUEST).then((answer) => answer.status, failed), { timeout: 5000 })
       .toBe(403)

@@ -71,14 +71,14 @@ export class TpapServer {
       listIncludes(params.cipher_suites, 1) &&
       listIncludes(params.encryption, 'aes_128_ccm')
     if (!isValid) return BAD_PARAMETERS_REPLY
-    const { site, faults } = this.#device
-    const [deviceRandom, salt] = [site.randomBytes(32), site.randomBytes(16)]
+    const { environment, faults } = this.#device
+    const [deviceRandom, salt] = [environment.randomBytes(32), environment.randomBytes(16)]
     const passcode = faults.tpapPasscodeIncludesUsername ? `${username}/${password}` : hash('sha1', password)
     const context = createHash('sha256').update('PAKE V1').update(clientRandom).update(deviceRandom).digest()
     this.#verifier = startVerifier(
       context,
       pbkdf2Sync(passcode, salt, PBKDF2_ITERATIONS, 80, 'sha256'),
-      site.randomBytes(40),
+      environment.randomBytes(40),
     )
     const result = {
       dev_random: deviceRandom.toString('base64'),
@@ -99,7 +99,7 @@ export class TpapServer {
     this.#verifier = undefined
     this.failedLogins = keyExchange === undefined ? this.failedLogins + 1 : 0
     if (keyExchange === undefined) return this.#loginErrorReply(-2203, 0)
-    const { randomBytes } = this.#device.site
+    const { randomBytes } = this.#device.environment
     const stok = randomBytes(16).toString('hex')
     const sequence = randomBytes(3).readUIntBE(0, 3)
     const key = Buffer.from(
@@ -109,7 +109,10 @@ export class TpapServer {
       hkdfSync('sha256', keyExchange.sharedKey, 'tp-kdf-salt-aes128-iv', 'tp-kdf-info-aes128-iv', 12),
     )
     this.#session = { stok, sequence, key, nonce }
-    return { error_code: 0, result: { dev_confirm: keyExchange.confirm.toString('base64'), stok, start_seq: sequence } }
+    return {
+      error_code: 0,
+      result: { dev_confirm: keyExchange.confirmation.toString('base64'), stok, start_seq: sequence },
+    }
   }
 
   #decryptRequest(path: string, body: Buffer): TransportResult {

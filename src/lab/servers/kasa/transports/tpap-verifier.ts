@@ -19,7 +19,7 @@ export type Verifier = {
   finish(
     clientShare: Buffer,
     clientConfirm: Buffer,
-  ): { readonly confirm: Buffer; readonly sharedKey: Buffer } | undefined
+  ): { readonly confirmation: Buffer; readonly sharedKey: Buffer } | undefined
 }
 
 /** Starts an exchange. `derivedKey` holds the 80 bytes that PBKDF2 derived from the passcode. */
@@ -64,7 +64,7 @@ export function startVerifier(context: Buffer, derivedKey: Buffer, random: Buffe
           .update(data)
           .digest()
       return mac(0, share).equals(clientConfirm)
-        ? { confirm: mac(32, clientShare), sharedKey: expand('SharedKey', 32) }
+        ? { confirmation: mac(32, clientShare), sharedKey: expand('SharedKey', 32) }
         : undefined
     },
   }

@@ -38,9 +38,9 @@ describe('transports', () => {
     await strip.setTransport('legacy-xor')
     expect(await requestOutcome(createTestKlapClient(lab).handshake())).toBe('ECONNREFUSED')
     expect((await createTestXorClient(lab).query(SYSINFO_REQUEST)).system.get_sysinfo.child_num).toBe(6)
-    await lab.act({ kind: 'strip-reboot', strip: 'strip', outlets: 'last' })
-    expect(await lab.until((state) => state.strips[0]!.reachable, 5000)).toBe(true)
-    await lab.settled()
+    await lab.applyAction({ kind: 'strip-reboot', strip: 'strip', outlets: 'last' })
+    expect(await lab.waitUntil((state) => state.strips[0]!.reachable, 5000)).toBe(true)
+    await lab.waitUntilSynced()
     expect(strip.transport).toBe('klap-v2')
     await expect.poll(() => createTestKlapClient(lab).handshake().catch(String), { timeout: 5000 }).toBe(200)
     expect(strip.ports).toMatchObject({ klap, legacy })
@@ -56,7 +56,7 @@ describe('transports', () => {
     ['truncated', 'closed'],
   ])('a legacy strip can send a malformed response: %s', async (garbage, heard) => {
     const lab = await startTestLab({ transport: 'legacy-xor' })
-    lab.strip('strip').plan({ kind: 'garbage-answer', count: 1, garbage })
+    lab.strip('strip').scheduleFault({ kind: 'garbage-answer', count: 1, garbage })
     const client = createTestXorClient(lab)
     client.send(relayRequest(0, 0))
     const frame = await client.readFrame()
@@ -67,7 +67,7 @@ describe('transports', () => {
 
   test('a legacy strip can lose messages, and rejects oversized frames and concurrent requests', async () => {
     const lab = await startTestLab({ transport: 'legacy-xor' })
-    lab.strip('strip').plan({ kind: 'lose-answer', count: 1 })
+    lab.strip('strip').scheduleFault({ kind: 'lose-answer', count: 1 })
     const lost = createTestXorClient(lab)
     lost.send(relayRequest(0, 0))
     expect(await lost.readFrame()).toBe('closed')
@@ -90,13 +90,13 @@ describe('transports', () => {
   test('connections to an offline strip time out, its relays keep their state, and it responds again when online', async () => {
     const lab = await startTestLab()
     const client = await connectTestKlapClient(lab)
-    await lab.act({ kind: 'strip-offline', strip: 'strip' })
+    await lab.applyAction({ kind: 'strip-offline', strip: 'strip' })
     expect(await requestOutcome(client.send(relayRequest(0, 0), {}, 300))).toBe('TIMEOUT')
-    expect(await requestOutcome(post(`${client.base}/app/handshake1`, Buffer.alloc(16), {}, false, 300))).toBe(
+    expect(await requestOutcome(post(`${client.baseUrl}/app/handshake1`, Buffer.alloc(16), {}, false, 300))).toBe(
       'TIMEOUT',
     )
     expect(isOutletOn(lab, 0)).toBe(true)
-    await lab.act({ kind: 'strip-online', strip: 'strip' })
+    await lab.applyAction({ kind: 'strip-online', strip: 'strip' })
     expect(await createTestKlapClient(lab).handshake()).toBe(200)
     expect(isOutletOn(lab, 0)).toBe(true)
   })

@@ -24,7 +24,7 @@ export const jsonResponse = (value: object): PlainResponse => ({
 type WebContext = {
   readonly device: Device
   /** Reports whether the simulated network currently lets the device respond. */
-  readonly answers: () => boolean
+  readonly isReachable: () => boolean
   readonly transport: () => string
   readonly handle: (request: WebRequest) => TransportResult | Promise<TransportResult>
 }
@@ -49,8 +49,8 @@ export function createWebServer(context: WebContext): Server {
 
 async function serveRequest(context: WebContext, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const { device } = context
-  if (!context.answers()) return
-  const release = device.enter()
+  if (!context.isReachable()) return
+  const release = device.tryLock()
   if (release === undefined) {
     request.socket.resetAndDestroy()
     return
@@ -63,7 +63,7 @@ async function serveRequest(context: WebContext, request: IncomingMessage, respo
       request.socket.destroy()
       return
     }
-    if (!context.answers()) return
+    if (!context.isReachable()) return
     await dispatchRequest(context, request, response, body)
   } finally {
     request.socket.removeListener('close', release)
@@ -94,7 +94,7 @@ async function dispatchRequest(
   }
   const deviceResponse = await device.query(result.text, context.transport(), request.socket)
   if (device.faults.dropsSessionAfterRequest) result.endSession()
-  if (context.answers()) await deliverDeviceResponse(device, response, deviceResponse, result.encryptResponse)
+  if (context.isReachable()) await deliverDeviceResponse(device, response, deviceResponse, result.encryptResponse)
 }
 
 async function readBody(request: IncomingMessage): Promise<Buffer | undefined> {

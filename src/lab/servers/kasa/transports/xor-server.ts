@@ -46,7 +46,7 @@ async function serveRequest(
   request: Buffer,
   isResponding: () => boolean,
 ): Promise<void> {
-  const release = device.enter()
+  const release = device.tryLock()
   if (release === undefined) {
     socket.resetAndDestroy()
     return
@@ -62,24 +62,24 @@ async function serveRequest(
 }
 
 async function deliverDeviceResponse(device: Device, socket: Socket, response: DeviceResponse): Promise<void> {
-  if (response.how === 'silence') return
-  if (response.how === 'cut') {
+  if (response.kind === 'silence') return
+  if (response.kind === 'cut') {
     socket.resetAndDestroy()
     return
   }
-  if (response.how === 'garbage') {
+  if (response.kind === 'garbage') {
     sendMalformedResponse(device, socket, response)
     return
   }
   const frame = xorFrame(response.text)
-  await sendFrame(device, socket, response.twice ? Buffer.concat([frame, frame]) : frame)
+  await sendFrame(device, socket, response.isDuplicated ? Buffer.concat([frame, frame]) : frame)
   if (device.faults.closesConnections) socket.end()
 }
 
 function sendMalformedResponse(
   device: Device,
   socket: Socket,
-  response: Extract<DeviceResponse, { how: 'garbage' }>,
+  response: Extract<DeviceResponse, { kind: 'garbage' }>,
 ): void {
   const frame = xorFrame(response.text)
   switch (response.garbage) {
@@ -98,7 +98,7 @@ function sendMalformedResponse(
       socket.write(frame)
       break
     default: {
-      const noise = device.site.randomBytes(64)
+      const noise = device.environment.randomBytes(64)
       noise.writeUInt32BE(60)
       socket.write(noise)
     }

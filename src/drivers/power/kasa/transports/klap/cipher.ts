@@ -51,21 +51,21 @@ export function encrypt(keys: KlapKeys, seq: number, plaintext: string): Buffer 
 
 export type KlapDecryptResult =
   | { readonly ok: true; readonly text: string }
-  | { readonly ok: false; readonly odd: string }
+  | { readonly ok: false; readonly reason: string }
 
 /** Verifies the signature of a reply and decrypts it, or returns why that failed. */
 export function decrypt(keys: KlapKeys, seq: number, body: Buffer): KlapDecryptResult {
   const ciphertext = body.subarray(SIGNATURE_BYTES)
   if (body.length < SIGNATURE_BYTES + BLOCK_BYTES || ciphertext.length % BLOCK_BYTES !== 0) {
-    return { ok: false, odd: `the response has an invalid length for an encrypted message (${body.length} bytes)` }
+    return { ok: false, reason: `the response has an invalid length for an encrypted message (${body.length} bytes)` }
   }
   if (!timingSafeEqual(body.subarray(0, SIGNATURE_BYTES), sign(keys, seq, ciphertext))) {
-    return { ok: false, odd: 'the response has an invalid signature' }
+    return { ok: false, reason: 'the response has an invalid signature' }
   }
   try {
     const decipher = createDecipheriv('aes-128-cbc', keys.key, Buffer.concat([keys.iv, encodeSeq(seq)]))
     return { ok: true, text: Buffer.concat([decipher.update(ciphertext), decipher.final()]).toString('utf8') }
   } catch {
-    return { ok: false, odd: 'could not decrypt the response' }
+    return { ok: false, reason: 'could not decrypt the response' }
   }
 }

@@ -49,12 +49,13 @@ export function matchProof(
   localSeed: Uint8Array,
   remoteSeed: Uint8Array,
   candidates: Iterable<Credentials>,
-): { version: KlapVersion; auth: Buffer; credentials: Credentials } | undefined {
+): { version: KlapVersion; authHash: Buffer; credentials: Credentials } | undefined {
   for (const credentials of candidates) {
     for (const version of ['v2', 'v1'] as const) {
       const auth = authHash(version, credentials)
       const expected = serverProof(version, localSeed, remoteSeed, auth)
-      if (proof.length === expected.length && timingSafeEqual(proof, expected)) return { version, auth, credentials }
+      if (proof.length === expected.length && timingSafeEqual(proof, expected))
+        return { version, authHash: auth, credentials }
     }
   }
   return undefined

@@ -60,7 +60,10 @@ describe.each(['v1', 'v2'] as const)('KLAP %s, known answers', (version) => {
 
   test('the version is recognised from the proof', () => {
     const others = [{ username: 'a', password: 'b' }, account]
-    expect(matchProof(Buffer.from(known.proof, 'hex'), local, remote, others)).toMatchObject({ version, auth })
+    expect(matchProof(Buffer.from(known.proof, 'hex'), local, remote, others)).toMatchObject({
+      version,
+      authHash: auth,
+    })
     expect(matchProof(Buffer.alloc(32), local, remote, others)).toBeUndefined()
     expect(matchProof(Buffer.alloc(3), local, remote, others)).toBeUndefined()
   })

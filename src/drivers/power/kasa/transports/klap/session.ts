@@ -22,7 +22,7 @@ export function klapHandshake({ endpoint, account, runtime }: TransportContext):
   return async (signal) => {
     const localSeed = runtime.randomBytes(SEED_BYTES)
     const handshake1 = await post(endpoint, '/app/handshake1', localSeed, {}, signal)
-    if (!handshake1.ok) return handshakeFailure(handshake1.cause, handshake1.what)
+    if (!handshake1.ok) return handshakeFailure(handshake1.cause, handshake1.description)
     if (handshake1.status !== 200 || handshake1.body.length !== SEED_BYTES + PROOF_BYTES) {
       const responseSummary = handshake1.status === 200 ? `${handshake1.body.length} bytes` : handshake1.status
       // A 5xx status indicates an overloaded device rather than unsupported firmware.
@@ -40,19 +40,19 @@ export function klapHandshake({ endpoint, account, runtime }: TransportContext):
     if (match === undefined)
       return handshakeFailure(
         'mismatch',
-        `${account.refusal()} (if the credentials are correct, ${COMPATIBILITY_HINT})`,
+        `${account.describeRejection()} (if the credentials are correct, ${COMPATIBILITY_HINT})`,
       )
     account.rememberAccepted(match.credentials)
-    const proof = clientProof(match.version, localSeed, remoteSeed, match.auth)
+    const proof = clientProof(match.version, localSeed, remoteSeed, match.authHash)
     const handshake2 = await post(endpoint, '/app/handshake2', proof, { Cookie: sessionCookie.cookie }, signal)
-    if (!handshake2.ok) return handshakeFailure(handshake2.cause, handshake2.what)
+    if (!handshake2.ok) return handshakeFailure(handshake2.cause, handshake2.description)
     if (handshake2.status !== 200) {
       return handshakeFailure('session-lost', `the device returned HTTP ${handshake2.status} for the second handshake`)
     }
     const request = createRequestSender(
       endpoint,
       sessionCookie.cookie,
-      deriveKeys(localSeed, remoteSeed, match.auth),
+      deriveKeys(localSeed, remoteSeed, match.authHash),
       match.version,
     )
     return { ok: true, value: { timeoutSeconds: sessionCookie.timeoutSeconds, request } }
@@ -70,14 +70,14 @@ function createRequestSender(
     seq = nextSeq(seq)
     const body = encrypt(keys, seq, payload)
     const reply = await post(endpoint, `/app/request?seq=${seq}`, body, { Cookie: cookie }, signal, canSend)
-    if (!reply.ok) return requestFailure(reply.cause, reply.what, reply.connected)
+    if (!reply.ok) return requestFailure(reply.cause, reply.description, reply.connected)
     if (reply.status !== 200) {
       const cause = reply.status === 403 ? 'session-lost' : 'garbage'
       return requestFailure(cause, `the device returned HTTP ${reply.status} for a request in an open session`)
     }
     const decrypted = decrypt(keys, seq, reply.body)
     return decrypted.ok
-      ? { ok: true, text: decrypted.text, via: `klap-${version}` }
-      : requestFailure('garbage', decrypted.odd)
+      ? { ok: true, text: decrypted.text, transport: `klap-${version}` }
+      : requestFailure('garbage', decrypted.reason)
   }
 }

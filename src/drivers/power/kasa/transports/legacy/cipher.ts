@@ -36,14 +36,14 @@ export function xorFrame(text: string): Buffer {
 
 export type Frame =
   | { readonly kind: 'partial' }
-  | { readonly kind: 'oversized'; readonly announced: number }
+  | { readonly kind: 'oversized'; readonly declaredBytes: number }
   | { readonly kind: 'complete'; readonly text: string }
 
 /** Parses the first frame in the bytes received so far and ignores anything after it. */
 export function readFrame(received: Buffer, maxBytes: number): Frame {
   if (received.length < LENGTH_BYTES) return { kind: 'partial' }
-  const announced = received.readUInt32BE(0)
-  if (announced > maxBytes) return { kind: 'oversized', announced }
-  if (received.length < LENGTH_BYTES + announced) return { kind: 'partial' }
-  return { kind: 'complete', text: xorDecrypt(received.subarray(LENGTH_BYTES, LENGTH_BYTES + announced)) }
+  const declaredBytes = received.readUInt32BE(0)
+  if (declaredBytes > maxBytes) return { kind: 'oversized', declaredBytes }
+  if (received.length < LENGTH_BYTES + declaredBytes) return { kind: 'partial' }
+  return { kind: 'complete', text: xorDecrypt(received.subarray(LENGTH_BYTES, LENGTH_BYTES + declaredBytes)) }
 }

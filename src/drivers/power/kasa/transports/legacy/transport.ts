@@ -24,7 +24,7 @@ export class XorTransport implements Transport {
     this.#endpoint = endpoint
   }
 
-  forget(): void {}
+  discardSession(): void {}
 
   /** There is nothing to prepare, because each request opens its own connection. */
   async prepareSession(): Promise<void> {}
@@ -34,8 +34,8 @@ export class XorTransport implements Transport {
       return Promise.resolve({
         ok: false,
         cause: 'aborted',
-        what: 'the call was cancelled',
-        sent: false,
+        description: 'the call was cancelled',
+        wasSent: false,
         stage: 'connect',
       })
     }
@@ -43,7 +43,7 @@ export class XorTransport implements Transport {
     const { promise, resolve } = Promise.withResolvers<ExchangeResult>()
     const socket = connect({ host: address, port })
     let received: Buffer = Buffer.alloc(0)
-    let sent = false
+    let wasSent = false
     const settle = (result: ExchangeResult) => {
       clearTimeout(timer)
       signal.removeEventListener('abort', onAbort)
@@ -51,30 +51,30 @@ export class XorTransport implements Transport {
       else resetConnection(socket)
       resolve(result)
     }
-    const fail = (cause: FailureCause, what: string) => {
-      settle({ ok: false, cause, what, sent, stage: sent ? 'request' : 'connect' })
+    const fail = (cause: FailureCause, description: string) => {
+      settle({ ok: false, cause, description, wasSent, stage: wasSent ? 'request' : 'connect' })
     }
     const onAbort = () => fail('aborted', 'the call was cancelled')
     const timer = setTimeout(() => {
-      const what = sent ? 'no complete response' : 'no connection'
+      const what = wasSent ? 'no complete response' : 'no connection'
       fail('timeout', `${what} on port ${port} within ${formatDurationText(timeoutMs)}`)
     }, timeoutMs)
     signal.addEventListener('abort', onAbort, { once: true })
     socket.on('connect', () => {
       if (!canSend()) return settle(DEADLINE_PASSED_FAILURE)
-      sent = true
+      wasSent = true
       socket.write(xorFrame(payload))
     })
     socket.on('data', (chunk) => {
       received = Buffer.concat([received, chunk])
       const frame = readFrame(received, MAX_REPLY_BYTES)
       if (frame.kind === 'oversized')
-        fail('garbage', `port ${port} announced an oversized response of ${frame.announced} bytes`)
-      if (frame.kind === 'complete') settle({ ok: true, text: frame.text, via: 'legacy-xor' })
+        fail('garbage', `port ${port} announced an oversized response of ${frame.declaredBytes} bytes`)
+      if (frame.kind === 'complete') settle({ ok: true, text: frame.text, transport: 'legacy-xor' })
     })
     socket.on('error', (error) => {
-      const { cause, what } = classifySocketError(error, port)
-      fail(cause, what)
+      const { cause, description } = classifySocketError(error, port)
+      fail(cause, description)
     })
     socket.on('close', () =>
       fail('disconnected', `the connection to port ${port} closed before the response was complete`),

@@ -76,7 +76,7 @@ const sessionGrantSchema = z.object({
 })
 
 type LoginOptions = z.output<typeof loginOptionsSchema>
-type Passcode = { readonly type: 'userpw' | 'default_userpw'; of(format: PasswordFormat): string | undefined }
+type Passcode = { readonly type: 'userpw' | 'default_userpw'; derive(format: PasswordFormat): string | undefined }
 
 const unsupportedVariantFailure = (variant: string): ExchangeFailure =>
   handshakeFailure('unsupported', `the device uses an unsupported TPAP variant (${variant}): ${COMPATIBILITY_HINT}`)
@@ -89,13 +89,13 @@ export function tpapHandshake(context: TransportContext): Handshake {
     if (!options.ok) return options
     const passcode = selectPasscode(context, options.value)
     if (!passcode.ok) return passcode
-    const credentialsKey = `${options.value.mac} ${passcode.value.of({})}`
-    const backoffReason = backoff.holds(credentialsKey)
+    const credentialsKey = `${options.value.mac} ${passcode.value.derive({})}`
+    const backoffReason = backoff.getBlockReason(credentialsKey)
     if (backoffReason !== undefined)
       return handshakeFailure('denied', `${backoffReason} (if the credentials are correct, ${COMPATIBILITY_HINT})`)
     const session = await logIn(context, options.value, passcode.value, signal)
-    if (session.ok) backoff.accepted()
-    else if (session.cause === 'denied') backoff.refused(credentialsKey)
+    if (session.ok) backoff.recordSuccess()
+    else if (session.cause === 'denied') backoff.recordRejection(credentialsKey)
     return session
   }
 }
@@ -118,13 +118,13 @@ async function fetchLoginOptions(endpoint: Endpoint, signal: AbortSignal): Promi
 
 function selectPasscode({ account }: TransportContext, { mac, tpap }: LoginOptions): StepResult<Passcode> {
   if (tpap.pake.includes(PAKE_UNBOUND_TYPE))
-    return { ok: true, value: { type: 'default_userpw', of: () => deriveDefaultPasscode(mac) } }
+    return { ok: true, value: { type: 'default_userpw', derive: () => deriveDefaultPasscode(mac) } }
   if (!tpap.pake.some((kind) => PAKE_ACCOUNT_TYPES.includes(kind)))
     return unsupportedVariantFailure('no password login')
   const credentials = account.preferredCredentials()
   if (typeof credentials === 'string')
     return handshakeFailure('denied', `the device is linked to a TP-Link account, but ${credentials}`)
-  return { ok: true, value: { type: 'userpw', of: (format) => deriveAccountPasscode(credentials, format, mac) } }
+  return { ok: true, value: { type: 'userpw', derive: (format) => deriveAccountPasscode(credentials, format, mac) } }
 }
 
 function loginDeniedFailure({ error_code: code, error_info: info }: z.output<typeof envelopeSchema>): ExchangeFailure {
@@ -142,7 +142,7 @@ async function sendLoginStep<T>(
   signal: AbortSignal,
 ): Promise<StepResult<T>> {
   const reply = await postLogin(endpoint, { sub_method: step, ...params }, signal)
-  if (!reply.ok) return handshakeFailure(reply.cause, reply.what)
+  if (!reply.ok) return handshakeFailure(reply.cause, reply.description)
   const envelope = envelopeSchema.safeParse(parseJson(reply.body.toString())).data
   if (envelope !== undefined && envelope.error_code !== 0) {
     // Firmware rejects a proof with various codes, and may count each rejection towards a lockout.
@@ -175,7 +175,7 @@ async function logIn(
   const challenge = registered.value
   if (challenge.cipher_suites !== SUITE_P256_SHA256 || challenge.encryption !== CIPHER)
     return unsupportedVariantFailure('unknown cipher')
-  const secret = passcode.of(challenge.extra_crypt ?? {})
+  const secret = passcode.derive(challenge.extra_crypt ?? {})
   if (secret === undefined) return unsupportedVariantFailure('unknown password hash')
   const w = await promisify(pbkdf2)(secret, challenge.dev_salt, challenge.iterations, 80, 'sha256')
   const proof = prove({
@@ -188,7 +188,7 @@ async function logIn(
   if (proof === undefined) return handshakeFailure('garbage', 'the device sent an invalid TPAP key share')
   const share = {
     user_share: proof.share.toString('base64'),
-    user_confirm: proof.confirm.toString('base64'),
+    user_confirm: proof.confirmation.toString('base64'),
     // The nonce asks the device for a certificate. That certificate only identifies the manufacturer, so it is ignored.
     dac_nonce: tpap.dac ? runtime.randomBytes(32).toString('base64') : undefined,
   }
@@ -227,7 +227,7 @@ function createRequestSender(
     const cipher = createCipheriv('aes-128-ccm', key, buildNonce(header), { authTagLength: TAG_BYTES })
     const body = Buffer.concat([header, cipher.update(payload), cipher.final(), cipher.getAuthTag()])
     const reply = await post(endpoint, path, body, { 'Content-Type': 'application/octet-stream' }, signal, canSend)
-    if (!reply.ok) return requestFailure(reply.cause, reply.what, reply.connected)
+    if (!reply.ok) return requestFailure(reply.cause, reply.description, reply.connected)
     // An unencrypted reply is never accepted, even if it reports success.
     const plaintextReply = envelopeSchema.safeParse(parseJson(reply.body.toString())).data
     if (reply.status !== 200 || plaintextReply !== undefined) {
@@ -241,7 +241,7 @@ function createRequestSender(
     const isOlder = ((reply.body.readUInt32BE() - seq) | 0) < 0
     return isOlder
       ? requestFailure('garbage', 'the response belongs to an earlier request')
-      : { ok: true, text, via: 'tpap' }
+      : { ok: true, text, transport: 'tpap' }
   }
 }
 

@@ -27,7 +27,7 @@ export type ProverInput = {
 
 export type Proof = {
   readonly share: Buffer
-  readonly confirm: Buffer
+  readonly confirmation: Buffer
   readonly verifierConfirm: Buffer
   readonly sharedKey: Buffer
 }
@@ -45,7 +45,7 @@ export function prove(input: ProverInput): Proof | undefined {
   const keys = Buffer.from(hkdfSync('sha256', mainKey, '', 'ConfirmationKeys', 64))
   return {
     share: ours,
-    confirm: createHmac('sha256', keys.subarray(0, 32)).update(theirs).digest(),
+    confirmation: createHmac('sha256', keys.subarray(0, 32)).update(theirs).digest(),
     verifierConfirm: createHmac('sha256', keys.subarray(32)).update(ours).digest(),
     sharedKey: Buffer.from(hkdfSync('sha256', mainKey, '', 'SharedKey', 32)),
   }
