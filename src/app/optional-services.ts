@@ -43,8 +43,9 @@ const NOOP_UPS_SERVICE: UpsServiceApi = {
 }
 
 /**
- * Holds the optional services. Each is imported when a configuration first needs it, and stays loaded so that it can
- * finish its work. Until then, a placeholder returns empty results.
+ * Holds the optional services. A service is imported when a configuration first needs it. It stays loaded after it is
+ * removed from the configuration, so that it can finish its work. Until a service is loaded, a placeholder returns
+ * empty results.
  */
 export class OptionalServices {
   readonly #deps: OptionalServicesDeps
@@ -116,8 +117,8 @@ export class OptionalServices {
   }
 
   /**
-   * Returns the patching service. It has no configuration, and is loaded when Ansible first calls or if earlier runs
-   * are stored.
+   * Returns the patching service. It has no configuration section, and is loaded on the first request from Ansible or
+   * if the store contains earlier patch runs.
    */
   async patching(): Promise<Patching> {
     const { PatchingService } = await import('../engine/patching/patching-service.ts')

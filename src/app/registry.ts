@@ -29,7 +29,8 @@ import { icmp } from '../drivers/probes/icmp.ts'
 import { tcp } from '../drivers/probes/tcp.ts'
 
 /**
- * All drivers that a configuration can name. Only their declarations are imported here, and `create` imports the rest.
+ * All drivers that a configuration can name. Only their declarations are imported here. Each driver imports its
+ * implementation lazily, in its `create` function.
  */
 export const REGISTRIES: Registries = {
   probes: { icmp, https, http, tcp },

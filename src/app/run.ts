@@ -48,8 +48,8 @@ export async function runDaemon(options: RunOptions): Promise<ExitReason> {
   const read = () => readConfiguration(options)
   let initialLoad: LoadResult | undefined = read()
   const log = createLog(initialLoad.ok ? initialLoad.configuration.log.level : 'info')
-  // Startup reuses the configuration that was read for the log level and then releases it, because a large file takes
-  // much memory.
+  // The first call returns the configuration that was already read to get the log level. The reference is then dropped,
+  // because a large configuration uses a lot of memory.
   const load = () => {
     const loaded = initialLoad ?? read()
     initialLoad = undefined

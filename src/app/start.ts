@@ -27,11 +27,14 @@ import { SystemClock } from './system-clock.ts'
 
 export type StartOptions = {
   readonly load: () => LoadResult
-  /** Reads the configuration again in the background. If it is not set, a reload uses `load`, which blocks. */
+  /**
+   * Rereads the configuration in the background. If this function is not provided, a reload uses `load`, which blocks
+   * the event loop.
+   */
   readonly reloadConfiguration?: (signal: AbortSignal) => Promise<ReloadedConfiguration>
   readonly clock: Clock
   readonly log: Log
-  /** The lab passes its simulated nodes, so that the watchdog never runs ssh there. */
+  /** Overrides how nodes are accessed. The lab passes its simulated nodes here, so that the watchdog never runs ssh. */
   readonly nodeAccess?: ClusterClientsDeps['nodeAccess']
   readonly onFatal: (sentence: string) => void
 }
@@ -221,8 +224,8 @@ async function rebuildComponents(
 }
 
 /**
- * Starts the HTTP server and the probe rounds. If the port cannot be opened, the error is reported and monitoring
- * continues while it is retried.
+ * Starts the HTTP server and the probe rounds. If the port cannot be bound, the error is reported and binding is
+ * retried while monitoring continues.
  */
 async function serve(
   options: StartOptions,
@@ -237,7 +240,7 @@ async function serve(
   daemon.watch()
   const access = createAccess({
     stateDirectory: configuration.stateDirectory,
-    // Logins use real time, even if the clock of the lab runs faster.
+    // Logins use real time, even when the lab's clock is accelerated.
     clock: new SystemClock(),
     settings: () => daemon.httpSettings(),
     record: (sentence) => daemon.reportEvent('operator-asked', sentence),

@@ -1,12 +1,12 @@
 /**
  * Under `npm start`, Ctrl-C arrives twice: once from the terminal and once from npm. A signal within this time of the
- * first counts as the same request, so that it does not abort a graceful stop.
+ * first one is ignored as a duplicate, so that it does not abort a graceful stop.
  */
 const SIGNAL_DEBOUNCE_MS = 1_000
 
 /**
- * Calls `first` on the first signal, and `again` on each signal that arrives more than a second later. Returns a
- * function that removes the handlers.
+ * Calls `onFirstSignal` on the first signal, and `onRepeatedSignal` on each signal that arrives more than a second
+ * later. Returns a function that removes the handlers.
  */
 export function onStopSignals(
   onFirstSignal: (signal: NodeJS.Signals) => void,

@@ -4,7 +4,10 @@ import { runChild } from '../io/process/run-child.ts'
 export type SystemdWatchdogSettings = { readonly intervalMs: number; readonly socket: string }
 
 const NOTIFY_TIMEOUT_MS = 10_000
-/** If systemd only waits for readiness, the notification is repeated at this interval in case the first one is lost. */
+/**
+ * If systemd only waits for readiness, the readiness notification is repeated at this interval in case the first one is
+ * lost.
+ */
 const READY_NOTIFY_INTERVAL_MS = 30_000
 
 /** Reads the notification settings from the environment. Returns undefined if systemd expects no notifications. */
@@ -17,9 +20,9 @@ export function readSystemdWatchdogSettings(env: NodeJS.ProcessEnv): SystemdWatc
 }
 
 /**
- * Notifies systemd at startup, and then periodically while `isAlive` returns true. A process with a blocked event loop
- * cannot detect that itself, but it stops sending and systemd restarts it. Node has no Unix datagram sockets, so
- * `systemd-notify` sends the message. Returns a function that stops the notifications.
+ * Notifies systemd at startup, and then periodically while `isAlive` returns true. If the event loop is blocked, the
+ * notifications stop and systemd restarts the process. Node does not support Unix datagram sockets, so the messages are
+ * sent with `systemd-notify`. Returns a function that stops the notifications.
  */
 export function startSystemdNotifier(
   settings: SystemdWatchdogSettings,

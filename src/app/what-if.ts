@@ -14,7 +14,10 @@ import { buildPolledFailoverFacts, readFailoverFacts } from './proxmox/failover-
 
 type WhatIfSources = Pick<Daemon, 'state' | 'now' | 'clusters' | 'checkData'>
 
-/** The dependencies are cached for this long, so that the page's repeated requests do not each cause DNS lookups. */
+/**
+ * The dependencies of alert delivery are cached for this long, so that repeated requests from the status page do not
+ * each cause DNS lookups.
+ */
 const DEPENDENCIES_CACHE_MS = 300_000
 const dependenciesCache = new WeakMap<
   Configuration,
@@ -62,6 +65,7 @@ async function buildWhatIfCluster(
     : buildPolledFailoverFacts(model, polledReadings)
   const privileges = optionalPrivileges(oldestMajorVersion(model.nodes.map(({ version }) => version)))
   const requiredPrivileges = privileges.map((privilege) => ({ path: '/', anyOf: [privilege], below: true }))
-  // Use the latest views, because the guards reject stale ones and the requests above may have been slow.
+  // Use the latest cluster views, because the safety guards reject stale views and the requests above may have been
+  // slow.
   return { ...facts, views: watch.views(), grantCommand: watch.checkSource?.grantCommand(requiredPrivileges) }
 }

@@ -35,7 +35,10 @@ export type CallOptions = {
 const TIMEOUT_MS = 15_000
 const MAX_RESPONSE_BYTES = 256 * 1024 * 1024
 
-/** A client for the watchdog's control socket. Expected failures are returned as values with a message. */
+/**
+ * A client for the watchdog's control socket. Expected failures are returned as results with an error message instead
+ * of being thrown.
+ */
 export class Client {
   readonly path: string
 

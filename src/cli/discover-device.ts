@@ -46,7 +46,10 @@ export async function loadDriver(name: string): Promise<Result<DriverWithSetup, 
   return usageError(`--driver ${name}: expected one of ${driverNames.join(', ')}.`)
 }
 
-/** Identifies one device. The secret comes from the driver's environment variable or from a prompt. */
+/**
+ * Connects to one power device and identifies it. The device's secret is read from the driver's environment variable or
+ * from a prompt.
+ */
 export async function discoverDevice(
   cli: Cli,
   address: string,

@@ -12,8 +12,8 @@ const MAX_IDLE_MS = 45_000
 export type StreamResult = Result<unknown, CliFailure>
 
 /**
- * Reads the event stream until it ends or `signal` aborts. `opened` is called once the server has accepted the
- * subscription, and no event is missed after that.
+ * Reads the event stream until it ends or `signal` is aborted. `handlers.onOpen` is called once the server has accepted
+ * the subscription, and no event is missed after that.
  */
 export function readEvents(
   socketPath: string,

@@ -75,8 +75,8 @@ export async function runLab(options: LabRunOptions): Promise<LabRunResult> {
   )
   let removeDirectory = () => {}
   try {
-    // These modules are imported first. Otherwise the watchdog would import them while the lab's accelerated clock is
-    // running, and would mistake the delay for a system suspend.
+    // Import these modules before the lab's accelerated clock starts. Otherwise the watchdog would import them lazily
+    // and mistake the resulting delay for a system suspend.
     await Promise.all([
       import('../proxmox/cluster-service.ts'),
       import('../ups/ups-service.ts'),
@@ -152,7 +152,7 @@ async function openLab({ env, write, strip, pbs }: LabRunOptions, clock: PacedCl
 
 const getLabSubnet = (number: number) => `127.77.${number - 1}`
 
-/** The last octet of the channel's address. The lab does not assign it to any host or power strip. */
+/** The last octet of the IP address of the lab's notification channel. No simulated host or power strip uses it. */
 const CHANNEL_OCTET = 250
 /** The HTTP port of the first lab. Each further lab uses the next port. */
 const BASE_HTTP_PORT = 8000

@@ -20,7 +20,10 @@ const HUNG_HOST = 'pve3'
 /** The tour fails if a step takes longer than this in simulated time. Normal steps are much shorter. */
 const STEP_TIMEOUT_MS = 40 * 60_000
 
-/** Hangs one host and waits until the watchdog has detected it, power-cycled it and seen it recover. */
+/**
+ * Makes one simulated host hang, and waits until the watchdog has detected the failure, power-cycled the host and seen
+ * it recover.
+ */
 export async function runTour(context: TourContext): Promise<TourOutcome> {
   const events: Event[] = []
   const unsubscribe = context.daemon.subscribe((event) => events.push(event))

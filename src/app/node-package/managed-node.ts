@@ -18,7 +18,8 @@ export type NodeFailure = Failure<{ code?: string }>
 
 export type PackageChange = {
   /**
-   * The lines start with `+`, `-`, `~` (a replaced file) or a space (a heading). The list is empty if nothing changes.
+   * The changes, as lines that start with `+`, `-`, `~` (a replaced file) or a space (a heading). The list is empty if
+   * nothing changes.
    */
   readonly diff: readonly string[]
   /** Applies the change and returns the output of the node. */

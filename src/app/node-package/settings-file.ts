@@ -7,7 +7,10 @@ type NodesConfiguration = NonNullable<Configuration['nodes']>
 const HEADER =
   '# Generated from the watchdog configuration. `proxmox-watchdog nodes configure` will overwrite any edits.'
 
-/** Renders /etc/default/proxmox-watchdog-node for one node. `client` is the watchdog's address as that node sees it. */
+/**
+ * Renders /etc/default/proxmox-watchdog-node for one node. `watchdogAddress` is the watchdog's address as that node
+ * sees it.
+ */
 export function renderSettingsFile(
   { mode, netconsole }: Configuration,
   nodes: NodesConfiguration,
@@ -20,7 +23,8 @@ export function renderSettingsFile(
     NETWORK_RESCUE: networkRescue.enabled && mode === 'dry-run' ? mode : yesOrNo(networkRescue.enabled),
     RESCUE_IGNORE: networkRescue.ignore.join(' '),
     RESCUE_INTERVAL: formatSeconds(networkRescue.intervalMs),
-    // An older package rejects unknown settings, so these are written only if they are used.
+    // Older versions of the node package reject unknown settings, so the CARD_* settings are written only if network
+    // card resets are enabled.
     ...(networkCards.reset && {
       CARD_RESET: mode === 'dry-run' ? mode : 'yes',
       CARD_RESET_LIMIT: String(networkCards.maxResets),

@@ -9,8 +9,8 @@ const MAX_ENTRIES_COMPARED_SEPARATELY = 100
 const MACHINE_SPECIFIC_KEYS = /^(?:runsHere|sender)$|File$/
 
 /**
- * Returns a digest of each part of the configuration that should be identical on all instances, keyed by its name in
- * the file. Secrets and their locations are excluded.
+ * Returns a digest of each part of the configuration that should be identical on all instances, keyed by that part's
+ * path in the configuration file. Secrets and their locations are excluded.
  */
 export function computeConfigDigests(configuration: Configuration): Record<string, string> {
   const { file, stateDirectory, http, log, history, netconsole, references, alerting, pair, ...shared } = configuration

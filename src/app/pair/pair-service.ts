@@ -43,7 +43,8 @@ export class PairService {
     this.#instanceInfo = this.#buildInstanceInfo(deps.configuration)
     this.coordinator = new LeadershipCoordinator({
       ...deps,
-      // etcd measures a lease in real time, regardless of the speed of the clock.
+      // etcd expires leases in real time, so the lease duration is converted to the time scale of `clock`, which may be
+      // accelerated.
       settings: { ...settings, name: settings.name ?? hostname(), leaseMs: settings.leaseMs * clock.pace },
       store: new EtcdStore(settings),
       validateRow: rowValidationError,

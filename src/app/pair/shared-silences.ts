@@ -10,13 +10,17 @@ import type { Clock } from '../../ports/clock.ts'
 
 const SILENCE_KEY_PREFIX = rowKey('silences', '')
 /**
- * The end times of two silences count as equal if they differ by less than this, because clock conversion is not exact.
+ * The end times of two silences are treated as equal if they differ by less than this, because converting a time
+ * between clocks is not exact.
  */
 const END_TIME_TOLERANCE_MS = 1_000
 
 type SharedSilence = Pick<Silence, 'matchers' | 'by' | 'comment'> & { readonly endsAt: Instant }
 
-/** Shares the silences in the alert store between instances. `onSilencesChanged` is called after they change. */
+/**
+ * Replicates the silences in the alert store between instances. `onSilencesChanged` is called whenever replication
+ * changes the local silences.
+ */
 export function createSharedSilenceRows(
   store: Pick<AlertStore, 'transact'>,
   clock: Clock,

@@ -11,7 +11,7 @@ export type BackupServerCheckResult = {
   /** False if the server did not respond. The result is still `ok` if the server is configured with `mayBeOff`. */
   readonly reachable: boolean
   readonly trouble: readonly string[]
-  /** A sentence with the commands that grant the missing privileges, if any are missing. */
+  /** A message with the commands that grant the missing privileges. Undefined if no privileges are missing. */
   readonly mend?: string
 }
 

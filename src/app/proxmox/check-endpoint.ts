@@ -17,7 +17,7 @@ export type EndpointCheck = {
   /** Whether the node was contacted. It is false for a cluster member that has no configured endpoint. */
   readonly asked: boolean
   readonly code?: string
-  /** The problems and remarks, one sentence each. */
+  /** Error messages and notes about the endpoint, one sentence each. */
   readonly trouble: readonly string[]
   /** The SHA-256 fingerprint of the certificate that the endpoint presents. */
   readonly fingerprint?: string
@@ -45,8 +45,8 @@ const MAX_CLOCK_OFFSET_S = 10
 const CHECK_CALL_OPTIONS = { section: 'check' } as const
 
 /**
- * Checks an endpoint with three sequential requests, and reports only the first failure, since the others would repeat
- * it.
+ * Checks an endpoint with three sequential requests. Only the first failure is reported, because the remaining requests
+ * would fail in the same way.
  */
 export async function checkEndpoint(
   api: Endpoint,

@@ -37,7 +37,7 @@ export class ClusterClients {
 
   readonly watches = (): readonly ClusterWatch[] => [...this.#watches.values()]
   readonly shells = (): readonly NodeShell[] => this.#shells()
-  /** Returns an empty list until `loadUpdaters` has been called. */
+  /** Returns the host updaters. The list is empty until `loadUpdaters` has been called. */
   readonly updaters = (): readonly HostUpdater[] => this.#updaters()
 
   getWatch(cluster: string): ClusterWatch | undefined {
@@ -70,7 +70,8 @@ export class ClusterClients {
   }
 
   /**
-   * Closes the clients. Tasks that are running on a host or in Proxmox continue, and the next process picks them up.
+   * Closes the clients. Tasks that are running on a host or in Proxmox continue, and the watchdog resumes tracking them
+   * after it restarts.
    */
   async close(): Promise<void> {
     this.#closeController.abort()

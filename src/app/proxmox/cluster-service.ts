@@ -38,13 +38,16 @@ import { NodeWatchdogService } from './node-watchdog-service.ts'
 import { createReadingStore } from './reading-store.ts'
 import { createWatchdogOutageLookup } from './watchdog-outages.ts'
 
-/** Polls and evaluates the configured Proxmox clusters, explains node reboots, and follows configuration changes. */
+/**
+ * Polls and evaluates the configured Proxmox clusters, determines why nodes rebooted, and applies configuration
+ * changes.
+ */
 export class ClusterService {
   readonly #deps: ClusterServiceDeps
   readonly #clients: ClusterClients
   /**
-   * The monitor is created only after the cluster clients exist. Otherwise it would see no clusters and resolve the
-   * alerts from before the restart.
+   * The monitor is created only after the cluster clients exist. Otherwise it would see no clusters and wrongly resolve
+   * the alerts that were firing before the watchdog restarted.
    */
   #monitor: ClusterMonitor | undefined
   readonly #journalFindings: NodeJournalFindings

@@ -15,7 +15,7 @@ export type ClusterServiceDeps = {
   readonly configuration: Configuration
   readonly tails: JournalTails
   readonly clients: ClusterClients
-  /** The leadership check, which is undefined if this is the only instance. */
+  /** Checks whether this instance is the leader. Undefined if this is the only instance. */
   readonly gate?: LeaderGate
   /** The store for small persistent records. */
   readonly store: Pick<AlertStore, 'transact'>

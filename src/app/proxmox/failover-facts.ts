@@ -11,7 +11,10 @@ import type { CheckSource } from '../../ports/check-source.ts'
 
 type Readings = ReadonlyMap<string, ReadingRecord>
 
-/** The maximum number of guest configurations to refresh per request. The remaining ones are at most an hour old. */
+/**
+ * The maximum number of guest configurations to refresh per request. The other guests keep their polled configurations,
+ * which are at most an hour old.
+ */
 const MAX_REFRESHED_GUESTS = 50
 const TIMEOUT_MS = 20_000
 
@@ -20,8 +23,9 @@ export function buildPolledFailoverFacts(model: ClusterModel, readings: Readings
 }
 
 /**
- * Refreshes the failover facts, so that an operator who has just fixed something sees the result. If `node` is set,
- * only the configurations of that node's guests are read. Facts that cannot be read in time keep their polled values.
+ * Rereads the data that HA failover predictions are based on, so that an operator who has just fixed a problem sees the
+ * effect. If `node` is set, only the configurations of that node's guests are read. Data that cannot be read in time
+ * keeps its last polled value.
  */
 export async function readFailoverFacts(
   source: CheckSource | undefined,
@@ -37,8 +41,8 @@ export async function readFailoverFacts(
   for (const reading of FAILOVER_READINGS) {
     for (const target of reading.scope === 'node' ? onlineNodes : ['']) {
       const key = readingKey(reading, target)
-      // A slow request may tie up one of pvedaemon's few workers, so it is skipped if the poller has already attempted
-      // it.
+      // A slow request may tie up one of pvedaemon's few workers, so skip it if background polling has already produced
+      // a result or an error.
       const { last, error } = polledReadings?.get(key) ?? {}
       if (reading.isSlow === true && (error !== undefined || typeof last?.value === 'object')) continue
       const outcome = await fetchReading(source, reading, model, target, signal)
@@ -62,7 +66,10 @@ async function fetchReading(
   return step.value
 }
 
-/** Reads the configurations of HA guests, beginning with those that seem to have a problem. */
+/**
+ * Rereads the configurations of HA guests, beginning with the guests that are not predicted to restart after a
+ * failover.
+ */
 async function refreshStartRequirements(
   source: CheckSource,
   facts: FailoverFacts,

@@ -34,8 +34,8 @@ export type AuditSources = {
 }
 
 /**
- * The time limit for querying all guest agents, each of which takes 3 s if it does not respond. VMs that were not
- * reached in time are reported as unknown.
+ * The time limit for querying all guest agents. A query to an unresponsive agent takes 3 s. VMs that were not queried
+ * in time are reported as unknown.
  */
 const GUEST_AUDIT_TIMEOUT_MS = 30_000
 

@@ -35,7 +35,9 @@ export class HostNodeMatcher {
     return this.#hostsWithAddresses((host) => host.cluster === cluster)
   }
 
-  /** Returns the hosts that can be power-cycled and belong to no cluster under `proxmox`. */
+  /**
+   * Returns the hosts that can be power-cycled and do not belong to any cluster in the `proxmox` configuration section.
+   */
   externalHosts(): readonly ClusterHost[] {
     return this.#hostsWithAddresses((host) => host.levels.length > 0 && !this.#isInMonitoredCluster(host))
   }
@@ -56,7 +58,7 @@ export class HostNodeMatcher {
     return matchNodesToHosts([...nodes, { name: node }], hosts).get(node) ?? hostByName?.name
   }
 
-  /** Resolves the host names unless that was done recently. It never rejects. */
+  /** Resolves the DNS names of the hosts, unless they were resolved recently. The returned promise never rejects. */
   resolve(): Promise<void> {
     const [configuration, resolvedAt] = [this.#getConfiguration(), this.#clock.now()]
     const isDue =
@@ -71,13 +73,17 @@ export class HostNodeMatcher {
     return this.#pendingResolution ?? Promise.resolve()
   }
 
-  /** Resolves one name at a time, because a lookup blocks one of Node's four threads while the DNS server is down. */
+  /**
+   * Resolves one name at a time, because each lookup blocks one of the four threads in Node's thread pool while the DNS
+   * server is down.
+   */
   async #resolveHostNames({ hosts }: HostsAndClusters): Promise<void> {
     for (const host of hosts) {
       if (host.node !== undefined || isIP(host.address) !== 0) continue
       if (host.levels.length === 0 && !this.#isInMonitoredCluster(host)) continue
       const addresses = await this.#lookup(host.address)
-      // The DNS server may be a guest of the host that has just died, so a failed lookup keeps the previous result.
+      // Keep the previous addresses if the lookup fails, because the DNS server may run on a host that has just gone
+      // down.
       if (addresses.length > 0) this.#addressesByName.set(host.address, addresses)
     }
   }

@@ -10,8 +10,8 @@ export type NetconsoleServiceDeps = {
 }
 
 /**
- * Receives kernel messages from the hosts if netconsole is configured. If the port is in use, it logs a warning and the
- * watchdog runs without them.
+ * Receives kernel messages from the hosts if netconsole is configured. If the port is in use, a warning is logged and
+ * the watchdog runs without kernel messages.
  */
 export class NetconsoleService {
   readonly #deps: NetconsoleServiceDeps

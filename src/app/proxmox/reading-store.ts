@@ -1,7 +1,7 @@
 import type { AlertStore } from '../../ports/alert-store.ts'
 import type { ReadingStore } from '../../ports/check-source.ts'
 
-/** Returns the stored readings of a cluster. A value is written only when it has changed. */
+/** Creates a persistent store for the readings of a cluster. A reading is written only when its value has changed. */
 export function createReadingStore(store: Pick<AlertStore, 'transact'>, cluster: string): ReadingStore {
   const lastWrittenJson = new Map<string, string>()
   return {

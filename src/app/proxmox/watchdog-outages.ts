@@ -2,14 +2,15 @@ import { explainWatchdogOutage } from '../../core/cluster/watchdog-outages.ts'
 import type { Event } from '../../core/state/types.ts'
 
 /**
- * If the watchdog shut a host down longer ago than this, an operator is assumed to have left the host off on purpose.
+ * How far back to search the event history. If the watchdog shut a host down before that, an operator is assumed to
+ * have left the host off on purpose.
  */
 const LOOKBACK_MS = 14 * 86_400_000
 const MAX_CACHE_ENTRIES = 1_000
 
 /**
- * Returns a function that applies `explainWatchdogOutage` to the stored events. Results are cached, because the checks call the
- * function every few seconds and past events do not change.
+ * Returns a function that looks up in the stored events whether the watchdog itself caused a host to be off at a given
+ * time. Results are cached, because the checks call the function every few seconds and past events do not change.
  */
 export function createWatchdogOutageLookup(eventsSince: (wallMs: number) => readonly Event[]) {
   const cache = new Map<string, string | undefined>()

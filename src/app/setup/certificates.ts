@@ -10,7 +10,7 @@ const TIMEOUT_MS = 5_000
 
 export type HostAndPort = { readonly host: string; readonly port?: number }
 
-/** Parses an address as people type or paste it: `pve1`, `10.0.0.1:8006`, `fd00::1` or a URL from the browser. */
+/** Parses an address that the user typed or pasted: `pve1`, `10.0.0.1:8006`, `fd00::1` or a URL from the browser. */
 export function parseAddress(input: string): HostAndPort | undefined {
   const text = input.trim()
   if (isIP(text) !== 0) return { host: text }
@@ -43,8 +43,8 @@ const CONNECTION_ERRORS: Readonly<Record<string, string>> = {
 }
 
 /**
- * Fetches a server's certificate without sending a request. `isTrusted` says whether it is valid for the address and
- * signed by `ca`, or by a public authority if `ca` is not given.
+ * Fetches a server's certificate without sending an HTTP request. In the result, `isTrusted` is true if the certificate
+ * is valid for the address and signed by `ca`, or by a public CA if `ca` is not given.
  */
 export function fetchCertificate(url: string, ca?: string): Promise<PresentedCertificate> {
   const { host, port } = parseHostAndPort(url)

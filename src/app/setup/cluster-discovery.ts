@@ -26,7 +26,7 @@ const TIMEOUT_MS = 15_000
 /** The maximum number of guest configurations to read when searching for the guest that runs the watchdog. */
 const MAX_GUESTS_SEARCHED = 100
 
-/** Returns a function that calls a node with a token or a stored login. */
+/** Returns a function that sends API requests to a node, authenticated with a token or a stored login. */
 export function createApiCaller(endpoint: TrustedEndpoint, auth: ProxmoxAuth): ApiCaller {
   const api = new Endpoint(endpoint, {
     clock: new SystemClock(),
@@ -42,10 +42,10 @@ export function createApiCaller(endpoint: TrustedEndpoint, auth: ProxmoxAuth): A
 
 export type DiscoveredNode = {
   readonly name: string
-  /** Undefined if the cluster does not know the node's address. */
+  /** The node's IP address, or undefined if the cluster does not report it. */
   readonly ip?: string
   readonly online: boolean
-  /** Whether this is the node that answered. */
+  /** Whether this is the node that served the API request. */
   readonly local: boolean
 }
 
@@ -68,7 +68,8 @@ export async function discoverCluster(call: ApiCaller): Promise<Result<{ survey:
   if (status === undefined || version === undefined) {
     return failure('malformed-answer', 'The server does not appear to be Proxmox VE.')
   }
-  // The status has no address for a node that has been offline since the answering node started.
+  // The cluster status has no address for a node that has been offline since the queried node started. In that case,
+  // read the address from the corosync configuration.
   const corosync = status.members.every(({ ip }) => ip)
     ? undefined
     : await call({ method: 'GET', path: '/cluster/config/nodes' })
@@ -122,8 +123,8 @@ export type NodeEndpoint = {
 
 /**
  * Finds the address of a node and the best way to verify its certificate. A CA is preferred, because it remains valid
- * when the certificate is renewed. A fingerprint is pinned only if the cluster reported it over the trusted connection
- * `via`, or if it is the fingerprint of that connection. No request is sent to the node.
+ * when the certificate is renewed. A fingerprint is pinned only if the cluster reported it through `trustedEndpoint`,
+ * or if it is the fingerprint of `trustedEndpoint` itself. No HTTP request is sent to the node.
  */
 export async function findNodeEndpoint(
   node: DiscoveredNode,

@@ -154,8 +154,8 @@ export class Draft {
   }
 
   /**
-   * Replaces every alias of a node on the path with a copy of that node. If `isReplaced` is set, the same is done for
-   * the nodes below the path. Otherwise, editing one host would also change the hosts that refer to it.
+   * Replaces every YAML alias of a node on `path` with a copy of that node, so that editing one host does not also
+   * change the hosts that refer to it. If `isReplaced` is set, aliases of the nodes below `path` are expanded too.
    */
   #expandAliases(path: Path, isReplaced: boolean): void {
     const document = this.#document
@@ -209,7 +209,10 @@ export function diffLines(before: string, after: string): string[] {
   return lines.filter((line, index) => isChange(line) || (isChange(lines[index + 1]) && line.trim() !== ''))
 }
 
-/** Returns `baseName`, or the first of `wanted-2`, `wanted-3` and so on that is not taken. */
+/**
+ * Returns `baseName` if it is not taken. Otherwise it appends the first of `-2`, `-3` and so on that gives an unused
+ * name.
+ */
 export function findUnusedName(baseName: string, isTaken: (name: string) => boolean): string {
   let name = baseName
   for (let number = 2; isTaken(name); number++) name = `${baseName}-${number}`

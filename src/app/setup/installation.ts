@@ -70,8 +70,9 @@ function detectInstallationKind(): InstallationKind {
 }
 
 /**
- * The files of one installation. New secrets never overwrite a file, and nothing refers to them until `commit` replaces
- * the configuration in one rename. Until then the running watchdog is unaffected, and `discard` removes them again.
+ * Manages the files of one installation. New secrets never overwrite an existing file, and they are not used until
+ * `commit` atomically replaces the configuration file. Until then the running watchdog is unaffected, and `discard` can
+ * remove the new files.
  */
 export class Installation {
   readonly kind: InstallationKind
@@ -144,14 +145,17 @@ export class Installation {
       this.#shareWithService(this.secretsDirectory, 0o750)
   }
 
-  /** Creates the state directory as the service would, so that a login or a host key can be stored before it starts. */
+  /**
+   * Creates the state directory with the owner and mode that the service would use, so that a login or a host key can
+   * be stored before the service starts.
+   */
   ensureStateDirectory(directory: string): void {
     if (mkdirSync(directory, { recursive: true, mode: 0o750 }) !== undefined && this.owner !== undefined) {
       chownSync(directory, this.owner.uid, this.owner.gid)
     }
   }
 
-  /** Returns the new files to which a configuration refers. */
+  /** Returns the files created by `addFile` that the configuration in `text` refers to. */
   listReferencedFiles(text: string): readonly string[] {
     const json = JSON.stringify(readDocument(text, this.file).document?.data ?? null)
     return this.#addedFiles.filter((path) => json.includes(JSON.stringify(path)))
@@ -180,7 +184,7 @@ export class Installation {
     this.#writtenText = undefined
   }
 
-  /** Removes the new files to which no configuration refers. */
+  /** Removes the files created by `addFile`, except those that the committed configuration refers to. */
   discard(): void {
     const usedFiles = this.#writtenText === undefined ? [] : this.listReferencedFiles(this.#writtenText)
     for (const path of this.#addedFiles.splice(0)) if (!usedFiles.includes(path)) rmSync(path, { force: true })
@@ -199,7 +203,10 @@ export class Installation {
     }
   }
 
-  /** Writes a new file with the owner and mode of the configuration. A new configuration holds no secrets. */
+  /**
+   * Writes a new file with the owner and mode of the existing configuration file. If there is none, the file is
+   * world-readable, which is safe because a newly generated configuration contains no secrets.
+   */
   #writeWithConfigPermissions(path: string, content: string | Buffer): void {
     const configStats = statSync(this.file, { throwIfNoEntry: false })
     writeFileSync(path, content, { flag: 'wx', mode: 0o600, flush: true })

@@ -38,7 +38,7 @@ export function savePendingToken(installation: Installation, token: PendingToken
   writeFileSync(join(installation.secretsDirectory, FILE_NAME), JSON.stringify(token), { mode: 0o600, flush: true })
 }
 
-/** Removes the file once the written configuration uses its token. */
+/** Removes the pending token file once the written configuration uses the token. */
 export function removePendingToken(installation: Installation, { proxmox }: Configuration): void {
   const pending = readPendingToken(installation)
   if (!proxmox.some(({ auth }) => auth.kind === 'token' && auth.id === pending?.id && hasSecret(auth.secret, pending)))

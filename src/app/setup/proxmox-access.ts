@@ -33,7 +33,10 @@ export function hasToken({ users }: AccessState, id: string): boolean {
   return asRows(users.find(({ userid }) => userid === user)?.tokens)?.some(({ tokenid }) => tokenid === name) === true
 }
 
-/** Creates a token with separate privileges, and its user if needed. An existing token is deleted only with `replace`. */
+/**
+ * Creates an API token with privilege separation, and creates its user if needed. If `replace` is set, the existing
+ * token is deleted first.
+ */
 export async function createToken(
   admin: ApiCaller,
   state: AccessState,
@@ -78,7 +81,10 @@ export type AccessPlan = {
    * entries for parent paths and for groups.
    */
   readonly overriddenRoles: readonly string[]
-  /** The privileges in the watchdog's own roles that no feature needs, and the calls that remove them. */
+  /**
+   * The privileges in the watchdog's own roles that no feature needs. `revocations` holds the API calls that remove
+   * them.
+   */
   readonly unneededPrivileges: readonly string[]
   readonly revocations: readonly ApiRequest[]
 }

@@ -10,8 +10,8 @@ import type { Installation } from './installation.ts'
 const TIMEOUT_MS = 20_000
 
 /**
- * Returns the watchdog's SSH key, and creates it if there is none. The key is kept even if `setup` is cancelled, because
- * the owner may already have installed it on the nodes.
+ * Returns the watchdog's SSH key, and creates it if there is none. The key is kept even if `setup` is cancelled,
+ * because the user may already have installed it on the nodes.
  */
 export async function ensureSshKey(
   installation: Installation,
@@ -33,7 +33,7 @@ export async function ensureSshKey(
       keyFile,
     )
     if (!generated.ok) return generated
-    // ssh refuses a key that its group can read, so the key must belong to the service itself.
+    // ssh rejects a private key that is group-readable, so the key must be owned by the service user.
     if (owner !== undefined) chownSync(keyFile, owner.uid, owner.gid)
   }
   const result = await sshKeygen('-y', '-P', '', '-f', keyFile)

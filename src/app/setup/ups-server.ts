@@ -7,11 +7,11 @@ const TIMEOUT_MS = 5_000
 export type DiscoveredUps = {
   readonly upsName: string
   readonly description: string
-  /** Variables such as `battery.charge`. There are none if the driver of the UPS is not running. */
+  /** The NUT variables of the UPS, such as `battery.charge`. Empty if the UPS driver is not running. */
   readonly variables: Readonly<Record<string, string | undefined>>
 }
 
-/** Lists the units of a upsd with their current readings. This needs no login. */
+/** Lists the UPSes on a NUT server with their current readings. No login is required. */
 export function listUpsUnits(host: string, port: number): Promise<NutOutcome<readonly DiscoveredUps[]>> {
   return withNutConnection({ name: '', upsName: '', host, port }, async (connection) => {
     const upsList = await connection.list('UPS')
@@ -28,7 +28,10 @@ export function listUpsUnits(host: string, port: number): Promise<NutOutcome<rea
   })
 }
 
-/** Logs in as a secondary and logs out again, because upsd only checks the password on login. */
+/**
+ * Tests the credentials by logging in to the NUT server as a secondary client and logging out again. upsd only checks
+ * the password on login.
+ */
 export function testUpsLogin(unit: NutUpsSettings): Promise<NutOutcome<unknown>> {
   return withNutConnection(unit, async (connection) => {
     const login = await connection.sendCommand('LOGIN', unit.upsName)

@@ -24,8 +24,8 @@ export type UpsServiceDeps = {
 }
 
 /**
- * The interval at which the cluster state is sent to the core. During a power failure, it is also polled at this
- * interval.
+ * The interval at which the cluster state is sent to the core state machine. During a power failure, the cluster is
+ * also polled at this interval.
  */
 const CLUSTER_REPORT_INTERVAL_MS = 5_000
 const NUT_TIMEOUT_MS = 5_000
@@ -128,7 +128,7 @@ export class UpsService {
     }
   }
 
-  /** Polls the cluster again, ignoring cached data, and reports its state to the core. */
+  /** Polls the cluster again, ignoring cached data, and reports its state to the core state machine. */
   async #refresh(watch: ClusterWatch): Promise<void> {
     const { signal } = this.#stopController
     this.#permissionsCache.delete(watch.cluster)
@@ -138,7 +138,7 @@ export class UpsService {
     await this.#reportCluster(watch, signal)
   }
 
-  /** Sends the current state of the cluster to the core. */
+  /** Sends the current state of the cluster to the core state machine. */
   async #reportCluster(watch: ClusterWatch, signal: AbortSignal): Promise<void> {
     const { clock, dispatch, findHostName } = this.#deps
     // Nothing is reported until a node has responded, so that the core state machine keeps its previous data about the
@@ -195,9 +195,9 @@ export class UpsService {
 }
 
 /**
- * Returns the kinds of cluster data to poll during a power failure. Ceph is included so that the power failure plan sees a
- * `noout` flag that an operator has just set. Otherwise the plan would assume that it had set the flag itself, and
- * would clear it later. Once the plan has shut a node down, Ceph is skipped because it may respond slowly.
+ * Returns the kinds of cluster data to poll during a power failure. Ceph is included so that the power failure plan
+ * sees a `noout` flag that an operator has just set. Otherwise the plan would assume that it had set the flag itself,
+ * and would clear it later. Once the plan has shut a node down, Ceph is skipped because it may respond slowly.
  */
 function sectionsToPollInOutage(state: State, cluster: string): readonly Section[] {
   const site = state.powerSites[cluster]

@@ -29,7 +29,8 @@ async function showPlan(cli: Cli, file: string, { json }: { readonly json?: bool
   const result = previewNextDecision(parsed.snapshot)
   if (json === true) {
     const { withBothNames } = await import('../../api/former-names.ts')
-    // The events have both names in either list, as they do in the event stream.
+    // Add the deprecated field names to each event, as the event stream does. The events are printed under both
+    // `events` and its deprecated name `tells`.
     const tells = result.tells.map((event) => withBothNames('stream', event))
     cli.terminal.out(JSON.stringify(withBothNames('plan --json', { ...result, tells }), null, 2))
     return 'ok'

@@ -34,7 +34,8 @@ async function backUpState(cli: Cli, file: string): Promise<Exit> {
 }
 
 /**
- * The files in the state directory that a backup does not include, but that are needed to restore it on a new machine.
+ * The files in the state directory that are not included in a backup, but are needed to restore the watchdog on a new
+ * machine.
  */
 const FILES_EXCLUDED_FROM_BACKUP = {
   'accounts.sqlite': 'users and API tokens',
