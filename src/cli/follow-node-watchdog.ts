@@ -27,7 +27,7 @@ export async function followNodeWatchdog(cli: Cli, client: Client, target: NodeW
     if (reply.ok) {
       isUnreachable = false
       const { steps, request, working } = reply.value
-      // Step IDs start over when the watchdog restarts.
+      // Step IDs start over when the daemon restarts, so a lower ID means that all of the steps are new.
       if ((steps.at(-1)?.id ?? 0) < lastId) lastId = 0
       for (const { id, at, sentence } of steps.filter((step) => step.id > lastId)) {
         lastId = id
@@ -45,8 +45,8 @@ export async function followNodeWatchdog(cli: Cli, client: Client, target: NodeW
 }
 
 /**
- * Returns the exit status of the command. The node's watchdog counts as armed if no request to arm or disarm it is
- * recorded.
+ * Returns 'ok' if the node's watchdog device ended up in the requested state, and reports a rollback otherwise. The
+ * device is assumed to be armed if no request to arm or disarm it is recorded.
  */
 function finalExitStatus(
   cli: Cli,

@@ -21,7 +21,7 @@ type Options = {
   readonly confirm?: string
 }
 
-/** The request may run several commands in the guest, each for up to a minute. */
+/** The timeout is long because a request may run several commands in the guest, each for up to a minute. */
 const TIMEOUT_MS = 240_000
 const POLL_INTERVAL_MS = 500
 

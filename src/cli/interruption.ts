@@ -33,8 +33,8 @@ export function pause(ms: number, signal: AbortSignal): Promise<void> {
 const REDRAW_INTERVAL_MS = 1_000
 
 /**
- * Redraws every second until interrupted. A terminal is updated in place. A pipe receives the output only when it
- * changes.
+ * Calls `draw` every second and displays the result, until the user interrupts the command. On a terminal, the screen
+ * is updated in place. Otherwise, the result is printed only when it changes.
  */
 async function redrawUntilInterrupted(cli: Cli, draw: (canvas: Canvas) => Promise<string>): Promise<void> {
   const { terminal } = cli

@@ -13,7 +13,10 @@ import type { CliFailure } from './client.ts'
 
 export type LeftoversResult = Result<{ leftovers: readonly string[] }, CliFailure>
 
-/** Lists the outlets that the running watchdog has turned off and the timers it has armed, one sentence each. */
+/**
+ * Lists the unfinished power operations of a running watchdog, the outlets that it has turned off, and the timers that
+ * it has set on power devices. Each item is one sentence.
+ */
 export function leftoversFromStatus(status: Status): LeftoversResult {
   const leftovers = status.operations.map(
     (operation) => `A power ${operation.kind} of ${operation.target} is in progress.`,

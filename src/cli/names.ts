@@ -39,8 +39,8 @@ const NAME_FETCHERS: Readonly<Record<NameKind, (client: Client) => Promise<reado
 }
 
 /**
- * Returns the configured spelling of a name, ignoring case. An unknown name is returned unchanged, so that the command
- * itself reports it.
+ * Looks up a name case-insensitively and returns it as it is spelled in the configuration. An unknown name is returned
+ * unchanged, so that the calling command can report the error.
  */
 export async function canonicalName<Name extends string | undefined>(
   client: Client,
@@ -63,7 +63,7 @@ export function filterClustersByName(clusters: readonly Cluster[], requestedName
   return clusters.filter((cluster) => cluster.name === name || (name !== undefined && cluster.ownName === name))
 }
 
-/** Returns the error for an unknown or ambiguous cluster. `all` lists the configured clusters. */
+/** Returns the error for an unknown or ambiguous cluster. `clusters` must list all configured clusters. */
 export function unknownClusterFailure(clusters: readonly Cluster[], name: string | undefined): CliFailure {
   const clusterNames = clusters.map((cluster) => cluster.name).join(', ')
   if (clusters.length === 0) {

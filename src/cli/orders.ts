@@ -6,7 +6,7 @@ import type { Exit } from './exit-codes.ts'
 
 type WithoutRequester<Order> = Order extends unknown ? Omit<Order, 'by'> : never
 
-/** Sends a request that takes effect immediately, and prints the watchdog's response. */
+/** Sends an operator command that takes effect immediately, and prints the watchdog's response. */
 export async function sendOrder(cli: Cli, order: WithoutRequester<OrderRequest>): Promise<Exit> {
   const { resolveClient } = await import('./client.ts')
   const found = await resolveClient(cli)

@@ -11,8 +11,8 @@ import type { Result } from '../core/result.ts'
 type ReadResult = Result<{ source: SourceDocument }>
 
 /**
- * Decodes a file as gopkg.in/yaml.v2 does (readerc.go): UTF-8, or UTF-16 with a byte order mark. Returns undefined
- * otherwise.
+ * Decodes a file as gopkg.in/yaml.v2 does (readerc.go): UTF-8, or UTF-16 with a byte order mark. Returns undefined if
+ * the bytes are not valid in that encoding.
  */
 export function decodeYamlBytes(bytes: Uint8Array): string | undefined {
   const hasByteOrderMark = (first: number, second: number) => bytes[0] === first && bytes[1] === second
@@ -79,8 +79,8 @@ const STRUCTURE_ERROR_CODES: ReadonlySet<string> = new Set([
 const MAX_DIAGNOSED_LENGTH = 64 * 1024
 
 /**
- * Explains a syntax error and suggests the correct line. Invisible characters are errors here, because Alertmanager
- * does not normalize them.
+ * Explains a syntax error and suggests a corrected line. Invisible characters that break the syntax are reported as
+ * errors, because Alertmanager does not remove them before parsing.
  */
 function explainProblems(text: string, file: string, problems: readonly Problem[]): string {
   if (text.length > MAX_DIAGNOSED_LENGTH) return formatProblems(problems)
@@ -117,7 +117,8 @@ function explainProblems(text: string, file: string, problems: readonly Problem[
 }
 
 /**
- * Keeps unquoted scalars as written, because Alertmanager's gopkg.in/yaml.v2 treats `0123` as text and `yes` as true.
+ * Preserves the source text of an unquoted scalar, because in Alertmanager's parser (gopkg.in/yaml.v2) its type depends
+ * on the setting. For example, `0123` is text in a string setting, and `yes` is true in a boolean setting.
  */
 function readAlertmanagerScalar({ value, source, type }: Parameters<ScalarConverter>[0]): unknown {
   if (type !== 'PLAIN') return value

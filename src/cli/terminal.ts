@@ -2,8 +2,8 @@ import { truncateLines, truncateToWidth, wrapLines } from '../core/layout.ts'
 import { sanitizeForTerminal } from './text/paint.ts'
 
 /**
- * The output of a command. All text goes through here, so that escape sequences from a device, peer or file never reach
- * the terminal. Long lines are wrapped between words, except in JSON.
+ * Writes the output of a command. All text is sanitized, so that escape sequences from a device, peer or file never
+ * reach the terminal. Long lines are wrapped between words, except in JSON.
  */
 export type Terminal = {
   /** Writes one or more lines to standard output. */
@@ -21,7 +21,7 @@ export type Terminal = {
   /** True if the user can be prompted. */
   readonly canPrompt: boolean
   readonly colour: boolean
-  /** Returns the width, or 0 if it is unlimited. */
+  /** Returns the output width in columns, or 0 if it is unlimited. */
   columns(): number
   rows(): number
 }

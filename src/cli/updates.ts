@@ -122,7 +122,7 @@ async function sendUpdateRequest(
     : followUpdate(cli, client, latestEventReply.value.events.at(-1)?.id ?? 0)
 }
 
-/** Prints each step of the update until it ends or needs manual action. */
+/** Prints each step of a rolling update until the update finishes or needs manual action. */
 export async function followUpdate(cli: Cli, client: Client, afterId: number): Promise<Exit> {
   const signal = interruptSignal()
   const print = (at: string, sentence: string) => cli.terminal.out(`${formatClockTime(at)}  ${sanitizeLine(sentence)}`)

@@ -14,11 +14,11 @@ import { BinaryFileError, decodeLine, readRawLines } from './raw-lines.ts'
 
 export type RebootFiles = {
   /**
-   * The journal of the boot that ended, or `-` for standard input. If the journal contains several boots, the last two
-   * are used.
+   * The file that holds the journal from before the reboot, or `-` for standard input. If the file contains several
+   * boots, the last two are used by default.
    */
   readonly journal: string
-  /** The journal of the following boot. */
+  /** The file that holds the journal from after the reboot. */
   readonly current?: string
   readonly netconsole?: string
   /** Selects the reboot in a journal with several boots. -1 is the most recent. */
@@ -55,7 +55,8 @@ export async function analyzeRebootFiles(
   const isLast = previous === boots.at(-1)
   const name = node ?? findHostName(previous) ?? findHostName(next ?? []) ?? 'the node'
   const isKernelOnly = previous.every(({ identifier }) => identifier === 'kernel')
-  // dmesg output comes from the current boot, so evidence about the previous boot can only be in its first lines.
+  // Kernel messages without a host name are probably dmesg output, which is from the boot after the reboot. Use them as
+  // that boot's log too, because their first lines may show why the previous boot ended.
   const nextBootLines = next ?? (isKernelOnly && findHostName(previous) === undefined ? previous : undefined)
   const verdict = classifyReboot({
     node: name,
@@ -226,7 +227,7 @@ async function readLastLines(file: string): Promise<Result<{ lines: readonly str
   return result.ok ? { ok: true, lines } : result
 }
 
-/** Calls `take` for each line of a file, and returns any text after the last newline as `partialLine`. */
+/** Calls `onLine` for each line of a file, and returns any text after the last newline as `partialLine`. */
 async function forEachLine(file: string, onLine: (line: string) => void): Promise<Result<{ partialLine: string }>> {
   let partialLine = ''
   try {

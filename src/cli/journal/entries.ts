@@ -94,7 +94,7 @@ export class JournalEntryDecoder {
     if (binary.text.length < 8) return []
     let length = 0
     for (let index = 7; index >= 0; index -= 1) length = length * 256 + binary.text.charCodeAt(index)
-    // The value is followed by a newline.
+    // The field is incomplete until the 8-byte length, the value and the trailing newline have all been read.
     if (binary.text.length <= 8 + length) {
       // Truncate a huge value, such as a core dump, and subtract the dropped bytes from its length prefix.
       const excessBytes = binary.text.length - 8 - MAX_VALUE_LENGTH

@@ -17,9 +17,9 @@ const BINARY_FORMATS: readonly (readonly [string, (file: string) => string])[] =
 ]
 
 /**
- * Streams the lines of a file (`-` for standard input) in batches, using bounded memory. Each character is one raw
- * byte, and `decodeLine` converts a line to text. `onEnd` is called at the end with the text after the last newline.
- * Throws if the file is not text or cannot be read.
+ * Streams the lines of a file (`-` for standard input) in batches, using bounded memory. The lines are not decoded:
+ * each character represents one byte, so pass them to `decodeLine` to get text. `onEnd` is called at the end with the
+ * text after the last newline. Throws if the file is not text or cannot be read.
  */
 export async function* readRawLines(
   file: string,
@@ -43,7 +43,7 @@ export async function* readRawLines(
 async function* readTextChunks(input: AsyncIterable<Buffer>, file: string): AsyncGenerator<Buffer> {
   const chunks = input[Symbol.asyncIterator]()
   let first = Buffer.alloc(0)
-  // A pipe may deliver the first bytes one at a time.
+  // Collect enough bytes to detect the file format. This may take several reads if the input is a pipe.
   while (first.length < 8) {
     const next = await chunks.next()
     if (next.done === true) break

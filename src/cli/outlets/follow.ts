@@ -26,8 +26,8 @@ export type TrackedSwitchRequest = {
 }
 
 /**
- * Prints each step of a power request until it ends. It polls the event history instead of streaming it, so that it can
- * keep following the operation across a restart of the watchdog.
+ * Prints each step of a power operation until the operation finishes. The event history is polled instead of streamed,
+ * so that the output continues after a restart of the watchdog.
  */
 export async function followSwitchRequest(cli: Cli, client: Client, request: TrackedSwitchRequest): Promise<Exit> {
   const signal = interruptSignal()

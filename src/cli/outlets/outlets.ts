@@ -43,7 +43,7 @@ export type SwitchOptions = {
 
 type SwitchDurations = { readonly untilMs?: number | 'release'; readonly holdMs?: number }
 
-/** Asks for confirmation, sends the power request, and prints each step until it ends. */
+/** Asks for confirmation, sends the request to switch power, and prints the progress until the operation finishes. */
 export async function switchOutlet(
   cli: Cli,
   action: SwitchAction,

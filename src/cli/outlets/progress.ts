@@ -30,8 +30,8 @@ export function affectsTarget(operation: Pick<Operation, 'target'>, switchTarget
 }
 
 /**
- * Compares against both the host name and the outlet name, because the watchdog may use either for a host with one
- * outlet.
+ * Reports whether `target` refers to `switchTarget`. Both the host name and the outlet name are accepted, because the
+ * watchdog may use either for a host with one outlet.
  */
 function matchesTarget(target: string | undefined, switchTarget: SwitchTarget): boolean {
   return (
@@ -81,8 +81,8 @@ export class SwitchProgress {
   }
 
   /**
-   * Associates a running power operation with this request. This is safe because a host or outlet has only one
-   * operation at a time.
+   * Treats the events of a running power operation on the same target as part of this request. This is safe because a
+   * host or outlet has only one operation at a time.
    */
   trackOperation(operation: string): void {
     this.#operationIds.add(operation)

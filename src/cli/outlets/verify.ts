@@ -18,7 +18,10 @@ export type OutletVerifyOptions = {
 /** The timeout is long because the watchdog logs in to the host and queries Proxmox for each of the host's guests. */
 const CHECK_TIMEOUT_MS = 300_000
 
-/** Runs `outlets verify --drain` or `--by-load`: shows the plan, asks for confirmation, and follows the test. */
+/**
+ * Implements `outlets verify` with `--drain` or `--by-load`. It shows the verification plan, asks for confirmation, and
+ * prints the progress of the verification.
+ */
 export async function runOutletVerification(cli: Cli, name: string, flags: OutletVerifyOptions): Promise<Exit> {
   const usageError = findUsageError(flags)
   if (usageError !== undefined) return fail(cli, { exit: 'usage', sentence: usageError })

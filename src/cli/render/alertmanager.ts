@@ -21,7 +21,8 @@ const SEVERITY_STYLES: Readonly<Record<FindingWithPosition['severity'], Style>> 
 }
 
 /**
- * Renders each finding with its position, impact and remedy, followed by the alert routes and the receiver to paste.
+ * Renders each finding with its position, impact and remedy. It then shows where alerts are routed, and any receiver
+ * YAML that the user should paste into the file.
  */
 export function renderAlertmanagerReport(report: AlertmanagerReport, deadMan: string, canvas: Canvas): string {
   const { findings, file } = report

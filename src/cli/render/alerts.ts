@@ -142,7 +142,7 @@ export function deliveriesTable(deliveries: readonly Delivery[], canvas: Canvas)
   return renderTable(columns, rows, canvas)
 }
 
-/** Renders the dead letters with the IDs that `alerts replay` accepts. */
+/** Renders the dead letters (notifications that could not be delivered) with the IDs that `alerts replay` accepts. */
 export function deadLettersTable(deliveries: readonly Delivery[], canvas: Canvas): string[] {
   const columns = [
     { title: 'ID', alignRight: true },

@@ -12,7 +12,7 @@ const SEVERITY_STYLES: Readonly<Record<AuditFinding['severity'], Style>> = {
 
 /**
  * Renders the findings with their impact and remedy, most severe first, followed by a count. A finding shared by
- * several nodes is explained once. Findings of severity info need no action and are explained only with `all`.
+ * several nodes is explained once. Informational findings need no action, so they are explained only if `all` is true.
  */
 export function renderAudit(findings: readonly AuditFinding[], canvas: Canvas, all = false): string {
   const lines = findingLines(findings, canvas, all)

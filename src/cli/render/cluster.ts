@@ -135,7 +135,7 @@ function nodeStateCell({ online, inMaintenance }: ClusterNode): Cell {
   return inMaintenance ? { text: 'maintenance', style: 'yellow' } : { text: 'online', style: 'green' }
 }
 
-/** Lists which other nodes see this node as online and which do not. The cell is empty if all of them do. */
+/** Lists which other nodes see this node as online and which do not. The cell is empty if all see it as online. */
 function seenByCell({ seenBy: seenByNodes, notSeenBy }: ClusterNode): Cell {
   if (seenByNodes.length + notSeenBy.length === 0) return 'unknown'
   if (notSeenBy.length === 0) return ''
@@ -200,8 +200,8 @@ function storageTable({ storages }: Cluster, canvas: Canvas): string[] {
 }
 
 /**
- * Returns the storage usage rounded to tenths, so that sorting keeps storages with similar usage in their original
- * order.
+ * Returns the highest usage in a group of storages on a scale of 0 to 10. The scale is coarse so that storages with
+ * similar usage keep their original order when sorted.
  */
 function usageInTenths(group: readonly ClusterStorage[]): number {
   return Math.max(

@@ -46,7 +46,10 @@ function guestRow(guest: Guest): Cell[] {
   ]
 }
 
-/** Falls back to `shouldRun`, because older versions of the watchdog do not send `down`. */
+/**
+ * Reports whether a guest is down although it should be running. Older versions of the watchdog do not send `down`, so
+ * `shouldRun` is used as a fallback.
+ */
 function isDown({ down, shouldRun }: Guest): boolean {
   return down ?? shouldRun === true
 }

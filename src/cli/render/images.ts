@@ -6,7 +6,8 @@ import { type Style, sanitizeLine } from '../text/paint.ts'
 const INDENT = ' '.repeat('cannot tell  '.length)
 
 /**
- * Renders the images that need attention, followed by the counts. Lines are not wrapped, so that they can be copied.
+ * Renders the image references that need attention, followed by a summary. Lines are not wrapped, so that they can be
+ * copied.
  */
 export function renderImages({ images, skipped, unread }: ImageReport, showAll: boolean, { paint }: Canvas): string {
   const formatEntry = (label: string, style: Style, subject: string, details: readonly (string | undefined)[]) => [

@@ -6,8 +6,8 @@ import { sanitizeLine } from '../text/paint.ts'
 import { findingLines } from './audit.ts'
 
 /**
- * Renders the status of a node's watchdog device, including which process keeps it alive, any pending request, and the
- * risks.
+ * Renders the status of a node's watchdog device, including its clients, any request to arm or disarm it, and the audit
+ * findings.
  */
 export function renderNodeWatchdog(status: NodeWatchdogStatusResponse, canvas: Canvas): string {
   const { paint, columns } = canvas

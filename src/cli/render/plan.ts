@@ -37,7 +37,10 @@ function indentedLine(label: string, text: string, canvas: Canvas): string {
   return labelledLine(`  ${label}`, `  ${label.padEnd(7)}`, text, canvas)
 }
 
-/** Renders a labelled line. `plain` is the padded label, and `styledLabel` is the coloured label without padding. */
+/**
+ * Renders a label followed by wrapped text. `styledLabel` is the label as it is printed and may contain colour codes.
+ * `paddedLabel` is the same label without colours and padded with spaces, and determines where the text starts.
+ */
 function labelledLine(styledLabel: string, paddedLabel: string, text: string, { columns }: Canvas): string {
   const padding = ' '.repeat(paddedLabel.length - paddedLabel.trimEnd().length)
   return wrap(styledLabel + padding + sanitizeLine(text), columns, ' '.repeat(paddedLabel.length))

@@ -7,8 +7,8 @@ import type { Canvas } from '../text/canvas.ts'
 import { sanitizeLine } from '../text/paint.ts'
 
 /**
- * Renders the check of one cluster: its endpoints, the missing privileges of each feature, and the command that fixes
- * them.
+ * Renders the result of checking one cluster: the state of its endpoints, the privileges that are missing for each
+ * feature, and the command to grant those privileges.
  */
 export function renderProxmoxCheck(check: ClusterCheck, canvas: Canvas): string {
   const { paint, columns } = canvas

@@ -26,7 +26,7 @@ import { deviceLines, operationLines } from './power.ts'
 
 export type { Canvas } from '../text/canvas.ts'
 
-/** The maximum number of problems shown at the top of the output. `status --json` and the page list all problems. */
+/** The maximum number of problems shown at the top of the output. `status --json` and the web UI list all problems. */
 const MAX_SHOWN_PROBLEMS = 5
 const MAX_SHOWN_CONSEQUENCES = 5
 
@@ -83,7 +83,7 @@ function problemLines(problem: DisplayedProblem, { paint, columns }: Canvas): st
   const hiddenCount = consequences.length - MAX_SHOWN_CONSEQUENCES
   const headline = [
     `${planned === true ? 'In progress: ' : ''}${asClause(title)}.`,
-    // The evidence for a failed host is shown in the host table instead.
+    // Omit the details of an unplanned host problem, because the host table already shows them.
     ...(detail === undefined || (kind === 'host' && planned !== true) ? [] : [detail]),
     ...(doing === undefined ? [] : [formatProgressText(doing, due?.what, due?.at.inMs)]),
     ...(problem.silenced === true ? ['(silenced)'] : []),
@@ -101,7 +101,8 @@ function problemLines(problem: DisplayedProblem, { paint, columns }: Canvas): st
 }
 
 /**
- * Derives the problems from the status of an older watchdog, which sends only sentences or only the state of each host.
+ * Builds the problem list from the status of an older watchdog version. Depending on the version, the status describes
+ * problems only as plain messages (`troubles`) or has only the state of each host.
  */
 function deriveLegacyProblems({ troubles, hosts }: Status): DisplayedProblem[] {
   if (troubles !== undefined) return troubles.map(({ severity, sentence }) => ({ severity, title: sentence }))
@@ -195,7 +196,7 @@ function powerCell(host: Host): Cell {
   return { text: formatWatts(total), style: meteredOutlets.some(({ overLimit }) => overLimit) ? 'red' : undefined }
 }
 
-/** Returns the remarks on a host that needs attention. A healthy host has none. */
+/** Renders the lines below a host's row: its warnings, and the watchdog's next action if the host is not up. */
 function hostNoteLines(host: Host, { paint, columns }: Canvas): string[] {
   const lines = [
     ...listHostWarnings(host),

@@ -12,7 +12,7 @@ import { sanitizeLine } from '../text/paint.ts'
 import { renderTable, wrap } from '../text/table.ts'
 import type { Canvas } from './status.ts'
 
-/** Renders the power failure plan with its risks. A summary leaves out the timeline and the assumptions. */
+/** Renders the power failure plan with its risks. If `isSummary` is true, the timeline and assumptions are omitted. */
 export function renderUpsPlan(
   forecast: Forecast,
   risks: readonly PlanRisk[],

@@ -26,7 +26,7 @@ export type ConnectedCluster = {
   /** The name of the cluster in the configuration. */
   readonly name: string
   readonly survey: DiscoveredCluster
-  /** The trusted connection over which `call` reads the cluster. */
+  /** The API endpoint to which `call` sends its requests, with the TLS settings used to trust it. */
   readonly endpoint: TrustedEndpoint
   readonly call: ApiCaller
   /** The `token` section of a cluster that is not in the configuration yet. */
@@ -92,7 +92,10 @@ export async function synchronizeNodes(session: SetupSession, cluster: Connected
   return hosts
 }
 
-/** Finds the node behind each configured endpoint, and whether its certificate is still accepted. */
+/**
+ * Determines which node each configured endpoint belongs to, and whether the endpoint's certificate or address is out
+ * of date.
+ */
 function identifyEndpoints(settings: ProxmoxSettings, survey: DiscoveredCluster): Promise<ConfiguredEndpoint[]> {
   return Promise.all(
     settings.endpoints.map(async ({ url, node, tls = settings.tls }) => {
@@ -131,7 +134,10 @@ async function findEndpoints({ call, endpoint, survey }: ConnectedCluster, nodes
   }
 }
 
-/** Returns the configured host of each node. A matching host that is not in any cluster is adopted with its outlets. */
+/**
+ * Returns a map from node name to the name of the matching configured host. A host that does not belong to any
+ * configured cluster can match too, so that its entry and outlets are reused for the node.
+ */
 async function matchHosts(session: SetupSession, cluster: ConnectedCluster, found: ReadonlyMap<string, NodeEndpoint>) {
   const { hosts, proxmox } = session.configuration()
   const { nodes } = cluster.survey
@@ -156,7 +162,8 @@ async function matchHosts(session: SetupSession, cluster: ConnectedCluster, foun
     ]
     const url = found.get(name)?.url
     const addresses = [node?.ip, url && parseHostAndPort(url).host]
-    // Different sites often use the same node name, such as pve1. Confusing them would cut power to the wrong machine.
+    // Ask the user if the name matches but the IP address does not. Different sites often use the same node name, such
+    // as pve1, and a wrong match would cut power to the wrong machine.
     const isAmbiguous =
       host !== undefined && host.node === undefined && isIP(host.address) !== 0 && !addresses.includes(host.address)
     const question = `Is the configured host ${hostName} (${host?.address}) the same machine as node ${name} (${node?.ip})?`
@@ -182,8 +189,8 @@ function writeEndpoints(session: SetupSession, path: readonly (string | number)[
   let clusterTls = draft.get([...path, 'tls']) as TlsSettings | undefined
   const caTls =
     ca !== undefined && trustModes.includes('ca') ? { ca: ensureCaFile(session, name, ca, clusterTls) } : undefined
-  // An endpoint cannot opt out of the cluster's `tls` setting, so public CAs are trusted only if that setting is
-  // absent.
+  // An endpoint without a `tls` setting inherits the cluster's, and trusts public CAs only if the cluster has none. So
+  // if an endpoint needs public CAs, move the cluster's setting to the existing endpoints.
   if (trustModes.includes('public') && clusterTls !== undefined) {
     for (const index of configured.keys()) {
       if (draft.get([...path, 'endpoints', index, 'tls']) === undefined)
@@ -218,7 +225,7 @@ function ensureCaFile(
     if (clusterTls !== undefined && 'ca' in clusterTls && readFileSync(clusterTls.ca, 'utf8').includes(ca.trim()))
       return clusterTls.ca
   } catch {
-    // An unreadable file is replaced, just like a file that contains a different CA.
+    // If the configured file is unreadable, create a new one, just as if it contained a different CA.
   }
   return installation.addFile(`${cluster}-ca.pem`, ca)
 }
@@ -239,7 +246,7 @@ function addHost(draft: Draft, cluster: string, node: DiscoveredNode, url: strin
   const name =
     isTaken(node.name) || node.name === NOT_A_NODE ? findUnusedName(`${cluster}-${node.name}`, isTaken) : node.name
   const { host, port } = parseHostAndPort(url)
-  // An IP address keeps working if the DNS server is a guest of the node that has died.
+  // Prefer the IP address to the DNS name, because the DNS server may be a guest that goes down with the node.
   const address = isIP(host) !== 0 || node.ip === undefined ? host : node.ip
   const entry = buildHostEntry(name, address, cluster, address === host ? port : undefined)
   draft.append(['hosts'], name === node.name ? entry : { ...entry, node: node.name })
@@ -314,7 +321,8 @@ export function removeHost(draft: Draft, name: string): void {
   }
   if (draft.get(['updates', 'canary', 'host']) === name) draft.remove(['updates', 'canary'])
   for (const section of ['updates', 'nodes']) {
-    // Remove the whole section with its last host, because a section without a host list applies to all hosts.
+    // When the last listed host is removed, remove the whole section, because a section without a host list would apply
+    // to all hosts.
     if (isDeepStrictEqual(draft.get([section, 'hosts']), [name])) draft.remove([section])
     else draft.removeFrom([section, 'hosts'], isHost)
   }

@@ -12,8 +12,8 @@ import type { SetupSession } from './session.ts'
 import { buildWebUiUrl } from './web-ui.ts'
 
 /**
- * The risks that are not repeated at the end, because a setup step has explained them or the `status` checklist shows
- * them.
+ * The risks that are not listed at the end of setup, because an earlier step has already explained them or the `status`
+ * checklist shows them.
  */
 const EXPLAINED_RISKS: readonly RiskCode[] = [
   'nothing-to-cycle',
@@ -36,13 +36,16 @@ export type FinishOptions = {
   readonly runUninterrupted: <T>(work: () => Promise<T>) => Promise<T>
 }
 
-/** Shows the changes, and after a confirmation grants the privileges, writes the files and starts the watchdog. */
+/**
+ * Shows the changes and asks for confirmation. It then grants the Proxmox privileges, writes the files and starts the
+ * watchdog.
+ */
 export async function finishSetup(session: SetupSession, finishOptions: FinishOptions): Promise<Exit> {
   const { dialogue, installation, options } = session
   const text = session.draft.text()
   const isChanged = text !== installation.original
   const wasRunning = (await createSessionClient(session).call('health')).ok
-  // A service may have been stopped on purpose, so starting it needs consent even if nothing is written.
+  // The service may have been stopped on purpose, so ask before starting it even if there are no changes to save.
   const willStart = installation.kind === 'service' && options.start !== false && !wasRunning
   if (isChanged || session.login !== undefined) showChanges(session, finishOptions.previousConfiguration)
   else dialogue.print('plain', 'The configuration is unchanged.')

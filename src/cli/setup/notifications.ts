@@ -14,14 +14,15 @@ import { attemptFailure, type SetupResult, type SetupSession } from './session.t
 const SEND_TIMEOUT_MS = 60_000
 const TRAILING_UUID_PATTERN = /\/[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\/?$/
 
-/** Adds a channel and a heartbeat, and tests each of them immediately. */
+/** Adds a notification channel and a heartbeat monitor, and tests each of them immediately. */
 export async function setUpNotifications(session: SetupSession): Promise<void> {
   const { dialogue } = session
   const { channels, heartbeats } = session.configuration().alerting
   const names = [...channels, ...heartbeats].map(({ name }) => name)
   if (names.length > 0)
     dialogue.print('plain', `Already set up: ${formatList(names)}. Anything you enter now will be added.`)
-  // A script that wants no channel at all must skip this step explicitly.
+  // A non-interactive run must provide a channel or a heartbeat, unless a channel is already configured. To set up
+  // neither, a script must skip this step explicitly.
   const isOptional = channels.length > 0 || dialogue.has('heartbeatFile')
   await session.attempt(() => addChannel(session, isOptional))
   if (dialogue.canPrompt && !dialogue.has('heartbeatFile')) {
@@ -110,7 +111,10 @@ export async function askForOtherChannel(dialogue: Dialogue): Promise<string> {
 
 type ConfigEntry = Readonly<Record<string, unknown>>
 
-/** Converts an address into a channel entry. The address is a secret, so it never appears in a message. */
+/**
+ * Converts a URL into the configuration entry of a notification channel. The URL is a secret, so it is never included
+ * in error messages.
+ */
 async function buildChannelEntry(
   session: SetupSession,
   input: string,
@@ -149,7 +153,7 @@ async function buildChannelEntry(
   const [username, password] = [url.username, url.password].map(
     (part) => new URLSearchParams(`_=${part.replaceAll('+', '%2B')}`).get('_') ?? '',
   )
-  // ntfy takes an access token in the place of the password if there is no user name.
+  // If the URL has a password but no user name, the password is an ntfy access token.
   const secret = password ? session.secretFile('ntfy-password', password) : undefined
   const login = username ? { username, password: secret } : { token: secret }
   return {

@@ -7,7 +7,7 @@ export type FoundDevice = DeviceDiscoveryResult & { readonly ok: true }
 /** An outlet with the name of the host that it powers, if that is known. */
 export type MappedOutlet = HubSwitch & { readonly host?: string }
 
-/** A host, with its outlet if the user has named one. */
+/** A host to assign to an outlet. `outlet` is set if the user has specified which outlet powers the host. */
 export type HostToMap = { readonly name: string; readonly outlet?: string }
 
 /**

@@ -56,7 +56,7 @@ export async function assignOutlets(session: SetupSession, found: FoundDevice): 
 const toDeviceSettings = ({ section }: InitialDevice) =>
   Object.fromEntries(section.flatMap(({ key, value }) => (value === undefined ? [] : [[key, value]])))
 
-/** Returns the position of a device in the configuration, or -1. */
+/** Returns the index of a device in `powerDevices`, or -1 if the device is not configured. */
 function indexOfDevice({ powerDevices }: Configuration, device: InitialDevice): number {
   const driver = REGISTRIES.drivers[device.driver]
   const endpoint = driver?.endpoint(driver.schema.parse(toDeviceSettings(device)))
@@ -228,7 +228,10 @@ async function addOutlet(session: SetupSession, host: string, device: string, ou
   draft.set(path, role === 'replace' ? [ref] : [...draft.entries(path), ref])
 }
 
-/** Asks which of the remaining outlets must never be switched. It never removes a protection. */
+/**
+ * Asks which of the unassigned outlets must never be switched, and marks them as protected. Outlets that are already
+ * protected stay protected.
+ */
 async function protectOutlets(
   session: SetupSession,
   index: number,

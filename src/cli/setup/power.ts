@@ -102,7 +102,7 @@ async function searchForDevice({ dialogue, environment }: SetupSession): Promise
   return devices[Number(await dialogue.select('Which one?', [...choices, { value: 'none', label: 'None of these' }]))]
 }
 
-/** Reads a device as `discover` does, and asks for a login if it needs one. */
+/** Queries a power device in the same way as the `discover` command, and asks for credentials if they are required. */
 async function readDevice(
   session: SetupSession,
   { address, driver, port }: DeviceTarget,

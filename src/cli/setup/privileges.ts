@@ -17,7 +17,10 @@ import { SetupAbortedError } from './dialogue.ts'
 import { DEFAULT_ADMINISTRATOR, logIn } from './proxmox-login.ts'
 import { attemptFailure, type SetupResult, type SetupSession } from './session.ts'
 
-/** Grants the roles that the features need. It never revokes anything without asking. */
+/**
+ * Uses an administrator's session to grant the roles that `features` need. If these roles would override existing ones,
+ * it asks for confirmation first, unless `--revoke-privileges` was given.
+ */
 export async function grantAsAdministrator(
   { dialogue, options }: SetupSession,
   admin: AdminSession,
@@ -115,8 +118,8 @@ async function reconcileClusterPrivileges(
 }
 
 /**
- * Makes one attempt to grant the missing privileges. The result includes a plan only if the roles were read with an
- * administrator's login.
+ * Makes one attempt to grant the missing privileges. The result includes the access plan only if the roles were granted
+ * through an administrator's session.
  */
 async function grantMissingPrivileges(
   session: SetupSession,
@@ -141,7 +144,7 @@ async function grantMissingPrivileges(
     if (!login.ok) return login
     admin = login.admin
   }
-  // A token that the user configured differently is left unchanged as long as its privileges are sufficient.
+  // If the user has given the token other roles than the watchdog's own, keep them as long as no privilege is missing.
   if (missing.length === 0 && !(await hasWatchdogRoles(admin, id, features, major))) return { ok: true }
   const grantResult = await grantAsAdministrator(session, admin, id, features, major)
   if (!grantResult.ok) {
@@ -181,8 +184,9 @@ async function grantManually({ dialogue }: SetupSession, principal: Principal): 
 }
 
 /**
- * Returns the commands of `proxmox role`, changed so that an existing role keeps its privileges. The comments and the
- * listing at the end are left out, because they would push the secret of a new token off the screen.
+ * Returns the shell commands that `proxmox role` prints, modified so that an existing role keeps its privileges. Shell
+ * comments and the command that lists the permissions are omitted, because they would push the secret of a new token
+ * off the screen.
  */
 export function buildAdditiveRoleCommands(id: string, features: readonly ProxmoxFeature[], major: number): string {
   const [user = '', token] = id.split('!')

@@ -76,7 +76,8 @@ export async function logIn(
   knownPassword?: string,
 ): Promise<SetupResult<{ admin: AdminSession }>> {
   const { dialogue } = session
-  // A user may accept `verify: false` for the token, but an administrator's password is far more sensitive.
+  // Never send an administrator's password over an unverified connection. Even if `verify: false` is configured for the
+  // API token, confirm the certificate first, because the password is far more sensitive.
   if (tls !== undefined && 'verify' in tls) {
     const node = await confirmCertificate(session, url)
     return node.ok ? logIn(session, node.endpoint, name, knownPassword) : node

@@ -34,7 +34,8 @@ export type ClusterAccess = {
 const toTokenAuth = ({ id, secret }: Token): ProxmoxAuth => ({ kind: 'token', id, secret: new InMemorySecret(secret) })
 
 /**
- * Returns the configured cluster that has an endpoint at the confirmed address or at the address of any surveyed node.
+ * Returns the configured cluster that `node` belongs to, if any. Clusters are matched by the address of `node` and, if
+ * `survey` is given, by the addresses of all discovered nodes.
  */
 export function findConfiguredCluster(
   session: SetupSession,
@@ -79,8 +80,8 @@ export async function obtainAccess(session: SetupSession, node: ConfirmedNode): 
 }
 
 /**
- * Asks for the root password, which is how most users create the token. Returns undefined if the command-line options
- * already select a method.
+ * Asks for the root password, since logging in as root is the most common way to create the API token. Returns
+ * undefined if prompting is not possible or the command-line options already specify how to obtain the token.
  */
 async function askForRootPassword({ dialogue }: SetupSession): Promise<string | undefined> {
   if (!dialogue.canPrompt || dialogue.hasAny('tokenFile', 'admin', 'passwordFile')) return undefined
@@ -184,7 +185,8 @@ async function obtainTokenAsAdmin(
   const isAccepted = async (auth: ProxmoxAuth) =>
     (await createApiCaller(node.endpoint, auth)({ method: 'GET', path: '/version' })).ok
   const { tokenId } = session.options
-  // A working token is never replaced, because it must keep working if the user cancels this run later.
+  // Reuse a working token instead of replacing it, so that the existing configuration keeps working if the user cancels
+  // setup later.
   const matchesRequestedId = (id: string | undefined) => tokenId === undefined || tokenId === id
   const configuredAuth = findConfiguredCluster(session, node, survey)?.settings.auth
   const configuredId = configuredAuth?.kind === 'token' ? configuredAuth.id : undefined

@@ -15,7 +15,7 @@ import { confirmNode } from './proxmox-login.ts'
 import { findConfiguredCluster, obtainAccess } from './proxmox-token.ts'
 import { attemptFailure, type SetupSession } from './session.ts'
 
-/** Connects a new cluster, or brings the nodes of the configured ones up to date. */
+/** Connects to a new cluster, or updates the node lists of the clusters that are already configured. */
 export async function setUpProxmox(session: SetupSession): Promise<void> {
   const { dialogue } = session
   const clusters = dialogue.has('address') ? [] : configuredClusters(session.configuration())
@@ -48,8 +48,8 @@ async function reconnect(
       return { endpoint: { url, tls }, call, read: await discoverCluster(call) }
     }),
   )
-  // Prefer the largest cluster. A node that has left may still accept the token, and would report that all other nodes
-  // are gone.
+  // Use the endpoint that reports the most nodes. A node that has left the cluster may still accept the token, and
+  // would report that all other nodes are gone.
   const size = ({ nodes, isStandaloneNode }: DiscoveredCluster) => (isStandaloneNode ? 0 : nodes.length)
   const [largest] = results
     .flatMap(({ read, ...rest }) => (read.ok ? [{ ...rest, survey: read.survey }] : []))
@@ -116,7 +116,7 @@ export function markLocalHost(session: SetupSession, host: string): void {
   session.localHostName = host
 }
 
-/** Asks for the machines to watch if there is no cluster to read them from. */
+/** Asks for the hosts to monitor. This is used if there is no Proxmox cluster from which to discover them. */
 export async function askForHosts(session: SetupSession): Promise<void> {
   await session.attempt(async () => {
     const message = 'Hosts to monitor without Proxmox (for example, pve1=192.168.1.105, nas=192.168.1.10)'

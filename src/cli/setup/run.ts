@@ -193,7 +193,10 @@ async function runStep(session: SetupSession, step: SetupStep): Promise<void> {
   }
 }
 
-/** Adds the gateway as a reference, unless all hosts are on loopback, as they are in the lab. */
+/**
+ * Adds the default gateway as a reference target, which the watchdog probes to test its own network. It is not added if
+ * all hosts have loopback addresses, as in the simulated lab.
+ */
 function addGateway({ draft }: SetupSession): void {
   const address = defaultGateway()
   const isLab = draft.entries(['hosts']).every((host) => String(host.address).startsWith('127.'))

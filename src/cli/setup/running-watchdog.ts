@@ -8,7 +8,7 @@ import { renderStatus } from '../render/status.ts'
 import { createCanvas } from '../text/canvas.ts'
 import type { SetupSession } from './session.ts'
 
-/** The first status is shown once every host has answered, or after this time. */
+/** How long to wait for the state of every host to be known before printing the status at the end of setup. */
 const FIRST_ROUND_TIMEOUT_MS = 10_000
 const POLL_INTERVAL_MS = 500
 
@@ -49,7 +49,7 @@ export async function reloadAfterRollback(session: SetupSession, wasRunning: boo
   if (wasRunning && !isRunning && session.installation.kind === 'service') await systemctl('restart')
 }
 
-/** Prints `status`, and the forecast of a power failure if a UPS was set up. */
+/** Prints the watchdog's status, preceded by a summary of the power failure plan if `withUpsPlan` is true. */
 export async function showFirstStatus(session: SetupSession, withUpsPlan: boolean): Promise<void> {
   const { cli } = session
   const client = createSessionClient(session)

@@ -16,14 +16,14 @@ export function suggestServiceInstall({ cli, dialogue, installation }: SetupSess
     'warning',
     'The watchdog is not installed as a service, so you will have to start it manually. To install a service that starts at boot, exit setup and run:',
   )
-  // The main file is src/main.ts or dist/main.js.
+  // The entry point is src/main.ts or dist/main.js, so the package root is two levels up.
   dialogue.print('copy', buildServiceInstallCommands(resolve(process.argv[1] ?? '', '../..')).join('\n'))
 }
 
-/** Returns the commands that turn the program in `root` into a service. */
+/** Returns the shell commands that install the program in the directory `root` as a systemd service. */
 export function buildServiceInstallCommands(root: string): string[] {
-  // The unit hides these directories from the service, so a program in one of them is copied. For other directories a
-  // symlink is better, because it picks up upgrades.
+  // The systemd unit hides home and temporary directories from the service, so a program located there must be copied.
+  // Anywhere else it is symlinked, so that the service picks up upgrades.
   const isHidden = /^\/(?:home|root|tmp|var\/tmp)\//.test(root)
   return [
     ...(root === SERVICE_INSTALL_DIRECTORY

@@ -57,7 +57,7 @@ export class SetupSession {
   readonly installation: Installation
   readonly environment: SetupEnvironment
   readonly draft: Draft
-  /** The administrators who have logged in, by the name of their cluster in the configuration. */
+  /** The logged-in administrator sessions, keyed by the cluster's name in the configuration. */
   readonly adminSessions = new Map<string, AdminSession>()
   /** The clusters whose privileges are checked at the end, even if their features have not changed. */
   readonly visitedClusters = new Set<string>()
@@ -65,7 +65,7 @@ export class SetupSession {
   readonly nextCommands = new Map<string, string>()
   /** The host on which `setup` is running, either directly or inside a guest. */
   localHostName: string | undefined
-  /** The login to create for the page. */
+  /** The web UI account to create when the changes are saved. */
   login: { readonly name: string; readonly password: string } | undefined
   #lastLoad: { readonly text: string; readonly result: LoadResult } | undefined
 
@@ -85,7 +85,8 @@ export class SetupSession {
       installation.original === undefined ? NEW_CONFIG_TEMPLATE : this.#normalizeText(installation.original),
     )
     if (installation.original !== undefined) return
-    // Only the service can use the default state directory.
+    // Only the system service can use the default state directory, so other installations keep their state next to the
+    // configuration file.
     const defaultStateDirectory =
       installation.file === SERVICE_CONFIG_FILE ? undefined : join(dirname(installation.file), 'state')
     const stateDirectory = cli.globals().stateDirectory ?? defaultStateDirectory
@@ -100,8 +101,8 @@ export class SetupSession {
   }
 
   /**
-   * Runs `ask` until it succeeds and leaves a valid draft. The changes made by a failed attempt are undone. Without a
-   * terminal, the first failure ends the run.
+   * Runs `action` until it succeeds and leaves the draft configuration valid. The changes made by a failed attempt are
+   * undone. If the user cannot be prompted, the first failure aborts setup.
    */
   async attempt<Value>(action: () => Promise<SetupResult<Value>>): Promise<Readonly<Value>> {
     for (;;) {
@@ -129,7 +130,7 @@ export class SetupSession {
     return { file: this.installation.addFile(name, secret) }
   }
 
-  /** Returns a command line as the user has to type it for this installation. */
+  /** Returns the full command that runs proxmox-watchdog with `args` on this installation, for showing to the user. */
   command(args: string): string {
     const { kind, file } = this.installation
     const configFlag = this.cli.globals().config === undefined ? '' : ` --config ${quotePath(file)}`

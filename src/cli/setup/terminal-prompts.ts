@@ -3,7 +3,7 @@ import { wrap } from '../../core/layout.ts'
 import { sanitizeForTerminal, sanitizeLine } from '../text/paint.ts'
 import type { Choice, MessageStyle, Prompts } from './dialogue.ts'
 
-/** The width of the guide line that the library draws to the left of all text. */
+/** The width of the margin in which @clack/prompts draws a vertical line to the left of all text. */
 const GUTTER_WIDTH = 4
 
 /** Returns prompts for the terminal. All text is sanitized, because it can contain names from devices and servers. */

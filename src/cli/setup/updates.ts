@@ -5,7 +5,7 @@ import { formatList } from '../../core/format.ts'
 import { SetupAbortedError, StepSkippedError } from './dialogue.ts'
 import { attemptFailure, type SetupResult, type SetupSession } from './session.ts'
 
-/** Every node of a cluster reads this file as the authorized keys of root. */
+/** The file that holds root's authorized SSH keys. It is shared by all nodes of a cluster. */
 const AUTHORIZED_KEYS_PATH = '/etc/pve/priv/authorized_keys'
 
 /** Gives the watchdog SSH access to the nodes, for rolling updates and the node package. */
@@ -77,7 +77,8 @@ async function testSshLogins(session: SetupSession, index: number): Promise<Setu
   const reachableHosts = results.filter(({ tried }) => tried.ok).map(({ host }) => host)
   const failures = results.flatMap(({ tried }) => (tried.ok ? [] : [tried]))
   const reasons = failures.map(({ sentence }) => sentence).join('\n')
-  // A node that is switched off receives the key later through the cluster file system, so it does not block this step.
+  // Tolerate unreachable nodes as long as one login succeeded. A node that is switched off receives the SSH key later
+  // through the cluster file system.
   if (reachableHosts.length === 0 || failures.some(({ code }) => code !== 'unreachable'))
     return attemptFailure(reasons, 'unavailable')
   session.dialogue.print('good', `The watchdog can log in to ${formatList(reachableHosts)}.`)

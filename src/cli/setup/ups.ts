@@ -232,7 +232,10 @@ async function chooseStages(session: SetupSession): Promise<SetupResult> {
   return { ok: true }
 }
 
-/** Asks how to wake the hosts that would stay off if mains returned before the battery was empty. */
+/**
+ * Asks for the Wake-on-LAN MAC addresses of hosts that have no other way to be turned on. After a shutdown, these hosts
+ * would stay off if mains power returned before the UPS battery ran out.
+ */
 async function askForMacAddresses(session: SetupSession): Promise<SetupResult> {
   const { dialogue, draft, environment } = session
   const poweredHostNames = listPoweredHosts(draft)

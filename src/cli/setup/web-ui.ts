@@ -15,8 +15,8 @@ const MAX_PORTS_TRIED = 20
 const isLoopback = (address: string) => /^(?:127\.|::1$|localhost$)/.test(address)
 
 /**
- * Asks for a login and whether the page is reachable from the network. The login is created when the changes are
- * written.
+ * Asks for a web UI account and whether the web UI should be reachable from the network. The account is not created
+ * until the changes are saved.
  */
 export async function setUpWebUi(session: SetupSession): Promise<void> {
   const { dialogue, draft, options } = session
@@ -49,7 +49,7 @@ export async function setUpWebUi(session: SetupSession): Promise<void> {
         'usage',
         'The web page has no logins, so nobody would be able to log in. Create one with --page-password-file.',
       )
-    // Require a login for reading. Otherwise, opening the port would expose the cluster's state to anyone through the
+    // Require a login for read access too. Otherwise, anyone on the network could read the cluster's state through the
     // API.
     if (draft.get(['http', 'read']) === undefined) {
       draft.set(['http', 'read'], 'login')
@@ -98,7 +98,7 @@ export async function chooseFreePort(session: SetupSession): Promise<void> {
   }
 }
 
-/** Returns the URL at which the user can open the page. */
+/** Returns the URL at which the user can open the web UI. */
 export function buildWebUiUrl({ http }: Configuration): string {
   const isWildcard = http.listen === ANY_ADDRESS || http.listen === '::'
   const host = isWildcard ? (listLocalAddresses().find((address) => isIP(address) === 4) ?? LOOPBACK) : http.listen

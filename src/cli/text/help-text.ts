@@ -23,7 +23,10 @@ export function reflowHelpText(text: string, columns: number): string {
     .join('\n')
 }
 
-/** Matches an example command. An example followed by a remark does not match, as it is not meant to be copied. */
+/**
+ * Matches a line of help text that contains only an example command. An example that is followed by a description does
+ * not match, because such a line is not meant to be copied.
+ */
 const EXAMPLE_COMMAND_PATTERN = /^ {2}\S+(?: \S+)+$/
 const QUOTED_STRING_PATTERN = /"[^"]*"|'[^']*'/g
 const NO_BREAK_SPACE = '\u00a0'

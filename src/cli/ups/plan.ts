@@ -37,7 +37,7 @@ export async function planPowerFailure(
 
 /**
  * Extracts the file name from a command line such as `--ups rack now.json`. The `--ups` option accepts several values,
- * so it consumes the file name too.
+ * so the parser treats a file name that follows it as another UPS name.
  */
 function splitFileFromOptions(options: PlanOptions): { readonly file?: string; readonly options: PlanOptions } {
   const names = options.ups ?? []
@@ -56,7 +56,8 @@ async function connectAndFetchSnapshot(cli: Cli) {
 const REHEARSAL_TIMEOUT_MS = 120_000
 
 /**
- * Implements `ups rehearse`, which checks every part of the plan against the real systems and then prints the timeline.
+ * Implements `ups rehearse`, which checks every part of the power failure plan against the real systems and then prints
+ * the plan's timeline.
  */
 export async function rehearsePowerFailure(cli: Cli, options: PlanOptions): Promise<Exit> {
   const { resolveClient } = await import('../client.ts')
