@@ -32,7 +32,7 @@ export function looksLikeLoadBalancer(url: string): boolean {
 export function likelyRedirectReason(url: string): string | undefined {
   const { protocol, hostname, port, pathname } = new URL(url)
   const isPublicHost = !IP_ADDRESS_PATTERN.test(hostname) && !PRIVATE_HOST_PATTERN.test(hostname)
-  // `port` is empty if it is the default port of the scheme.
+  // The URL class sets `port` to an empty string if the URL uses the default port of its scheme.
   if (protocol === 'http:' && port === '443') return 'it uses http with the https port'
   if (protocol === 'https:' && port === '80') return 'it uses https with the http port'
   if (protocol === 'http:' && port === '' && isPublicHost)

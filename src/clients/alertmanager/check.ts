@@ -49,7 +49,7 @@ export type AlertmanagerReport = {
   readonly model: AlertmanagerModel
 }
 
-/** Interprets a parsed alertmanager.yml as Alertmanager does and reports its pitfalls. It never throws. */
+/** Interprets a parsed alertmanager.yml as Alertmanager does and reports errors and risky settings. It never throws. */
 export function checkAlertmanager(source: YamlSource, options: CheckOptions): AlertmanagerReport {
   const findings: AlertmanagerFinding[] = []
   const model = buildModel(source, options, findings)

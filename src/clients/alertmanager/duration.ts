@@ -17,7 +17,7 @@ export function formatDuration(ms: number): string {
   let rest = ms
   let text = ''
   for (const [unit, size] of Object.entries(UNITS_MS)) {
-    // Weeks and years are easier to read as days.
+    // Format weeks and years as a number of days, which is easier to read.
     if (unit === 'y' || unit === 'w') continue
     const amount = Math.floor(rest / size)
     if (amount > 0) text += `${amount}${unit}`

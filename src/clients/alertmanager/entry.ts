@@ -7,8 +7,8 @@ export type YamlSource = {
 }
 
 /**
- * The source text of an unquoted scalar other than null. Whether it is a string, number or boolean depends on the
- * setting.
+ * The source text of an unquoted YAML scalar other than null. The text is kept because Alertmanager reads it as a
+ * string, a number or a boolean, depending on the type of the setting.
  */
 export class UnquotedScalar {
   readonly text: string

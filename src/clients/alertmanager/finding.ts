@@ -2,7 +2,7 @@ import type { Path, YamlEntry } from './entry.ts'
 
 export type FindingSeverity = 'error' | 'warning' | 'note'
 
-/** The stable codes of all known pitfalls. */
+/** The codes that identify each kind of finding. They are stable across releases. */
 export const FINDING_CODES = [
   'malformed',
   'key-unknown',

@@ -3,11 +3,17 @@ import { compileGoRegExp } from './go/regexp.ts'
 import type { Labels, Matcher, Operator, RawMatcher } from './matcher-types.ts'
 import { parseUtf8Matchers } from './matcher-utf8.ts'
 
-/** A parsed matcher. `minVersion` is the first Alertmanager version that accepts it, if 0.25 does not. */
+/**
+ * A parsed matcher. If the matcher needs an Alertmanager newer than 0.25, `minVersion` is the first version that
+ * accepts it.
+ */
 export type ParsedMatcher = Result<{ matcher: Matcher; minVersion?: string }>
 export type ParsedMatchers = Result<{ matchers: readonly Matcher[]; minVersion?: string }>
 
-/** Go's `\s` matches only these whitespace characters. */
+/**
+ * Matches the label name, operator and value of a matcher in the classic syntax. The whitespace characters are listed
+ * explicitly because `\s` matches fewer characters in Go than in JavaScript.
+ */
 const CLASSIC_MATCHER_PATTERN =
   /^[\t\n\f\r ]*([a-zA-Z_:][a-zA-Z0-9_:]*)[\t\n\f\r ]*(=~|=|!=|!~)[\t\n\f\r ]*([\s\S]*?)[\t\n\f\r ]*$/
 
@@ -34,14 +40,18 @@ export function compileMatcher(name: string, operator: Operator, value: string):
   }
 }
 
-/** Reports whether all matchers match. A missing label counts as empty (`labels.Matchers.Matches`). */
+/**
+ * Reports whether all matchers match the labels. As in Alertmanager's `labels.Matchers.Matches`, a missing label is
+ * treated as an empty string.
+ */
 export function allMatch(matchers: readonly Matcher[], labels: Labels): boolean {
   return matchers.every(({ name, test }) => test?.(Object.hasOwn(labels, name) ? (labels[name] ?? '') : '') ?? false)
 }
 
 /**
  * Parses one entry of `matchers`, which is either `a="b"` or a comma-separated list with optional braces. It tries the
- * grammar of `labels.ParseMatchers` in 0.25 first and falls back to the one added in 0.27 (matcher/compat/parse.go).
+ * classic grammar first (`labels.ParseMatchers` in Alertmanager 0.25) and falls back to the UTF-8 grammar that was
+ * added in 0.27 (matcher/compat/parse.go).
  */
 export function parseMatchers(text: string): ParsedMatchers {
   const classic = parseClassicMatchers(text)

@@ -51,7 +51,7 @@ export function buildModel(
   }
 }
 
-/** Returns the labels that common rule files give the always-firing alert. */
+/** Returns the labels that the always-firing alert has in commonly used Prometheus rule files. */
 export function deadManLabels({ deadMan }: CheckOptions): Labels {
   return { alertname: deadMan, severity: 'none' }
 }
@@ -65,7 +65,7 @@ export function getRouteIntegrations({ receivers }: AlertmanagerModel, { receive
   return receivers.find(({ name }) => name === receiver)?.integrations ?? []
 }
 
-/** Returns all routes that an alert takes, and the subset of them that actually send a notification. */
+/** Returns all routes that match an alert, and the subset of them that actually send a notification. */
 export function findMatchingRoutes(
   model: AlertmanagerModel,
   labels: Labels,

@@ -25,7 +25,7 @@ export type Webhook = {
   readonly httpConfig: YamlEntry
 }
 
-/** Returns the receivers of a file. Every item of a list named `..._configs` counts as an integration. */
+/** Returns the receivers defined in the file. Every item of a list named `..._configs` is treated as an integration. */
 export function parseReceivers(root: YamlEntry): readonly Receiver[] {
   return root
     .get('receivers')

@@ -13,7 +13,10 @@ export type Route = {
   readonly shouldContinue: boolean
   readonly groupIntervalMs: number
   readonly repeatIntervalMs: number
-  /** The names of time intervals. Unlike the other settings, they are not inherited. */
+  /**
+   * The names of the time intervals during which the route is muted. Unlike other route settings, time intervals are
+   * not inherited from the parent route.
+   */
   readonly muteTimeIntervals: readonly string[]
   readonly activeTimeIntervals: readonly string[]
   readonly routes: readonly Route[]
@@ -82,7 +85,10 @@ export function effectiveRepeatIntervalMs({ groupIntervalMs, repeatIntervalMs }:
   return (Math.floor(repeatIntervalMs / groupIntervalMs) + 1) * groupIntervalMs
 }
 
-/** Parses an interval and falls back to the inherited one. The grammar check reports invalid durations. */
+/**
+ * Parses an interval. Returns `inheritedMs` if the value is missing, zero or invalid. Invalid durations are reported
+ * separately by `validateGrammar`.
+ */
 function parseIntervalOrInherit(entry: YamlEntry, inheritedMs: number): number {
   const ms = parseDuration(entry.text() ?? '') ?? 0
   return ms > 0 ? ms : inheritedMs

@@ -12,8 +12,9 @@ type EntriesByKey = Map<string, Entry>
 const MALFORMED_RESPONSE = failure('malformed-answer', 'The response from etcd is incomplete.')
 
 /**
- * Implements the shared store on etcd's v3 JSON API, as of etcd 3.4.23: bytes are base64, 64-bit numbers are strings,
- * and zero values are omitted. It never touches keys outside the prefix and never compacts.
+ * Implements the shared store on etcd's v3 JSON API. In that API (as of etcd 3.4.23), bytes are base64-encoded, 64-bit
+ * numbers are strings, and zero values are omitted. The store never accesses keys outside the configured prefix and
+ * never compacts etcd's history.
  */
 export class EtcdStore implements SharedStore {
   readonly #gateway: EtcdGateway
@@ -42,7 +43,8 @@ export class EtcdStore implements SharedStore {
 
   async revoke(lease: string): Promise<SharedStoreResult> {
     const response = await this.#call('lease/revoke', { ID: lease })
-    // An etcd user that has lost write access cannot revoke its lease, which then simply expires.
+    // `forbidden` is treated as success. An etcd user that has lost write access cannot revoke its lease, but the lease
+    // expires on its own.
     return response.ok || response.code === 'no-lease' || response.code === 'forbidden' ? { ok: true } : response
   }
 
@@ -66,7 +68,8 @@ export class EtcdStore implements SharedStore {
     for (const [key, { revision }] of this.#parseEntries(responses.slice(0, ranges.length))) {
       const entry = changed.get(key) ?? cached?.found.get(key)
       if (entry?.revision !== revision) {
-        // The revisions went backwards, which means that etcd was restored from a backup.
+        // The key's revision does not match the cached one, although etcd reported no newer change. This happens when
+        // etcd is restored from a backup, so discard the cache and read all values again.
         this.#cache.clear()
         return cached === undefined ? MALFORMED_RESPONSE : this.read(prefixes)
       }

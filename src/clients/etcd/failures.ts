@@ -15,7 +15,10 @@ export type EtcdErrorCode =
   | 'refused'
   | 'malformed-answer'
 
-/** The patterns match the messages in api/v3rpc/rpctypes/error.go of etcd-io/etcd, which the gateway passes on. */
+/**
+ * Maps etcd's error messages to error codes and descriptions. The patterns match the messages in
+ * api/v3rpc/rpctypes/error.go of etcd-io/etcd, which the JSON gateway passes on.
+ */
 const KNOWN_ETCD_ERRORS: readonly (readonly [RegExp, EtcdErrorCode, string])[] = [
   [
     /database space exceeded/,

@@ -19,7 +19,7 @@ export type GatewaySettings = {
 export type GatewayResult = Result<{ body: Readonly<Record<string, unknown>> }, CodedFailure<EtcdErrorCode>>
 
 export const MAX_RESPONSE_BYTES = 64 * 1024 * 1024
-/** These errors are not retried on another endpoint, because every member would return the same one. */
+/** These errors are not retried on another endpoint, because every etcd member would return the same error. */
 const NON_RETRYABLE_CODES: readonly EtcdErrorCode[] = ['full', 'forbidden', 'login-refused', 'too-large', 'no-lease']
 
 /** A client for etcd's JSON gateway. It prefers the endpoint that responded last and keeps connections alive. */
@@ -34,7 +34,10 @@ export class EtcdGateway {
     this.#settings = settings
   }
 
-  /** Tries each endpoint once, so the request must be idempotent. It never rejects. */
+  /**
+   * Sends a request and fails over to the next endpoint after a retryable error. Each endpoint is tried once. The
+   * request must be idempotent, because more than one endpoint may receive it. The promise never rejects.
+   */
   async call(path: string, body: object): Promise<GatewayResult> {
     const { endpoints } = this.#settings
     const first = this.#preferredEndpointIndex
@@ -123,7 +126,7 @@ async function createHttpsAgent({ caFile, certificateFile, keyFile }: GatewaySet
   const [ca, cert, key] = [caFile, certificateFile, keyFile].map((file) =>
     file === undefined ? undefined : readFileSync(file),
   )
-  // The expiry is checked here because etcd would only report "bad certificate".
+  // Check whether the client certificate has expired, because etcd would only report "bad certificate".
   const expiresAt = cert && new X509Certificate(cert).validToDate
   if (expiresAt !== undefined && expiresAt.getTime() < Date.now())
     throw new Error(`${certificateFile} expired on ${expiresAt.toISOString().slice(0, 10)}`)
@@ -139,7 +142,8 @@ async function post(
 ): Promise<GatewayResult> {
   const headers = {
     'content-type': 'application/json',
-    // With this header, a member that is cut off from the others fails immediately instead of waiting for them.
+    // With this header, an etcd member that has no leader, for example in a network partition, fails the request
+    // immediately instead of waiting for the other members.
     'grpc-metadata-hasleader': 'true',
     ...(token === undefined ? {} : { authorization: token.replace(/[^\x21-\x7e]/g, '') }),
   }

@@ -1,10 +1,10 @@
 import type { Result } from '../../core/result.ts'
 
-// The grammar and the defaults are those of github.com/distribution/reference (regexp.go, normalize.go).
+// The syntax and defaults of image references follow github.com/distribution/reference (regexp.go, normalize.go).
 
 export const DOCKER_HUB = 'docker.io'
 
-/** A parsed image reference with a tag, a digest or both. If it has both, the digest is pulled. */
+/** A parsed image reference with a tag, a digest or both. If it has both, the image is pulled by digest. */
 export type ImageReference = {
   readonly registry: string
   readonly repository: string
@@ -78,8 +78,8 @@ const NUMBER_OR_ARCHITECTURE =
 const PRERELEASE_PATTERN =
   /(?<![a-z])(?:rc|alpha|beta|dev|pre|preview|nightly|snapshot|test|unstable|canary)(?![a-z])|\d[ab]\d/i
 /**
- * The largest jump in the major version that counts as an update, since projects may skip one or two. A larger jump
- * usually comes from an older numbering scheme.
+ * The largest gap between consecutive major versions that is still treated as an update. Projects sometimes skip one or
+ * two major versions, but a tag beyond a larger gap usually belongs to an older numbering scheme.
  */
 const MAX_MAJOR_STEP = 3
 
@@ -87,7 +87,7 @@ const toTagPattern = (tag: string) => tag.replace(NUMBER_OR_ARCHITECTURE, (word,
 const extractTagNumbers = (tag: string) =>
   [...tag.matchAll(NUMBER_OR_ARCHITECTURE)].flatMap(([, digits]) => (digits ? Number(digits) : []))
 const parseTagVersion = (tag: string) => /\d+(?:\.\d+)*/.exec(tag)?.[0].split('.').map(Number) ?? []
-/** Compares two versions by the components that both of them have. */
+/** Compares two versions component by component. Extra components of the longer version are ignored. */
 const compareVersionNumbers = (a: readonly number[], b: readonly number[]) =>
   a.map((number, index) => number - (b[index] ?? number)).find((difference) => difference !== 0) ?? 0
 
@@ -100,8 +100,9 @@ export type TagUpdates = {
 }
 
 /**
- * Finds the tags that are higher than `tag` and differ from it only in their numbers. For example, `1.27-alpine` leads
- * to `1.29-alpine`, but never to `1.29`, `1.29.1-alpine`, a release candidate or another architecture.
+ * Finds the tags that have a higher version than `tag` and differ from it only in their numbers. For example,
+ * `1.29-alpine` is an update of `1.27-alpine`, but `1.29`, `1.29.1-alpine`, release candidates and tags for other
+ * architectures are not.
  */
 export function findTagUpdates(tag: string, tags: readonly string[]): TagUpdates {
   const [pattern, currentNumbers] = [toTagPattern(tag), extractTagNumbers(tag)]
@@ -116,7 +117,8 @@ export function findTagUpdates(tag: string, tags: readonly string[]): TagUpdates
     (candidate, index) => getMajor(candidate) - getMajor(higherTags[index - 1]) > MAX_MAJOR_STEP,
   )
   const tagsBeforeJump = jumpIndex < 0 ? higherTags : higherTags.slice(0, jumpIndex)
-  // Many repositories also use dates as tags, and 20250108 is not an update of version 3.
+  // Allow at most one more digit than the current major version has. Many repositories also use dates as tags, and a
+  // tag such as 20250108 must not be reported as an update of version 3.
   const hasSimilarLength = (number: number) => String(number).length <= String(major).length + 1
   // Build numbers and dates can increase by any amount, so the limit on major version jumps does not apply to them.
   const isCounter = parseTagVersion(tag).length === 1 || major > 9_999

@@ -19,7 +19,7 @@ export type RegistryAccess = {
   readonly login?: string
 }
 
-/** A registry responds with 404 if the manifest's type is not in the Accept header. */
+/** The media types to send in the Accept header. A registry responds with 404 if the manifest's type is not listed. */
 const MANIFEST_TYPES = [
   'application/vnd.oci.image.index.v1+json',
   'application/vnd.docker.distribution.manifest.list.v2+json',
@@ -33,7 +33,10 @@ const MAX_REQUESTS_PER_LOOKUP = 6
 const MAX_CONSECUTIVE_FAILURES = 3
 export const MAX_RETRY_WAIT_MS = 10_000
 export const MAX_TAG_PAGES = 200
-/** Some rate limits are very short. For example, public.ecr.aws allows one anonymous pull per second. */
+/**
+ * The delay before retrying after a 429 response without Retry-After. It is short because some rate limits reset
+ * quickly. For example, public.ecr.aws allows one anonymous pull per second.
+ */
 const DEFAULT_RETRY_DELAY_MS = 2_000
 const DEFAULT_RATE_LIMIT_PAUSE_MS = 3_600_000
 
@@ -98,7 +101,10 @@ export class RegistryClient {
     return { ok: true, exists: true, digest: DIGEST_PATTERN.test(digest) ? digest : undefined }
   }
 
-  /** Computes the digest of a tag for registries that do not send it in a header. This counts as a pull. */
+  /**
+   * Downloads the manifest of a tag and computes its digest, for registries that do not send the digest in a header.
+   * The registry counts this request as a pull.
+   */
   async pullDigest(repository: string, tag: string): Promise<Result<{ digest: string }>> {
     const response = await this.#request({
       method: 'GET',

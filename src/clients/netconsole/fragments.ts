@@ -10,7 +10,10 @@ type PartialMessage = {
 
 const MAX_MESSAGE_BYTES = 65_536
 const MAX_PARTIAL_MESSAGES = 8
-/** The kernel sends all fragments at once, so a fragment that is still missing after this time was lost. */
+/**
+ * How long to wait for the remaining fragments of a message. The kernel sends all fragments at once, so a fragment that
+ * has not arrived by then is considered lost.
+ */
 const REASSEMBLY_TIMEOUT_MS = 1_000
 const GAP_MARKER = ' [...] '
 
@@ -44,7 +47,9 @@ export class FragmentAssembler {
     return isComplete(assembly) ? [...evicted, ...this.#finishMessage(header.sequence)] : evicted
   }
 
-  /** Removes and returns the incomplete messages that have timed out, or all of them. */
+  /**
+   * Removes and returns the incomplete messages that have timed out, or all incomplete messages if `nowMs` is 'all'.
+   */
   flush(nowMs: number | 'all'): readonly string[] {
     const expired = [...this.#partialMessages].filter(
       ([, { firstReceivedMs }]) => nowMs === 'all' || nowMs - firstReceivedMs >= REASSEMBLY_TIMEOUT_MS,

@@ -2,7 +2,10 @@ import type { NetconsoleLine } from './settings.ts'
 
 const MAX_LINES = 1_000
 const MAX_CHARACTERS = 256 * 1024
-/** A panic with the stacks of every CPU has a few thousand lines. More than this in one second counts as a flood. */
+/**
+ * The rate limit per host. It is high enough for a kernel panic that prints the stack of every CPU, which produces a
+ * few thousand lines. Lines beyond the limit are dropped.
+ */
 const MAX_LINES_PER_SECOND = 5_000
 
 /** Buffers the most recent lines of one host, with limits on their number, size and rate. */

@@ -23,6 +23,6 @@ export type NetconsoleStats = {
   >
   /** The number of datagrams from addresses that belong to no configured host. */
   readonly unknownSenderCount: number
-  /** The most recent few of those addresses. */
+  /** The last few source addresses that belong to no configured host. */
   readonly unknownSenders: readonly string[]
 }

@@ -7,7 +7,7 @@ import type { NutUpsSettings } from './settings.ts'
 const TRACKING_POLL_INTERVAL_MS = 500
 const TRACKING_TIMEOUT_MS = 15_000
 
-/** Runs `sendCommand` on a new connection and closes the connection afterwards. */
+/** Runs `action` on a new connection and closes the connection afterwards. */
 async function withConnection<T>(
   unit: NutUpsSettings,
   timeoutMs: number,

@@ -38,8 +38,8 @@ export class NutConnection {
   }
 
   /**
-   * Connects, starts TLS if configured, and sends the user and password. upsd reports wrong credentials only when they
-   * are used. The connection is closed when `signal` aborts.
+   * Connects, starts TLS if configured, and sends the user name and password. Wrong credentials do not fail here,
+   * because upsd checks them only when a command requires them. The connection is closed when `signal` aborts.
    */
   static async open(unit: NutUpsSettings, timeoutMs: number, signal?: AbortSignal): Promise<NutOutcome<NutConnection>> {
     const server = formatUpsdAddress(unit)

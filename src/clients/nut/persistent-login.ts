@@ -2,7 +2,7 @@ import type { Clock } from '../../ports/clock.ts'
 import { NutConnection } from './connection.ts'
 import type { NutUpsSettings } from './settings.ts'
 
-/** upsd disconnects a client that is idle for a minute. */
+/** The interval between keepalive commands. upsd disconnects a client that is idle for a minute. */
 const KEEPALIVE_INTERVAL_MS = 20_000
 const RECONNECT_DELAY_MS = 10_000
 
@@ -49,7 +49,7 @@ export class PersistentLogin {
   async #stayLoggedIn(connection: NutConnection, { upsName }: NutUpsSettings, clock: Clock): Promise<void> {
     const { signal } = this.#closeController
     const login = await connection.sendCommand('LOGIN', upsName)
-    // A broken connection does not mean that the credentials were rejected.
+    // Record a rejection only if the connection is still open. If the connection broke, the credentials may be valid.
     if (login.ok) this.#state = { isLoggedIn: true }
     else this.#state = { isLoggedIn: false, ...(connection.closed ? {} : { rejectionReason: login.sentence }) }
     while (login.ok && !connection.closed && !signal.aborted) {

@@ -55,7 +55,7 @@ function parseQuotedWord(line: string, from: number): Word | undefined {
 /** upsd never sends a line this long, so exceeding the limit means that the server is not upsd. */
 const MAX_LINE_CHARACTERS = 64 * 1024
 
-/** Splits a stream of chunks into lines. It returns undefined if a line is too long to come from upsd. */
+/** Splits a stream of chunks into lines. `push` returns undefined if a line exceeds `MAX_LINE_CHARACTERS`. */
 export class LineSplitter {
   #partialLine = ''
 

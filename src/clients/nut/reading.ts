@@ -88,8 +88,8 @@ const TIME_UNITS: UnitFactors = {
 
 /**
  * Parses a numeric variable. Most drivers print a plain number, but some (masterguard, victronups, adelsystem_cbi) pass
- * on the UPS's text with a unit or a decimal comma. A negative value or text such as `N/A` means that it is
- * unavailable.
+ * on the UPS's text with a unit or a decimal comma. Returns undefined for a negative number or text such as `N/A`, both
+ * of which mean that the value is unavailable.
  */
 function parseQuantity(text: string | undefined, units: UnitFactors): number | undefined {
   const [, number = '', unit = ''] = /^\s*\+?(\d+(?:[.,]\d+)?)\s*([a-z%]*)\.?\s*$/i.exec(text ?? '') ?? []

@@ -45,7 +45,10 @@ export class UpsPoller {
     return this.#variables
   }
 
-  /** Polls the UPS once. After a connection failure it backs off, and reports the last failure in the meantime. */
+  /**
+   * Polls the UPS once. After a connection failure, it waits with backoff before reconnecting. Until then, it returns a
+   * reading that contains the last failure.
+   */
   async inspect(): Promise<UpsReading> {
     const connection = await this.#ensureConnected()
     if (!connection.ok) return this.#failedReading(connection)

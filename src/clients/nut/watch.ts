@@ -117,8 +117,8 @@ class NutWatch implements UpsWatch {
   }
 
   /**
-   * Adds the error to a UPS reading if upsd rejected a login. Polling needs no password, so a wrong one would otherwise
-   * go unnoticed.
+   * Sets `loginRefused` on a reading if upsd rejected a login to that UPS. Polling needs no password, so a wrong
+   * password would otherwise go unnoticed.
    */
   #withLoginError(reading: UpsReading): UpsReading {
     const upsLogins = [...this.#loginsByKey].filter(([key]) => key.startsWith(`${reading.ups}/`))

@@ -24,7 +24,8 @@ const MAX_RESPONSE_BYTES = 8 * 1024 ** 2
 const MAX_QUOTED_LENGTH = 200
 
 /**
- * The server reports most handler errors with status 400 and a plain-text body (proxmox-rest-server, src/formatter.rs).
+ * Maps HTTP statuses to failure codes. Proxmox Backup Server reports most API errors with status 400 and a plain-text
+ * body (proxmox-rest-server, src/formatter.rs).
  */
 const FAILURE_BY_STATUS: Readonly<Record<number, ApiFailure>> = {
   400: 'rejected',
@@ -40,8 +41,8 @@ const FAILURE_BY_STATUS: Readonly<Record<number, ApiFailure>> = {
 export function createBackupServerClient(settings: BackupServerSettings): BackupServer {
   const { name, mayBeOff, storages, tls, token, timeoutMs } = settings
   const base = new URL(settings.url)
-  // Look for a port in the original text, because the URL class drops an explicit port 443, which is needed behind a
-  // reverse proxy.
+  // Use the default port only if the configured URL has no port. The original text is checked because the URL class
+  // drops an explicit port 443, which is needed for a server behind a reverse proxy.
   if (!/^https:\/\/[^/]*:\d+(?:[/?#]|$)/i.test(settings.url)) base.port = DEFAULT_PORT
   const fingerprint = tls !== undefined && 'fingerprint' in tls ? tls.fingerprint : undefined
   return {
@@ -110,7 +111,8 @@ function toReadResponse(
       'unauthorized',
       `${name} rejected the token ${token.id}. Check the token’s ID, secret and expiry date.`,
     )
-  // Servers before 3.2 do not have /admin/gc. No other path is expected to be missing.
+  // A 404 for /admin/gc means that the server is older than 3.2 and does not support this endpoint. A 404 for any other
+  // path is unexpected.
   const code =
     status === 404 && path.endsWith('/admin/gc') ? 'not-supported' : (FAILURE_BY_STATUS[status] ?? 'server-error')
   const reason = text.trimStart().startsWith('<') ? '' : text.replace(/\s+/g, ' ').trim().slice(0, MAX_QUOTED_LENGTH)

@@ -6,7 +6,7 @@ import { type Check, findMatchingRoutes, findReceiverEntry, SAMPLE_CRITICAL_LABE
 export const checkCriticalDelivery: Check = (model) => {
   const { all, notifyingRoutes } = findMatchingRoutes(model, SAMPLE_CRITICAL_LABELS)
   const [first] = all
-  // A missing receiver is already reported by the root route check.
+  // Skip this check if the alert has no route or no receiver, because `checkRootRoute` already reports the error.
   if (first === undefined || first.receiver === '') return []
   if (notifyingRoutes.length === 0) {
     return [
@@ -40,7 +40,10 @@ export const checkCriticalDelivery: Check = (model) => {
   })
 }
 
-/** Finds inhibit rules without `equal`, which mute their targets everywhere as soon as the source fires anywhere. */
+/**
+ * Finds inhibit rules without `equal`. With such a rule, a source alert on one host mutes the target alerts on every
+ * host.
+ */
 export const checkInhibitScope: Check = ({ inhibitions }) =>
   inhibitions
     .filter(({ equal }) => equal.length === 0)

@@ -20,7 +20,7 @@ export const checkDeadMansSwitch: Check = (model) => {
   const { options, route, root } = model
   const routes = findMatchingRoutes(model, deadManLabels(options))
   const [first] = routes.all
-  // A missing receiver is already reported by the root route check.
+  // Skip this check if the alert has no route or no receiver, because `checkRootRoute` already reports the error.
   if (first === undefined || first.receiver === '') return []
   if (routes.notifyingRoutes.length === 0) {
     return [

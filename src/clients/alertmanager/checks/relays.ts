@@ -10,7 +10,10 @@ import {
 import { type Webhook, webhookUrlEntry } from '../receivers.ts'
 import { matchRoutes } from '../routes.ts'
 
-/** Reports whether a webhook posts to a relay, judging by its path or by the list of known relay hosts. */
+/**
+ * Reports whether a webhook posts to a relay, that is, whether its URL has the relay's hook path or the host of a known
+ * relay.
+ */
 export function postsToRelay({ options }: Pick<AlertmanagerModel, 'options'>, { url }: Webhook): boolean {
   return (
     url !== undefined && (isRelayHookUrl(url) || options.relays.some((relay) => getUrlHost(relay) === getUrlHost(url)))
@@ -52,7 +55,10 @@ export const checkRelayRedundancy: Check = (model) => {
   ]
 }
 
-/** Reports whether the same alerts reach a second relay through another receiver, as `continue: true` allows. */
+/**
+ * Reports whether the sample alerts that are routed to `hooks` also reach a second relay through another receiver. This
+ * is possible if a route sets `continue: true`.
+ */
 function reachesSecondRelay(model: AlertmanagerModel, hooks: readonly Webhook[]): boolean {
   const receiverLists = [deadManLabels(model.options), SAMPLE_CRITICAL_LABELS, SAMPLE_WARNING_LABELS]
     .map((labels) => matchRoutes(model.route, labels).map(({ receiver }) => receiver))

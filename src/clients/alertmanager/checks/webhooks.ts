@@ -99,7 +99,10 @@ function incompatibleServiceFinding(
   })
 }
 
-/** Checks that a redirect causes a visible error. By default, Alertmanager follows redirects. */
+/**
+ * Finds webhooks that follow redirects, which can lose a notification without any error. Alertmanager follows redirects
+ * by default, but a webhook that relies on the default is reported only if it posts to a relay.
+ */
 export const checkFollowRedirects: Check = (model) =>
   model.webhooks.flatMap((hook) => {
     const followEntry = hook.httpConfig.get('follow_redirects')

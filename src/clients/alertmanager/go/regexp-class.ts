@@ -82,7 +82,7 @@ function parseClassCharacter(rest: string): { readonly codePoint: number; readon
 
 /**
  * Translates an escape sequence, given the text after its backslash. The result is either a single character or the
- * content of a character class. `before` is added to the returned source length.
+ * content of a character class. `prefixLength` is added to the returned source length.
  */
 export function translateEscape(rest: string, prefixLength = 0): RegExpFragment {
   const letter = rest[0] ?? ''
@@ -121,8 +121,8 @@ function isUnicodeProperty(property: string): boolean {
 }
 
 /**
- * Parses an escaped character such as `x41`, `x{1F525}`, `012`, `n` or `.`. A single digit is rejected as a
- * backreference.
+ * Parses the text after a backslash, such as `x41`, `x{1F525}`, `012`, `n` or `.`, into a code point. A single digit
+ * from 1 to 9 is rejected, because it would be a backreference, which Go does not support.
  */
 function parseEscapedCharacter(rest: string): { readonly codePoint: number; readonly length: number } {
   if (rest === '') throw new InvalidRegExpError('it ends with a backslash')

@@ -20,9 +20,10 @@ const TEXT_START = '(?<![\\s\\S])'
 const TEXT_END = '(?![\\s\\S])'
 
 /**
- * Compiles a Go regular expression. Like Alertmanager (`labels.NewMatcher`), it anchors the expression by wrapping it
- * in text, so `a)|(?:b` is valid too. It parses with Go's grammar (regexp/syntax/parse.go in Go 1.22, flags
- * `syntax.Perl`) and translates piece by piece, because JavaScript accepts syntax that Go rejects, such as look-ahead.
+ * Compiles a Go regular expression. Like Alertmanager (`labels.NewMatcher`), it anchors the expression by enclosing the
+ * source in `^(?:` and `)$`, so even `a)|(?:b` is valid. The source is parsed with Go's grammar (regexp/syntax/parse.go
+ * in Go 1.22, flags `syntax.Perl`) and translated term by term, because JavaScript accepts syntax that Go rejects, such
+ * as look-ahead.
  */
 export function compileGoRegExp(source: string): GoRegExp {
   const parser = new GoRegExpParser(`^(?:${source})$`)
@@ -95,6 +96,7 @@ class GoRegExpParser {
       else {
         flags = newFlags
         // In Go, a repetition operator after a flag group such as `(?i)` applies to the expression before that group.
+        // This parser does not translate that case.
         if (/^(?:[*+?]|\{\d+(?:,\d*)?\})/.test(this.#remainingSource())) this.unsupported = true
       }
     }
@@ -154,7 +156,8 @@ class GoRegExpParser {
   #parseEscape(toTerms: (text: string) => RegExpTerm[]): RegExpTerm[] {
     if (this.#consume('A')) return toTerms(TEXT_START)
     if (this.#consume('z')) return toTerms(TEXT_END)
-    // In Go, word boundaries consider only ASCII letters. JavaScript's `i` flag would add other letters.
+    // Word boundaries bypass `toTerms`, which may apply the `i` flag. With that flag, JavaScript treats some non-ASCII
+    // letters as word characters, whereas Go never does.
     if (this.#consume('b')) return [{ text: '\\b', repeatCount: 1 }]
     if (this.#consume('B')) return [{ text: '\\B', repeatCount: 1 }]
     if (this.#consume('Q')) {
@@ -184,7 +187,7 @@ class GoRegExpParser {
     if (!/^\w+$/.test(name)) throw new InvalidRegExpError('a capture group has an invalid name')
     if (this.#groupNames.has(name)) throw new InvalidRegExpError('two capture groups have the same name')
     this.#groupNames.add(name)
-    // This syntax needs Go 1.22, and Alertmanager 0.28 is the first release built with it.
+    // The `(?<name>...)` syntax requires Go 1.22, and Alertmanager 0.28 is the first release built with that version.
     if (!isPythonSyntax) this.minVersion = '0.28'
   }
 

@@ -38,7 +38,10 @@ function parseRangeBound(text: string, kind: CalendarRangeKind): number | undefi
   return /^[-+]?\d{1,18}$/.test(text) ? Number(text) : undefined
 }
 
-/** Validates a range of days of the month. Negative days count back from the end of a 28-day month. */
+/**
+ * Validates a range of days of the month. A negative day is relative to the end of the month, which is assumed to have
+ * 28 days when the bounds are compared.
+ */
 function isValidDayRange(first: number, last: number): boolean {
   if ([first, last].some((day) => day === 0 || Math.abs(day) > 31) || (first < 0 && last > 0)) return false
   return (first < 0 ? 28 + first : first) <= (last < 0 ? 28 + last : last)
@@ -55,7 +58,8 @@ export function parseTimeOfDay(time: string): number | undefined {
 export function isTimeZoneName(name: string): boolean {
   if (['', 'UTC', 'Local'].includes(name)) return true
   if (!/^[A-Z][A-Za-z0-9_+-]*(?:\/[A-Z][A-Za-z0-9_+-]*)*$/.test(name)) return false
-  // Three consecutive capital letters are valid only in short time zone names such as EST, GMT and EST5EDT.
+  // Reject names with the wrong case, such as Europe/BERLIN, which `Intl` would accept. Apart from a few exceptions,
+  // three consecutive capital letters occur only in names without a slash, such as EST, GMT and EST5EDT.
   if (/[A-Z]{3}/.test(name) && name.includes('/') && !/\/(?:GMT|UTC|UCT|DumontDUrville)/.test(name)) return false
   try {
     new Intl.DateTimeFormat('en', { timeZone: name })

@@ -2,7 +2,8 @@ import type { YamlEntry } from '../entry.ts'
 import { type AlertmanagerFinding, buildConfigFinding, type FindingCode } from '../finding.ts'
 
 /**
- * A setting that requires a minimum Alertmanager version. `rejectedByOlderVersions` is true if older versions reject the file.
+ * A setting that requires a minimum Alertmanager version. `rejectedByOlderVersions` is true if older versions reject
+ * the file.
  */
 export type VersionRequirement = {
   readonly entry: YamlEntry
@@ -33,7 +34,8 @@ export class FindingCollector {
   }
 
   /**
-   * Records a setting that older versions accept but that would prevent Alertmanager from starting after an upgrade.
+   * Adds a warning for a setting that Alertmanager rejects from `version` on. Older versions accept the setting, so
+   * Alertmanager would fail to start after an upgrade.
    */
   warnRejectedSince(entry: YamlEntry, version: string, sentence: string, remedy: string): void {
     const impact = `Alertmanager ${version} and newer reject the whole file.`
@@ -45,7 +47,7 @@ export class FindingCollector {
   }
 }
 
-/** Reports whether the key has a value. An empty string counts as no value. */
+/** Reports whether the key has a value other than null or an empty string. */
 export function hasValue(entry: YamlEntry, key: string): boolean {
   const { value } = entry.get(key)
   return value !== undefined && value !== null && entry.get(key).text() !== ''

@@ -10,7 +10,7 @@ type CrossFieldRule = (entry: YamlEntry, collector: FindingCollector) => void
 const LABEL_NAME_PATTERN = /^[a-zA-Z_][a-zA-Z0-9_]*$/
 const VICTOROPS_RESERVED_FIELDS =
   'routing_key message_type state_message entity_display_name monitoring_tool entity_id entity_state'.split(' ')
-/** The reserved headers are listed in config/headers.go of prometheus/common 0.70. */
+/** Matches the HTTP headers that a configuration may not set (config/headers.go in prometheus/common 0.70). */
 const RESERVED_HEADERS =
   /^(?:authorization|host|content-(?:encoding|length|type)|user-agent|connection|keep-alive|proxy-auth(?:enticate|orization)|www-authenticate|accept-encoding|x-prometheus-(?:remote-(?:write|read)-version|scrape-timeout-seconds)|x-amz-(?:date|security-token|content-sha256))$/i
 

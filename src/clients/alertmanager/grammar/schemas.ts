@@ -15,7 +15,8 @@ export type SectionSchema = {
 const COMMON_NOTIFIER_KEYS = { flag: 'send_resolved', http: 'http_config' } as const
 
 /**
- * A type is the name of a structure or a scalar type from values.ts. `[x]` is a list, and `{x}` is a map with any keys.
+ * The schemas, keyed by structure name. Each value type in a schema is either the name of another structure or a scalar
+ * type from values.ts. `[x]` is a list of `x`, and `{x}` is a map from arbitrary keys to `x`.
  */
 export const SECTION_SCHEMAS: Readonly<Record<string, SectionSchema>> = {
   file: {

@@ -15,7 +15,10 @@ export function validateGrammar(root: YamlEntry): FindingCollector {
   return collector
 }
 
-/** Reports only the highest Alertmanager version that any setting requires, because it satisfies all the others. */
+/**
+ * Returns a finding for the setting that requires the newest Alertmanager version, if there is one. Other settings are
+ * not reported, because that version supports them too.
+ */
 export function buildVersionFindings(requirements: readonly VersionRequirement[]): AlertmanagerFinding[] {
   const newest = [...requirements].sort((a, b) => b.version.localeCompare(a.version, 'en', { numeric: true }))[0]
   if (newest === undefined) return []

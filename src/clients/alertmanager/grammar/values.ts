@@ -5,7 +5,9 @@ import { findTemplateError, isTemplated } from '../go/template.ts'
 import { httpUrlError, parseGoUrl } from '../go/url.ts'
 import { isTimeZoneName, validateRange } from './calendar.ts'
 
-/** A problem with a value and its fix. `message` completes a sentence that starts with the name of the key. */
+/**
+ * Describes an invalid value and how to fix it. `message` completes a sentence that starts with the name of the key.
+ */
 export type ValueProblem = {
   readonly message: string
   readonly remedy: string

@@ -65,7 +65,8 @@ export function findComposeImages(
   const builtImages = new Set(
     allServices.filter(({ path, service }) => isLocal(path, service)).map(({ service }) => service.image),
   )
-  // Compose files in the same folder are often merged, with `-f` or as compose.override.yaml.
+  // Group services by folder and name, because Compose files in the same folder are often merged (with `-f` or as
+  // compose.override.yaml), and one file can then override a service of another.
   const servicesByName = Map.groupBy(allServices, ({ path, service }) => join(dirname(path), service.name))
   const findUncertainty = (path: string, { name, image, base }: ComposeService) => {
     if (base?.file && !files.has(resolve(path, '..', base.file))) return `${base.file} may build it`

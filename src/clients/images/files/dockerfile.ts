@@ -29,7 +29,8 @@ export function findDockerfileImages(text: string): ImageUse[] {
     if (name === 'FROM') {
       const [rawText = '', , stage] = args.slice(flags.length)
       const image = expandVariables(rawText, defaults)
-      // An empty default such as `ARG VERSION=""` means that the value comes from --build-arg.
+      // The reference is incomplete if part of it expands to nothing. This happens with an empty default such as `ARG
+      // VERSION=""`, where the real value is passed with --build-arg.
       const isIncomplete = /^$|^[/:]|:-|[:@]$/.test(image)
       if (!stages.has(image.toLowerCase()))
         baseImages.push({
@@ -41,7 +42,7 @@ export function findDockerfileImages(text: string): ImageUse[] {
     }
     for (const flag of flags) {
       const from = /^--(?:mount=(?:.*,)?)?from=([^,]+)/.exec(flag)?.[1]
-      // A bare word names a stage, a stage number or a build context rather than an image.
+      // A value without `:`, `/` or `@` is assumed to be a stage name, a stage number or a build context, not an image.
       if (from !== undefined && /[:/@]/.test(from)) copySources.push(createImageUse(from, line))
     }
   }
@@ -49,8 +50,8 @@ export function findDockerfileImages(text: string): ImageUse[] {
 }
 
 /**
- * Splits a Dockerfile into instructions and joins continued lines. It skips comments and here-documents, which may
- * contain Python's `from`.
+ * Splits a Dockerfile into instructions and joins continued lines. It skips comments and here-documents, so that a line
+ * such as Python's `from x import y` is not mistaken for a FROM instruction.
  */
 function parseInstructions(text: string): Instruction[] {
   const escapeCharacter = /^#\s*escape\s*=\s*`/im.test(text) ? '`' : '\\'

@@ -23,7 +23,10 @@ const SKIPPED_DIRECTORIES = new Set(['.git', '.cache', '.terraform', '.venv', 'n
 /** Matches file types that are not parsed, but are scanned for text that looks like an image reference. */
 const SCANNED_FILE_PATTERN =
   /\.(?:json|jsonc|jsonnet|libsonnet|cue|toml|tf|tfvars|hcl|nomad|nix|sh|bash|mk|env|container|image|service|j2|jinja2?|tpl|tmpl|gotmpl|template|bu)$|^\.env|^(?:Make|Jenkins|Tilt|Earth|[Jj]ust)file$/
-/** Matches the `image:` templates that pull exactly the image named in the chart's values. */
+/**
+ * Matches an `image:` field in a Helm template that uses the image from the chart's values unchanged, or that is a
+ * literal.
+ */
 const PASSTHROUGH_IMAGE_TEMPLATE =
   /^(?:\{\{\.Values[\w.]*\.registry\}\}\/)?\{\{\.Values[\w.]*\.(?:repository|image)\}\}(?::\{\{(?:default\.Chart\.AppVersion)?\.Values[\w.]*\.(?:tag|imageTag)(?:\|default\.Chart\.AppVersion)?\}\})?$|^\w[^{]*$/
 
@@ -228,7 +231,10 @@ function readTextFile(path: string): string {
   return decodeText(readFileBounded(path, MAX_FILE_BYTES)).replace(/\r\n?/g, '\n')
 }
 
-/** Applies Kustomize overlays and returns only the final references, because a base often names a placeholder image. */
+/**
+ * Applies Kustomize overlays and returns the resulting image references. References that an overlay replaces are
+ * omitted, because a base often contains a placeholder image.
+ */
 function applyKustomizations(files: ReadonlyMap<string, ParsedFile>): FoundImage[] {
   const resolveResources = ({ path, kustomization }: ParsedFile) =>
     (kustomization?.resources ?? []).flatMap((resource) =>

@@ -16,7 +16,10 @@ const VARIABLE_PATTERN = /\$(?:(\w+)|\{(\w+)(?:(:?)([-+?])([^${}]*))?\})/g
 const MAX_NESTING = 5
 const MAX_EXPANDED_LENGTH = 1_000
 
-/** Expands `$NAME`, `${NAME}` and the `-`, `+` and `?` forms of Compose and Dockerfiles. Unknown variables are kept. */
+/**
+ * Expands `$NAME`, `${NAME}`, `${NAME:-default}`, `${NAME:+alternative}` and `${NAME:?error}` (the colon is optional),
+ * as Compose files and Dockerfiles do. A reference that cannot be resolved is left unchanged.
+ */
 export function expandVariables(text: string, variables: Variables): string {
   let expanded = text
   for (let depth = 0; depth < MAX_NESTING && expanded.length <= MAX_EXPANDED_LENGTH; depth += 1) {

@@ -36,12 +36,13 @@ export function scanForImageMentions(text: string): ImageMentions {
     command = `${command.endsWith('\\') ? command.slice(0, MAX_WORD_LENGTH) : ''}${line.trimEnd()}`
     const [isRunCommand, isBuildCommand] = [CONTAINER_RUN_COMMAND.test(command), IMAGE_BUILD_COMMAND.test(command)]
     for (const { 0: rawWord, index: offset } of line.matchAll(WORD)) {
-      // List markers and a variable's `name:` and `value:` can appear between a key and its image.
+      // Skip list markers and keys such as `name:` and `value:` without updating `previousWord`, because they can
+      // appear between an image key and the image reference.
       if (/^(?:-|:|name:|value:|default:?)$/.test(rawWord) || rawWord.length > MAX_WORD_LENGTH) continue
       const word = rawWord.replace(/^docker:\/\//, '')
       const followsImageKey = IMAGE_KEY.test(previousWord) || previousWord === 'images:' || word !== rawWord
-      // Other command arguments must not be reported as images, because they may contain secrets, as in `-e
-      // LOGIN=admin:secret`.
+      // Treat an argument of a container run command as an image only if it has a common tag and is not the value of an
+      // option. Other arguments may contain secrets, such as `-e LOGIN=admin:secret`, and must not be reported.
       const isArgument =
         isRunCommand &&
         line[offset - 1] !== '=' &&

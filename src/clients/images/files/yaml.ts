@@ -59,8 +59,8 @@ export type YamlImages = {
 }
 
 /**
- * Returns the images in Kubernetes objects, Compose files, Helm values and GitHub workflows. In other YAML files,
- * `image` is assumed to be a picture.
+ * Returns the container images in Kubernetes objects, Compose files, Helm values and GitHub workflows. In other YAML
+ * files, an `image` key is ignored because it is assumed to refer to a picture.
  */
 export function findYamlImages(file: YamlFile): Result<YamlImages> {
   const parsed = parseYamlDocuments(file.text)
@@ -120,7 +120,8 @@ function findWorkflowImages(root: YamlValue): ImageUse[] {
 }
 
 /**
- * The defaults for incomplete references. In Helm values the chart supplies a missing tag; elsewhere it is `latest`.
+ * The defaults for incomplete image references. If a reference has no tag, the chart supplies the tag in Helm values,
+ * and `latest` is used elsewhere.
  */
 type ImageDefaults = {
   readonly isChart: boolean
@@ -133,7 +134,7 @@ type ImageDefaults = {
 function readChartDefaults(values: YamlValue, { name, readSiblingFile, getChartUncertainty }: YamlFile): ImageDefaults {
   const chart = parseYamlDocuments(readSiblingFile('Chart.yaml'))
   const version = chart.ok ? chart.documents[0]?.at('appVersion').text : undefined
-  // Other values files inherit omitted settings from values.yaml.
+  // Only values.yaml uses `appVersion` as the default tag. Other values files inherit an omitted tag from values.yaml.
   const tag = /^values\.ya?ml$/.test(name) ? version : undefined
   const global = values.at('global')
   const hasRegistry = global.at('image').at('registry').text || global.at('registry').text || global.at('hub').text
@@ -142,7 +143,8 @@ function readChartDefaults(values: YamlValue, { name, readSiblingFile, getChartU
 }
 
 /**
- * Searches a whole object for images, because operators, Flux and Argo CD keep images and Helm values in custom fields.
+ * Searches all fields of an object recursively for images, because Kubernetes operators, Flux and Argo CD keep images
+ * and Helm values in custom fields.
  */
 function findNestedImages(parent: YamlValue, parentDefaults: ImageDefaults, isList = false): ImageUse[] {
   const defaults = parent.at('enabled').isFalse
@@ -156,8 +158,8 @@ function findNestedImages(parent: YamlValue, parentDefaults: ImageDefaults, isLi
       return [assembleImageUse(repository, value, { ...defaults, isChart: true })]
     if (/image$/i.test(key) && tag.text && !value.at('image').text)
       return [createImageUse(`The tag ${tag.text}`, tag.line, 'belongs to an image whose name is set by the chart')]
-    // YAML aliases are skipped because their anchors are already searched. The chart's `appVersion` is the default tag
-    // of its main image only.
+    // Recurse into the value, unless it is a YAML alias, whose content is searched at its anchor. The default tag is
+    // not passed down, because the chart's `appVersion` applies only to the chart's main image.
     const isChart = defaults.isChart || key.startsWith('values')
     const isCustom = defaults.isCustom && !/containers$/i.test(key)
     return value.isAlias
@@ -217,8 +219,8 @@ function parseKustomization(root: YamlValue, text: string): Kustomization {
 
 function parseYamlDocuments(text: string): Result<{ documents: YamlValue[] }> {
   const lineCounter = new LineCounter()
-  // The `failsafe` schema keeps the tag 1.10 from becoming 1.1. The check for duplicate keys is disabled because it
-  // takes quadratic time.
+  // The `failsafe` schema reads all scalars as strings, so that the image tag 1.10 does not become the number 1.1. The
+  // check for duplicate keys is disabled because it takes quadratic time.
   const documents = parseAllDocuments(text, {
     schema: 'failsafe',
     uniqueKeys: false,
