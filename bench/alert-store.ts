@@ -13,8 +13,8 @@ const QUEUED_DELIVERIES = 100_000
 const MAX_START_MS = 1_000
 const DISPATCH_ITERATIONS = 500
 /**
- * Finding and postponing the most urgent delivery may be at most this many times slower with 100,000 queued deliveries
- * than with 2,000.
+ * The maximum factor by which finding and postponing the most urgent delivery may slow down when the queue grows from
+ * 2,000 to 100,000 deliveries.
  */
 const MAX_DISPATCH_SLOWDOWN = 3
 const CHANNELS = ['discord', 'ntfy', 'email'] as const

@@ -1,6 +1,9 @@
 import { type BenchRow, rowWithMaxRatio } from './row.ts'
 
-/** The CPU time of the calibration workload on the reference machine, for which the benchmark limits were set. */
+/**
+ * The CPU time of the calibration workload on the reference machine, which is the machine that the benchmark limits
+ * were chosen for.
+ */
 const REFERENCE_MS = 10
 const WORKLOAD_ROWS = 10_000
 /**

@@ -8,7 +8,10 @@ import type { BenchModule, BenchRow } from './row.ts'
 const NODES = 5
 const GUESTS = 500
 const SCRAPES = 100
-/** Only the fastest batch counts, because other programs may be using the machine. */
+/**
+ * The number of batches of scrapes. Only the scrape duration of the fastest batch is reported, because other programs
+ * on the machine may slow down the other batches.
+ */
 const BATCHES = 3
 const WARM_UP_SCRAPES = 100
 const LIMIT_MS = 10

@@ -16,7 +16,7 @@ export function readCpuSeconds(pid = process.pid): CpuSeconds {
   return { self: (user + system) / TICKS_PER_SECOND, children: (childUser + childSystem) / TICKS_PER_SECOND }
 }
 
-/** Returns the CPU seconds that this process and its children spent on `act`. */
+/** Returns the CPU seconds that this process and its children spent on `task`. */
 export async function measureCpuSeconds(task: () => Promise<unknown>): Promise<CpuSeconds> {
   const before = readCpuSeconds()
   await task()
@@ -25,8 +25,8 @@ export async function measureCpuSeconds(task: () => Promise<unknown>): Promise<C
 }
 
 /**
- * Returns the CPU time that this process spent on `act`, in milliseconds. It is more precise than reading /proc, but
- * excludes child processes.
+ * Returns the CPU time that this process spent on `task`, in milliseconds. The result is more precise than that of
+ * `measureCpuSeconds`, but excludes child processes.
  */
 export async function measureCpuMs(task: () => Promise<unknown>): Promise<number> {
   const before = process.cpuUsage()

@@ -65,7 +65,8 @@ function daemonConfigYaml(directory: string, port: number): string {
 type MemoryUsage = { readonly peakMb: number; readonly residentMb: number }
 
 /**
- * Runs a program until it exits, or stops it after `durationMs`. `residentMb` is the maximum in the second half of the run.
+ * Runs a program until it exits, or stops it after `durationMs`, and returns its memory use. `residentMb` is the
+ * largest resident set size seen in the second half of the run.
  */
 async function measureMemory(
   [program = '', ...args]: readonly string[],

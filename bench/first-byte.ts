@@ -12,7 +12,8 @@ const HUNG_HOST = 'pve2'
 
 /**
  * Measures the time from the probe result that marks a host as down until the first byte reaches the power strip. This
- * covers the commit, the queue, the connection and the request, using real sockets and an in-process emulator.
+ * includes committing the decision to disk, queueing the power operation, connecting and sending the request. The
+ * benchmark uses real sockets and an in-process emulator of the power strip.
  */
 export async function benchTimeToFirstByte(): Promise<readonly BenchRow[]> {
   const durations: number[] = []

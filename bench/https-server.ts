@@ -1,4 +1,4 @@
-// This server for the probing benchmark returns 401 over TLS, as pveproxy does without a ticket.
+// This server for the probing benchmark returns 401 over TLS, as pveproxy does for an unauthenticated request.
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { selfSigned } from '../test/sockets/certificate.ts'

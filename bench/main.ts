@@ -43,7 +43,8 @@ const BENCHMARKS: Record<string, BenchModule> = {
   ups: benchUps,
   pair: benchFailoverPair,
   'page-load': benchOpenPages,
-  // The browser driver is loaded on demand, because its size would distort the benchmarks that measure this process.
+  // The page benchmark is imported on demand, because its browser driver is large and would distort the benchmarks that
+  // measure this process.
   page: async () => (await import('./page.ts')).benchPage(),
 }
 

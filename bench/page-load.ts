@@ -24,8 +24,9 @@ const BASE_URL = `http://127.0.0.1:${PORT}`
 const BENCHMARK_NAME = `CPU of the daemon, ${HOSTS.toLocaleString('en')} hosts and ${OPEN_PAGES} open pages, no late round (peer: no page)`
 
 /**
- * Measures the daemon's CPU use while many browsers have the status page open. It runs soon after startup, which is the
- * worst case: each probe round changes the history of every host, so every host is sent to every browser.
+ * Measures the daemon's CPU use while many browsers have the status page open. The measurement is taken soon after
+ * startup, which is the worst case: each probe round then changes the history of every host, so the daemon sends the
+ * data of every host to every browser.
  */
 export const benchOpenPages: BenchModule = async () => {
   const fping = peer('fping')

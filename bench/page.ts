@@ -11,7 +11,10 @@ import { median } from './median.ts'
 import { loopbackAddresses } from './probing-targets.ts'
 import { type BenchModule, type BenchRow, rowWithAbsoluteLimit, rowWithoutLimit } from './row.ts'
 
-/** The gzipped size of Uptime Kuma's entry script, which was measured separately. */
+/**
+ * The gzipped size of the entry script of Uptime Kuma, another monitoring tool, which serves as a baseline. The size
+ * was measured outside this benchmark.
+ */
 const UPTIME_KUMA_KB = 620
 /** These settings emulate a slow 4G connection. Latency is in milliseconds, and throughput in bytes per second. */
 const SLOW_4G_NETWORK = { offline: false, latency: 150, downloadThroughput: 200_000, uploadThroughput: 93_750 }
@@ -22,7 +25,7 @@ const UPDATE_COUNT = 5_000
 const PAGE_LOADS = 3
 const ALERT_COUNT = 5
 const SELECTORS = { headline: '.headline h1', 'whole overview': '.host' }
-/** This limit equals two frames at 60 Hz. */
+/** The limit for the 95th percentile of frame durations. It equals two frames at 60 Hz. */
 const MAX_FRAME_MS = 34
 
 /** Measures the page's size, load time, scrolling and memory growth in Chromium. */
@@ -90,7 +93,10 @@ async function openOnSlowPhone(browser: Browser): Promise<Page> {
   return page
 }
 
-/** Measures the time from navigation with an empty cache to the end of the first frame that shows the given part. */
+/**
+ * Measures the time from navigation with an empty cache to the end of the first frame that shows the given part of the
+ * page.
+ */
 async function measureRenderTime(
   browser: Browser,
   site: PageSite,
@@ -144,8 +150,8 @@ async function measureAlertLatency(browser: Browser, site: PageSite): Promise<Be
 }
 
 /**
- * Measures memory growth over many updates. They are generated in the browser, because the daemon would take hours to
- * send them.
+ * Measures how the page's memory use grows over many updates. The updates are generated in the browser, because the
+ * daemon would take hours to send that many.
  */
 async function measureMemoryGrowth(browser: Browser, site: PageSite): Promise<BenchRow[]> {
   const overview = applyUpdate(undefined, await (await fetch(new URL(PAGE_PATHS.overview, site.url))).json())
@@ -156,7 +162,7 @@ async function measureMemoryGrowth(browser: Browser, site: PageSite): Promise<Be
   )
   await tab.goto(site.url)
   await tab.waitForFunction(() => Reflect.get(window, 'stream')?.readyState === EventSource.OPEN)
-  // These first updates let the browser finish its JIT compilation.
+  // The warm-up updates let the browser finish its JIT compilation before memory is measured.
   const warmUpCount = UPDATE_COUNT / 10
   await tab.evaluate(dispatchUpdates, { overview, from: 0, to: warmUpCount })
   const before = await readPageMemory(devtools)
@@ -240,7 +246,7 @@ async function measureScrolling(
     }
     return frameTimestamps.slice(1).map((end, index) => end - frameTimestamps[index]!)
   })
-  // This verifies that the rows were rendered, because empty frames would be fast too.
+  // Verify that the rows were rendered, because scrolling through an empty list would also give fast frames.
   await phone
     .getByRole('region')
     .filter({ hasText: firstRowText })

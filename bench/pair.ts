@@ -19,8 +19,8 @@ const IDLE_MEASUREMENT_MS = 30_000
 const OUTLETS = [0, 1, 2, 3]
 
 /**
- * Compares two instances on a three-member etcd with a single instance. All run on this machine with the default
- * timings.
+ * Compares a failover pair of watchdog instances, which uses a three-member etcd cluster, with a single instance. All
+ * processes run on this machine with the default timings.
  */
 export const benchFailoverPair: BenchModule = async () => {
   const skipped = missingPeers('etcd')

@@ -1,4 +1,4 @@
-// This child process of the probing benchmark runs a few rounds with both probes and prints its peak memory.
+// This child process of the probing benchmark runs a few rounds of ICMP and HTTPS probes and prints its peak memory.
 import { httpsTargets, icmpTargets } from './probing-targets.ts'
 
 const [count = 0, port = 0] = process.argv.slice(2).map(Number)

@@ -97,8 +97,9 @@ async function runPlainTlsRequests(port: number, count: number): Promise<void> {
 }
 
 /**
- * Measures memory with a small young generation and a compile cache, like the daemon uses. Otherwise V8's young
- * generation grows to 48 MB while hardly used, and Node's TypeScript stripper takes another 20 MB.
+ * Measures the peak memory of the probes in a child process. Like the daemon, the child runs with a small young
+ * generation and a compile cache. Otherwise V8's young generation would grow to 48 MB, most of it unused, and Node's
+ * TypeScript stripper would take another 20 MB.
  */
 function measureProbeMemory(port: number): BenchRow {
   const program = fileURLToPath(new URL('./probing-memory.ts', import.meta.url))

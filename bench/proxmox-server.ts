@@ -1,5 +1,5 @@
-// This program serves a cluster of five nodes with 500 guests for the Proxmox benchmark, and prints their ports. The
-// input line `dead N` makes node N stop responding. It exits together with its parent process.
+// This program emulates a cluster of five nodes with 500 guests for the Proxmox benchmark, and prints the port of each
+// node. The input line `dead N` makes node N stop responding. The program exits together with its parent process.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
@@ -9,7 +9,10 @@ import { selfSigned } from '../test/sockets/certificate.ts'
 
 const NODES = 5
 const GUESTS = 500
-/** pveproxy keeps an idle connection for 5 s. The benchmark passes that time scaled to its faster clock. */
+/**
+ * The timeout for idle connections, which is 5 s in pveproxy. The benchmark passes a shorter timeout to match its
+ * accelerated clock.
+ */
 const [idleMs = 5_000] = process.argv.slice(2).map(Number)
 
 const tlsCredentials = selfSigned('bench', '127.0.0.1', 'rsa')

@@ -17,26 +17,26 @@ const CLOCK_SPEEDUP = 60
 const WARM_UP_POLLS = 40
 const POLLS = 40
 /**
- * The age of the cluster data is measured with a smaller clock speedup, because otherwise a brief stall of the machine
- * would count as a missed poll.
+ * The clock speedup for measuring the age of the cluster data. It is lower than `CLOCK_SPEEDUP`, because a brief stall
+ * of the machine would otherwise look like a missed poll.
  */
 const STALENESS_CLOCK_SPEEDUP = 10
 const POLLS_WITH_DEAD_NODE = 4
 const MAX_CALLS_PER_POLL = 45
 const MAX_KB_PER_POLL = 250
-/** The limit is 2 % of a core. */
+/** The maximum CPU time per poll, which is 2 % of a core. */
 const MAX_CPU_MS = 0.02 * POLL_MS
 const MAX_DATA_AGE_IN_POLLS = 2
-/** The limit for the growth of the heap. Only `proxmox-memory` polls often enough to find a small leak. */
+/** The maximum heap growth. Only the `proxmox-memory` benchmark runs enough polls to reveal a small leak. */
 const MAX_GROWTH_MB = 1
-/** The clock speedup for the long memory benchmark, which is the most that two cores can sustain. */
+/** The clock speedup for the long memory benchmark. Two cores cannot keep up with a higher speedup. */
 const LONG_RUN_CLOCK_SPEEDUP = 150
 const LONG_RUN_POLLS = 10_000
 const SAMPLE_EVERY_POLLS = 250
 
 type Server = { readonly child: ChildProcess; readonly ports: readonly number[] }
 
-/** Measures polling five nodes with 500 guests, which another process serves. */
+/** Measures the cost of polling five nodes with 500 guests. The nodes are emulated by another process. */
 export async function benchProxmoxPolling(): Promise<readonly BenchRow[]> {
   const server = await startServer()
   try {
@@ -138,7 +138,7 @@ async function measureWithDeadNode(watch: ClusterWatch, clock: PacedClock, serve
   let oldestMs = 0
   await clock.sleep(2 * POLL_MS)
   server.child.stdin?.write('dead 5\n')
-  // After one poll interval, the first call to the dead node has started.
+  // Wait for one poll interval, so that a request to the dead node has started before the measurement begins.
   await clock.sleep(POLL_MS)
   for (let i = 0; i < POLLS_WITH_DEAD_NODE * 5; i += 1) {
     await clock.sleep(POLL_MS / 5)

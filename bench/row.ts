@@ -23,7 +23,7 @@ export function rowWithoutLimit(measurement: Measurement): BenchRow {
   return { ...measurement, ratio: measurement.measured / measurement.baseline, limit: 'none', ok: true }
 }
 
-/** Returns a result row that passes if the measurement is at most `times` the baseline. */
+/** Returns a result row that passes if the measurement is at most `maxRatio` times the baseline. */
 export function rowWithMaxRatio(maxRatio: number, measurement: Measurement): BenchRow {
   return {
     ...rowWithoutLimit(measurement),

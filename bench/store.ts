@@ -21,7 +21,7 @@ const MAX_OPEN_MS = 500
 
 const now = () => ({ wallMs: Date.now(), bootId: 'bench', monoMs: performance.now() })
 
-/** Returns how many calls of `act` complete per second. */
+/** Returns how many calls of `task` complete per second. */
 function measureCallsPerSecond(task: (index: number) => void): number {
   const startMs = performance.now()
   for (let index = 0; index < COMMITS; index += 1) task(index)
@@ -70,7 +70,10 @@ function createStoreCommitter(directory: string): {
   }
 }
 
-/** Alternates the two measurements so that a busy disk slows both, and reports the pair with the median ratio. */
+/**
+ * Compares the store's commit rate with the rate of plain SQLite inserts, and measures opening the store. The two rates
+ * are measured alternately so that a busy disk slows both, and the pair with the median ratio is reported.
+ */
 export function benchStore(): BenchRow[] {
   const directory = mkdtempSync(join(tmpdir(), 'bench-store-'))
   try {

@@ -16,7 +16,7 @@ const POLL_MS = 1_000
 const MAX_LATENCY_IN_POLLS = 2
 const UPS_COUNT = 50
 const MEASUREMENT_MS = 5_000
-/** The limit is 50 ms per second, or 5 % of a core. */
+/** The maximum CPU time per second, which is 5 % of a core. */
 const MAX_CPU_MS = 50
 
 /** Measures how quickly a power failure is detected, and the CPU cost of polling many UPSes. */
@@ -55,7 +55,7 @@ async function measureDetectionLatency(): Promise<readonly BenchRow[]> {
 async function timePowerFailures(site: LabSite, instance: InProcess, notify: () => void): Promise<number[]> {
   const latencies: number[] = []
   for (let run = 0; run < RUNS; run += 1) {
-    // Each failure starts at a different point between two polls.
+    // Start each power failure at a different point in the poll interval.
     await sleep((run * POLL_MS) / RUNS)
     instance.reported.length = 0
     const startMs = performance.now()

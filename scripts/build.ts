@@ -9,8 +9,8 @@ const root = fileURLToPath(new URL('..', import.meta.url))
 const outputDir = resolve(process.argv[2] ?? join(root, 'dist'))
 
 /**
- * The data directories that the program reads at run time. All chunks are written directly to `dist/`, so paths
- * relative to `import.meta` resolve to them.
+ * The data directories that the program reads at run time, mapped to their names in `dist/`. All chunks are written to
+ * the top level of `dist/`, so any chunk can find these directories relative to `import.meta`.
  */
 const DATA_DIRECTORIES = {
   'src/store/migrations': 'migrations',
@@ -48,8 +48,9 @@ const rewriteEntryPointUrls: Plugin = {
 }
 
 /**
- * Escapes non-ASCII characters, because V8 uses twice the memory for a source that contains any character beyond
- * Latin-1. The escapes are equivalent in strings, templates and patterns, and keep the line numbers of the source map.
+ * Escapes non-ASCII characters, because V8 uses twice the memory for source code that contains any character beyond
+ * Latin-1. The escapes do not change the meaning of strings, template literals or regular expressions, and the line
+ * numbers in the source map stay valid.
  */
 function escapeNonAscii(code: string): string {
   return code.replace(/[^\0-\x7f]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`)

@@ -25,11 +25,15 @@ function getSubjectLabels({ subjectKind }: DeclaredAlert): readonly string[] {
   return subjectKind === 'cluster' ? [] : [subjectKind]
 }
 
-/** Prometheus renames our `job` label to `exported_job`, because it sets a `job` label itself. */
+/**
+ * Returns the template reference to a label. Prometheus renames the watchdog's `job` label to `exported_job`, because
+ * Prometheus sets a `job` label itself.
+ */
 const labelReference = (label: string) => `$labels.${label === 'job' ? 'exported_job' : label}`
 
 /**
- * Returns the template for an alert's summary. The subject labels are absent if the alert is about the whole source.
+ * Returns the template for an alert's summary. The template allows for missing subject labels, because an alert about a
+ * whole cluster or Backup Server has none.
  */
 function buildSummaryTemplate(alert: DeclaredAlert): string {
   const source = SOURCE_LABELS[alert.source]

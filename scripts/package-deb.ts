@@ -50,7 +50,10 @@ function packageVersion(date: Date): string {
   return `${version}+git${date.toISOString().replaceAll(/\D/g, '').slice(0, 12)}.${commit}`
 }
 
-/** Returns the date of the sources instead of the current time, so that the package is reproducible. */
+/**
+ * Returns the date for the package: `SOURCE_DATE_EPOCH`, the date of the last commit, or else the modification time of
+ * package.json. Using the current time would make the package irreproducible.
+ */
 function sourceDate(): Date {
   const seconds = process.env.SOURCE_DATE_EPOCH || git('log', '-1', '--format=%ct')
   return seconds === '' ? statSync(join(root, 'package.json')).mtime : new Date(Number(seconds) * 1000)

@@ -31,8 +31,8 @@ export async function installPeers(report: (line: string) => void): Promise<void
         ? { reason: 'only root can run a separate Debian system' }
         : await unpackRecipe(recipe, CACHE_DIR, apt, signal, report)
     for (const name of [recipe.name, ...(recipe.also ?? [])]) {
-      // Additional programs from the same packages are always in the same directory as the main program, even if they
-      // are installed system-wide.
+      // The programs in `recipe.also` are always in the same directory as the main program, even if they are installed
+      // system-wide.
       paths[name] = 'path' in found ? join(dirname(found.path), name) : null
       if ('reason' in found) reasons[name] = found.reason
     }

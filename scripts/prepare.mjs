@@ -16,8 +16,8 @@ const isLocalInstall =
 /** Whether this is a temporary clone that npm packs and then deletes. */
 const isTemporaryClone = /\/_cacache\/tmp\/git-clone/.test(root)
 
-// npm also runs this script while it installs the dependencies of its clone. The build is needed only once, before
-// packing.
+// When installing from a Git URL, npm also runs this script while it installs the dependencies of its temporary clone.
+// Skip that run, because the build is needed only once, before packing.
 if (env._PACOTE_NO_PREPARE_ === undefined && !isLocalInstall) await prepare()
 
 async function prepare() {

@@ -4,7 +4,10 @@ import { generateClusterRules } from './cluster-rules.ts'
 
 const RULE_FILES = ['rules', 'rules-proxmox', 'rules-power'].map((name) => `deploy/prometheus/${name}.yml`)
 
-/** Returns the text of a rule file. A generated file is regenerated, because the copy on disk may be stale. */
+/**
+ * Returns the text of a rule file. The text of a generated file is built in memory, because the copy on disk may be
+ * stale.
+ */
 export function readRuleFile(path: string): string {
   return generateClusterRules()[path] ?? readFileSync(new URL(`../${path}`, import.meta.url), 'utf8')
 }

@@ -20,7 +20,7 @@ const NODES = 5
 /** The number of guests per host in the power failure benchmark. */
 const GUESTS_PER_HOST = 10
 const WARM_UP_SECONDS = 300
-/** The simulated time on battery, which ends before the first host is shut down. */
+/** The simulated time on battery. It is short enough that no host is shut down. */
 const ON_BATTERY_MS = 4 * 60_000
 
 const viewsForGuestCount = memoizeBySize((guests) => largeViews(NODES, guests))

@@ -16,7 +16,10 @@ import { measureGrowth, memoizeBySize, type ScalingBenchmark } from './measure.t
 import { LargeSite, LargeSiteDaemon, largeSiteYaml, parseConfigOrThrow } from './site.ts'
 
 const HOST_SCALE = { itemName: 'hosts', typicalCount: 500 }
-/** This many failed probe rounds are enough to mark each host as down and to run its safety checks a few times. */
+/**
+ * The number of failed probe rounds to simulate. It is enough to mark each host as down and to evaluate its safety
+ * guards a few times.
+ */
 const FAILED_ROUNDS = 5
 const RENDER_OPTIONS = { paint: createPainter(false), columns: 100 }
 

@@ -8,13 +8,13 @@ const SCALE_FACTOR = 10
 /** The time to spend on measuring one benchmark, including its setup. */
 const BUDGET_MS = 1_500
 /**
- * A benchmark can exceed its limit because of noise, so a failure is reported only after this many pairs of
- * measurements.
+ * The minimum number of measurement pairs to take before reporting a failure, because noise alone can push a single
+ * pair over the limit.
  */
 const PAIRS_BEFORE_FAILURE = 5
 /**
- * Work that is faster than this is repeated within one measurement, so that a single garbage collection does not
- * dominate it.
+ * If a measurement would be shorter than this duration, the work is repeated several times within it, so that a single
+ * garbage collection does not dominate the result.
  */
 const MIN_MEASUREMENT_MS = 40
 const REPEATS = 4
@@ -22,7 +22,7 @@ const REPEATS = 4
 /** A benchmark that can run at different sizes. `prepare` sets up one run and returns the work to measure. */
 export type ScalingBenchmark = {
   readonly name: string
-  /** The name of what is counted, such as `hosts`. `typicalCount` is the typical count. */
+  /** The plural name of the items that the size refers to, such as `hosts`. */
   readonly itemName: string
   readonly typicalCount: number
   /** `index` distinguishes the runs that are prepared together. */
@@ -32,10 +32,10 @@ export type ScalingBenchmark = {
 export type PreparedRun = { readonly run: () => unknown; readonly close?: () => unknown }
 
 /**
- * Compares the cost at ten times the usual size with the cost at the usual size, in CPU time of this thread. It
- * alternates one large run with ten normal runs, each with its own data, so that both sides allocate the same amount of
- * memory. The pair with the median ratio is reported, because the speed of a shared machine varies by a third within
- * seconds and only consecutive runs are comparable.
+ * Compares the cost at ten times `typicalCount` with the cost at `typicalCount`, in CPU time of this thread. It
+ * alternates one large run with ten runs of typical size, each with its own data, so that both measurements allocate
+ * the same amount of memory. The pair of measurements with the median ratio is reported, because the speed of a shared
+ * machine varies by a third within seconds and only consecutive runs are comparable.
  */
 export async function measureGrowth({ name, itemName, typicalCount, prepare }: ScalingBenchmark): Promise<BenchRow> {
   // The first run is a warm-up, so that JIT compilation is not measured.
@@ -71,7 +71,10 @@ async function measureBatch(prepare: ScalingBenchmark['prepare'], size: number, 
   return (user + system) / 1_000
 }
 
-/** Memoizes `create` by size and by index modulo ten. */
+/**
+ * Memoizes `create` by size and index. The index is taken modulo `SCALE_FACTOR`, so at most that many values are cached
+ * for each size.
+ */
 export function memoizeBySize<T>(create: (size: number, index: number) => T): (size: number, index?: number) => T {
   const cache = new Map<string, T>()
   return (size, index = 0) => {

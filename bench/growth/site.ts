@@ -24,8 +24,9 @@ const WATTS_PER_HOST = 80
 /**
  * Returns the configuration of a large site. Half of the hosts are in one cluster, and the rest are in many small
  * clusters. Each host is plugged into a 24-outlet power strip and has its own BMC as a fallback. This layout exposes
- * code that scans all hosts for each host, device or cluster. Each `site` number gives different host names, because V8
- * interns equal strings and ten small sites would otherwise benefit from the CPU cache.
+ * code that scans all hosts for each host, device or cluster. The host names include the `site` number so that they
+ * differ between sites. V8 interns equal strings, so ten small sites with the same names would get more CPU cache hits
+ * than one large site.
  */
 export function largeSiteYaml(hosts: number, site = 0): string {
   const indexes = Array.from({ length: hosts }, (_, index) => index)
@@ -160,8 +161,8 @@ export class LargeSite {
   }
 
   /**
-   * Reports the readings of all power devices in one batch, as the daemon does in its first minute if processing is
-   * slow.
+   * Passes the readings of all power devices to the decision logic in one batch. The daemon does the same in its first
+   * minute if processing is slow.
    */
   pollDevices(): void {
     const polls = this.policy.devices.map(({ name: device, outlets }): DevicePoll => {

@@ -20,7 +20,7 @@ const METRIC_WITHOUT_PANEL = 'proxmox_watchdog_cluster_ha_service_state'
 const HALF_WIDTH: PanelSize = { width: 12, height: 7 }
 const FULL_WIDTH: PanelSize = { width: 24, height: 7 }
 
-/** The text shown in a panel whose metric is absent while there is nothing to report. */
+/** The text that a panel shows when its metric has no series because there is nothing to report. */
 export const NO_DATA_TEXT = 'Nothing to report'
 
 /** Turns `proxmox_watchdog_cluster_zfs_pool_healthy` into `ZFS pool healthy`. */

@@ -1,7 +1,10 @@
 import { DATA_SOURCE, linkWithDefaults, type SizedPanel } from './panels.ts'
 import type { Dashboard, Panel, Variable } from './schema.ts'
 
-/** This is the schema of Grafana 10.3. Later versions migrate it on load, whereas 10.3 cannot load a newer schema. */
+/**
+ * The dashboard schema version of Grafana 10.3. Later Grafana releases migrate it on load, whereas 10.3 cannot load a
+ * newer schema.
+ */
 const SCHEMA_VERSION = 39
 const GRID_COLUMNS = 24
 const DASHBOARD_TAG = 'proxmox-watchdog'
@@ -105,8 +108,8 @@ type LabelVariableSpec = {
   /** The argument of `label_values`, in the form `metric{...}, label`. */
   readonly labelValuesQuery: string
   /**
-   * Allows multiple selection. "All" either expands to each value, or matches everything, including series without the
-   * label.
+   * Lets the user select several values. With `each`, the "All" option expands to the list of values. With
+   * `matches all`, it matches every series, including those without the label.
    */
   readonly multiSelect?: 'each' | 'matches all'
 }

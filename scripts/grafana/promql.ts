@@ -1,8 +1,9 @@
 import type { StateMappings } from './panels.ts'
 
 /**
- * Converts a metric that is 1 for the current state and 0 for all others into one number per `groupBy` label. Returns the
- * expression and the mapping from numbers to states.
+ * Builds a query for a metric that has one series per state, with the value 1 for the current state and 0 for the
+ * others. The query yields the index of the current state for each value of the `groupBy` label. Returns the expression
+ * and the mapping from indexes to states.
  */
 export function enumStateQuery<Name extends string>(
   metric: { readonly name: string; readonly label: string; readonly where?: string; readonly groupBy: string },
@@ -20,8 +21,9 @@ export function enumStateQuery<Name extends string>(
 }
 
 /**
- * Returns an expression for a counter's increase in the time range. PromQL's `increase` misses the increment that
- * creates a series, such as one with a new error label, so the full value of a new series is counted.
+ * Returns an expression for a counter's increase over the dashboard's time range. PromQL's `increase` misses the
+ * increment that creates a series, such as one with a new error label. For a series that did not exist at the start of
+ * the range, the expression therefore uses the counter's full value.
  */
 export const increaseInRange = (counter: string) =>
   `((${counter} unless ${counter} offset $__range) or round(increase(${counter}[$__range])))`

@@ -13,7 +13,8 @@ type ElfSection = {
 
 /**
  * Removes symbols and debugging data from a 64-bit little-endian ELF program. Unlike strip(1), it works for any
- * architecture. Loaded sections keep their offsets, because they precede all the removed ones.
+ * architecture. The sections that are loaded at run time keep their file offsets, because they precede all removed
+ * sections.
  */
 export function stripElf(elf: Buffer): Buffer {
   if (elf.readUInt32BE(0) !== 0x7f454c46 || elf[4] !== 2 || elf[5] !== 1)

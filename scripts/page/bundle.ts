@@ -32,8 +32,8 @@ export async function bundlePage(brotliQuality: number = constants.BROTLI_MAX_QU
     write: false,
     preserveEntrySignatures: false,
     transform: { target: 'es2022' },
-    // An unresolved import is an error, because the bundler would leave it to the browser and the page would stay
-    // blank.
+    // Treat an unresolved import as an error. Otherwise the import would stay in the bundle and fail in the browser,
+    // leaving the page blank.
     onLog: (level, log, handle) => handle(log.code === 'UNRESOLVED_IMPORT' ? 'error' : level, log),
     output: {
       minify: true,
@@ -68,7 +68,9 @@ export async function bundlePage(brotliQuality: number = constants.BROTLI_MAX_QU
   return { files, chunks, initialScripts: [entry.fileName, ...entry.imports] }
 }
 
-/** Returns a style sheet with its imports inlined, because each would add a round trip before the first paint. */
+/**
+ * Returns a style sheet with its imports inlined, because each `@import` would add a round trip before the first paint.
+ */
 function inlineStyleSheet(file: string): string {
   return readFileSync(file, 'utf8').replace(/^@import ["']([^"']+)["'];$/gm, (_, importPath: string) => {
     return inlineStyleSheet(createRequire(file).resolve(importPath))

@@ -23,8 +23,8 @@ export function runCommand(
 }
 
 /**
- * Uses apt only to resolve and download packages, without changing the system. It has private caches, and also private
- * package lists if those of the system are stale or missing, as in a container.
+ * Runs apt to resolve and download packages without changing the system. It keeps its own caches. It also fetches its
+ * own package lists if the system's lists are stale or missing, as they often are in a container.
  */
 export class Apt {
   readonly #dir: string
@@ -78,9 +78,11 @@ export class Apt {
 
   #runAptGet(lists: 'system' | 'own', args: readonly string[], cwd?: string): Promise<RunResult> {
     const options = ['Acquire::http::Timeout=15', 'Acquire::https::Timeout=15', 'Acquire::Retries=1']
-    // When run as root, apt downloads as its own user, who cannot write to this directory.
+    // When run as root, apt normally downloads as an unprivileged user that cannot write to the download directory, so
+    // make it stay root.
     options.push('APT::Sandbox::User=root', `Dir::Cache=${this.#dir}/cache`)
-    // Container images disable these caches, which makes each call spend seconds on reading the lists again.
+    // Enable apt's package caches. Container images disable them, which makes each apt call spend seconds rereading the
+    // package lists.
     options.push('Dir::Cache::pkgcache=pkgcache.bin', 'Dir::Cache::srcpkgcache=srcpkgcache.bin')
     if (lists === 'own') options.push(`Dir::State::lists=${this.#dir}/lists`)
     const env = { ...process.env, LC_ALL: 'C', DEBIAN_FRONTEND: 'noninteractive' }

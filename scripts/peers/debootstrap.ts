@@ -13,9 +13,9 @@ path-exclude /usr/share/man/*
 const UNSHARE_FLAGS = ['--mount', '--pid', '--fork', '--kill-child', '--net', '--uts', '--ipc']
 
 /**
- * Installs Debian with its dpkg database into `root`, using the packages in `work`, which include debootstrap itself.
- * They are passed as a tarball, so that debootstrap skips resolving and verifying them, which takes longer than the
- * installation itself.
+ * Installs Debian with its dpkg database into `root`, using the packages in `workDir`, which include debootstrap
+ * itself. The packages are passed as a tarball so that debootstrap does not resolve and verify them, which would take
+ * longer than the installation.
  */
 export async function debootstrap(
   workDir: string,
@@ -76,7 +76,7 @@ chroot . sh -c 'apt-get install -qq --no-install-recommends -o Dpkg::Use-Pty=0 /
 rm -f etc/dpkg/dpkg.cfg.d/making usr/sbin/policy-rc.d etc/ssh/ssh_host_* var/lib/dbus/machine-id
 `
 
-/** Copies the installed Debian `base` to `root`, and installs the packages in `work` there. */
+/** Copies the Debian root file system at `base` to `root`, and installs the packages from `workDir` into the copy. */
 export async function extendRoot(
   base: string,
   workDir: string,

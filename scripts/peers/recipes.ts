@@ -2,7 +2,7 @@
 export type Recipe = {
   /** The name of the program, which is also its key in `peers.json`. */
   readonly name: string
-  /** Other programs from the same packages, each of which gets its own key. */
+  /** Other programs from the same packages. Each gets its own key in `peers.json`. */
   readonly also?: readonly string[]
   /**
    * Alternative groups of packages. The first group that is available in apt is unpacked, with all dependencies that
@@ -12,15 +12,18 @@ export type Recipe = {
   /** The packages to unpack without their dependencies, most of which the program does not need. */
   readonly packagesWithoutDeps?: readonly string[]
   /**
-   * Only packages and dependencies whose names start with this prefix are used. It is a prefix because the full name of
-   * a kernel package changes with each update.
+   * If set, only the packages and dependencies whose names start with this prefix are used. A prefix is needed because
+   * the full name of a kernel package changes with each update.
    */
   readonly only?: string
   /** Glob patterns of large files that no test needs. They are deleted after unpacking. */
   readonly excludedGlobs?: readonly string[]
   /** Installs a complete root file system with debootstrap into `.cache/peers/NAME/root`, in which tests can run. */
   readonly needsRootFilesystem?: true
-  /** The name of an earlier recipe whose root is copied as a base, which is much faster than a second debootstrap. */
+  /**
+   * The name of an earlier recipe whose root file system is copied and extended. Copying is much faster than running
+   * debootstrap again.
+   */
   readonly basedOn?: string
   /**
    * Unpacks the program even if it is installed, to get the oldest version in common use or a set of matching versions.
@@ -50,8 +53,8 @@ const BASE_DEBIAN_PACKAGES = [
 ]
 
 export const RECIPES: readonly Recipe[] = [
-  // These checks send a real ping to loopback, because an unpacked program lacks the capability that lets ordinary
-  // users open a raw socket.
+  // The checks for fping and ping send a real ping to loopback. An unpacked binary lacks the capability that lets
+  // ordinary users open a raw socket, so it may start but be unable to ping.
   { name: 'fping', packages: [['fping']], check: { args: ['-c1', '127.0.0.1'], expectedOutput: /1\/1\/0%/ } },
   { name: 'ping', packages: [['iputils-ping']], check: { args: ['-c1', '127.0.0.1'], expectedOutput: /1 received/ } },
   { name: 'ip', packages: [['iproute2']], check: { args: ['-V'], expectedOutput: /iproute2/ } },
@@ -63,7 +66,8 @@ export const RECIPES: readonly Recipe[] = [
       ['fence-agents-ipmilan', 'python3-pexpect', 'python3-pycurl'],
       ['python3-pexpect', 'python3-pycurl'],
     ],
-    // In Debian 12, one package contains all agents and depends on the client libraries of every cloud.
+    // In Debian 12, this one package contains all fence agents. Its dependencies are skipped because they include the
+    // client libraries of every cloud provider.
     packagesWithoutDeps: ['fence-agents'],
     usesSystemPython: true,
     check: { args: ['-o', 'metadata'], expectedOutput: /<resource-agent name="fence_ipmilan"/ },
@@ -112,7 +116,8 @@ export const RECIPES: readonly Recipe[] = [
     alwaysUnpacked: true,
     check: { args: ['--version'], expectedOutput: /^etcd Version: 3/ },
   },
-  // Tests install the watchdog in this Debian root file system, which runs systemd, just as a user would.
+  // This recipe builds a Debian root file system that runs systemd. Tests install the watchdog in it just as a user
+  // would.
   {
     name: 'systemctl',
     packages: [
@@ -124,7 +129,8 @@ export const RECIPES: readonly Recipe[] = [
     needsRootFilesystem: true,
     check: { args: ['--version'], expectedOutput: /^systemd \d/ },
   },
-  // This root file system adds the software of a Proxmox host or guest. Tests log in to it, update it and reboot it.
+  // This recipe extends the systemd root file system with the software of a Proxmox host or guest. Tests log in to the
+  // resulting system, update it and reboot it.
   {
     name: 'apt-get',
     packages: [['openssh-server', 'dbus', 'python3', 'python3-apt', 'curl', 'iproute2', 'ifupdown2']],
@@ -173,8 +179,8 @@ export const RECIPES: readonly Recipe[] = [
     alwaysUnpacked: true,
     check: { args: ['--help'], expectedOutput: /BusyBox v/ },
   },
-  // These are the packages involved in booting a host. Tests overlay them on the root file system of the `apt-get`
-  // recipe, which provides their other libraries.
+  // These packages are involved in booting a host. Tests overlay them on the root file system of the `apt-get` recipe,
+  // which provides the remaining libraries that they need.
   {
     name: 'grub-editenv',
     packages: [['libdevmapper1.02.1']],
@@ -196,8 +202,8 @@ export const RECIPES: readonly Recipe[] = [
   { name: 'sshd', packages: [['openssh-server']], check: { args: ['-?'], expectedOutput: /OpenSSH_/ } },
   // Debian's upsd keeps its certificate in an NSS database.
   { name: 'certutil', packages: [['libnss3-tools']], check: { args: ['-H'], expectedOutput: /certutil/ } },
-  // These packages are unpacked rather than installed, because their install scripts would start services. The programs
-  // need only their libraries.
+  // The NUT packages are unpacked rather than installed, because their install scripts would start services. The
+  // programs need no dependencies other than shared libraries.
   {
     name: 'upsd',
     also: ['dummy-ups', 'upsmon', 'upsc', 'upsrw', 'upscmd'],
@@ -207,8 +213,8 @@ export const RECIPES: readonly Recipe[] = [
   },
   {
     name: 'chromium',
-    // Chromium reads files of chromium-common from its own directory, so that package is unpacked even if the system
-    // has it.
+    // Chromium expects the files of chromium-common in the same directory as its binary, so that package is unpacked
+    // even if it is already installed.
     packages: [['chromium']],
     packagesWithoutDeps: ['chromium-common', 'fonts-roboto-unhinted', 'fonts-dejavu-core'],
     usesBundledFonts: true,

@@ -19,8 +19,8 @@ import type { Recipe } from './recipes.ts'
 
 export type PeerLocation = { readonly path: string } | { readonly reason: string }
 
-// The private directories of packages come first, so that real binaries are preferred over wrapper scripts of the same
-// name.
+// The directories to search for a program. Package-specific directories come first, so that a real binary is preferred
+// over a wrapper script of the same name.
 const PROGRAM_DIRS = ['lib/nut', 'usr/lib/chromium', 'usr/bin', 'usr/sbin', 'bin', 'sbin', 'usr/libexec']
 
 /** Pages use Roboto, as on an Android phone, and DejaVu for the symbols that Roboto lacks. */
@@ -139,7 +139,7 @@ async function installAndVerify(
   return { reason: `${recipe.name} was unpacked but does not run here: ${lines.at(-1)}` }
 }
 
-/** Extracts all packages in `work` into `root` without running their maintainer scripts. */
+/** Extracts all packages in `workDir` into `root` without running their maintainer scripts. */
 async function extractDebs(workDir: string, root: string, signal: AbortSignal): Promise<{ reason: string } | null> {
   for (const deb of readdirSync(workDir).filter((name) => name.endsWith('.deb'))) {
     const result = await runCommand('dpkg-deb', ['-x', join(workDir, deb), root], { signal })
@@ -182,7 +182,7 @@ function renderWrapperScript(recipe: Recipe, program: string, root: string): str
 }
 
 function recipeFingerprint(recipe: Recipe): string {
-  // The fingerprint includes the kind of user, because a program that needs a raw socket works only for root.
+  // The fingerprint records whether the user is root, because a program that needs a raw socket works only for root.
   const user = process.getuid?.() === 0 ? 'root' : 'user'
   const inputs = [
     JSON.stringify(recipe),

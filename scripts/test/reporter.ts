@@ -48,7 +48,8 @@ export default class SummaryReporter implements Reporter {
     const skipped: TestWithReason[] = []
     let passed = 0
     for (const module of modules) {
-      // If a file cannot be loaded or a setup hook fails, its tests are not counted, so the error is reported instead.
+      // If a test file cannot be loaded or a setup hook fails, the affected tests are not counted as failed, so report
+      // the error itself as a failure.
       const hookFailures = [...module.children.allSuites()].flatMap((suite) => {
         return suite
           .errors()

@@ -74,7 +74,7 @@ export class LoginService implements LoginManager {
     const user = found.value ?? { name, hash: '' }
     const verification = await this.#throttle.attempt(source, () => verifyPassword(password, user.hash))
     if (!verification.ok) {
-      // An unknown name is not logged, because it may be a password typed into the wrong field.
+      // Do not log an unknown user name, because it may be a password typed into the wrong field.
       this.#warn('password', `Login as ${found.value?.name ?? 'an unknown user'} from ${source} failed.`)
       return verification
     }

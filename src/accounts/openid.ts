@@ -68,8 +68,8 @@ export class OpenId {
   }
 
   /**
-   * Runs discovery and then `use`. Discovery is not cached, so that an outage is detected before the user is
-   * redirected.
+   * Fetches the provider's discovery document and then calls `use` with the resulting configuration. The document is
+   * not cached, so that a provider outage is detected before the user is redirected to the provider.
    */
   async #withProvider<Value>(
     { issuer, clientId, clientSecret }: OpenIdSettings,
@@ -85,7 +85,8 @@ export class OpenId {
       const authenticator = new ClientAuthenticator(clientId, clientSecret.reveal())
       provider = await client.discovery(url, clientId, undefined, authenticator.authenticate, {
         timeout: TIMEOUT_S,
-        // The configuration allows plain HTTP only for a provider on this machine.
+        // Allowing plain HTTP is safe here, because the configuration accepts an http: issuer only if it is on this
+        // machine.
         execute: url.protocol === 'http:' ? [client.allowInsecureRequests] : [],
       })
       return { ok: true, ...(await use(provider, authenticator)) }
@@ -121,8 +122,8 @@ class ClientAuthenticator {
   }
 
   /**
-   * Runs the request. If the provider rejects credentials that needed encoding, the request is repeated with the
-   * credentials in the form body, which all providers decode.
+   * Runs the token request. If the provider rejects the client credentials and they contain characters that had to be
+   * URL-encoded, the request is repeated with the credentials in the form body, which all providers decode.
    */
   async send<Value>(request: () => Promise<Value>): Promise<Value> {
     try {

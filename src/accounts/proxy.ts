@@ -26,8 +26,8 @@ export function hasProxySecret(credentials: Credentials, { secret }: ProxySettin
 }
 
 /**
- * Returns the user that an authenticating proxy names. Anyone can send these headers, so the proxy's secret is
- * required.
+ * Returns the user identified by the headers of an authenticating proxy. Any client can send these headers, so the
+ * request must also carry the proxy's secret.
  */
 export function authenticateProxyUser(credentials: Credentials, settings: ProxySettings): AuthenticationResult {
   // Proxies send UTF-8, and Node reads headers as Latin-1.

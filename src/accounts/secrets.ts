@@ -35,7 +35,8 @@ export function hashPassword(password: string, salt = randomSecret(16)): Promise
 }
 
 /**
- * Verifies a password. It takes equally long without a stored hash, so that timing does not reveal which users exist.
+ * Verifies a password against `storedHash`. The check takes just as long if there is no stored hash, so that response
+ * times do not reveal which users exist.
  */
 export async function verifyPassword(password: string, storedHash = ''): Promise<boolean> {
   return constantTimeEquals(await hashPassword(password, storedHash.split('$')[1]), storedHash)

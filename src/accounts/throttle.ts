@@ -8,8 +8,8 @@ export const MAX_LOGIN_DELAY_MS = 60_000
 export const MAX_QUEUED_LOGINS = 16
 export const FAILURE_RETENTION_MS = 15 * 60_000
 /**
- * Pausing after each failed login limits the total rate of password guesses, and with it the CPU usage and the number
- * of tracked addresses.
+ * The pause after each failed login. It limits the total rate of password guesses, which also bounds the CPU usage and
+ * the number of tracked client addresses.
  */
 export const PAUSE_AFTER_FAILURE_MS = 500
 
@@ -35,7 +35,7 @@ export class LoginThrottle {
     const waitMs = record.lastAttemptMs + delayAfterFailures(record.failures) - nowMs
     if (waitMs > 0) return throttledFailure('Too many failed logins from this address.', waitMs)
     if (this.#queuedCount >= MAX_QUEUED_LOGINS) return throttledFailure('Too many logins are in progress.', 1000)
-    // The attempt is counted as a failure in advance, so that concurrent guesses are throttled too.
+    // Count the attempt as a failure before checking the password, so that concurrent guesses are throttled too.
     record.failures += 1
     record.lastAttemptMs = nowMs
     this.#failuresByAddress.delete(source)
