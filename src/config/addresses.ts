@@ -11,8 +11,8 @@ function isLoopback(address: string): boolean {
 }
 
 /**
- * Reports whether `address` belongs to this machine. Loopback addresses do not count, because simulated hosts use them.
- * Host names are not resolved, so that the result never depends on DNS.
+ * Reports whether `address` belongs to this machine. It returns false for loopback addresses, because simulated hosts
+ * use them. Host names are not resolved, so that the result never depends on DNS.
  */
 export function isOwnAddress(address: string, ownAddresses: readonly string[]): boolean {
   const family = isIP(address)

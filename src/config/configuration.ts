@@ -37,7 +37,7 @@ export function resolveConfiguration(
   file?: string,
 ): ResolvedConfiguration {
   const targets: ProbedTarget[] = []
-  // A probe given only by name is identical for every host, so it is resolved once.
+  // A probe that is listed by name without settings is identical for every host, so it is resolved once and cached.
   const probeCache = new Map<ProbeEntry, ProbeConfiguration>()
   const resolveProbes: ProbeResolver = (entries, path) => {
     const probes = entries.map((entry) => {
@@ -63,7 +63,7 @@ export function resolveConfiguration(
 
 type ProbeResolver = (entries: readonly ProbeEntry[], path: Path) => readonly ProbeConfiguration[]
 
-/** Builds the configuration. Sections that are not mentioned here pass through unchanged. */
+/** Builds the `Configuration` from the parsed file. Sections that need no further processing are copied unchanged. */
 export function buildConfiguration(
   parsed: ParsedFile,
   registries: Registries,

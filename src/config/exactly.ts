@@ -11,13 +11,14 @@ type Exact<Value, Type> = Value extends readonly (infer Item)[]
 
 /**
  * If a compiler error mentions this type, a configuration field is missing from the policy type in `core`. Add the
- * field there, or omit it from the spread.
+ * field to the policy type, or remove it from the object that is passed to `exactly`.
  */
 type FieldMissingFromPolicyType = { readonly notInThePolicyType: never }
 
 /**
- * Rejects extra fields at compile time, even in a spread, where TypeScript allows them. This keeps configuration fields
- * from ending up unnoticed in a policy, which `state export` writes to a file.
+ * Returns an identity function that rejects, at compile time, any field that `Type` does not declare. TypeScript itself
+ * allows extra fields that come from a spread. The check keeps configuration fields from being copied into a policy by
+ * accident, which matters because `state export` writes the policy to a file.
  */
 export function exactly<Type>() {
   return <Value extends Type>(value: Value & Exact<Value, Type>): Type => value

@@ -36,7 +36,8 @@ export function configurationJsonSchema(registries: Registries): JsonSchema {
     override: ({ zodSchema, jsonSchema }) => formatDefault(zodSchema, jsonSchema as JsonSchema),
   }) as JsonSchema
   for (const section of Object.values(schema.properties ?? {})) {
-    // A new file often has `hosts:` with only comments under it, and editors should accept that.
+    // Allow null, so that editors accept a section such as `hosts:` with only comments under it, as is common in a new
+    // file.
     if (section.type === 'array' || section.type === 'object') section.type = [section.type, 'null']
   }
   return schema
@@ -50,7 +51,8 @@ function formatDefault(zodSchema: z.core.$ZodTypes, schema: JsonSchema): void {
 }
 
 /**
- * Returns the schemas that could describe `value`. A union is expanded and narrowed by its constant keys if possible.
+ * Returns the schemas that could describe `value`. For a union, it returns the members whose discriminator keys (such
+ * as `driver`) match the value, or all members if none matches.
  */
 export function matchingAlternatives(schema: JsonSchema, value: unknown): JsonSchema[] {
   const options = schema.oneOf ?? schema.anyOf

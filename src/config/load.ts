@@ -112,7 +112,10 @@ function loadText({ file, text, env }: ConfigurationSource, registries: Registri
 
 const MAX_CORRECTIONS = 3
 
-/** Validates the data and corrects unambiguous values. It takes several passes, because one error can hide another. */
+/**
+ * Validates the data, and corrects invalid values whose meaning is unambiguous. It repeats both steps, because
+ * correcting one error can reveal another.
+ */
 function validateWithCorrections(input: unknown, schema: Schemas['schema']) {
   let data = input
   let parsed = schema.safeParse(data, { error: defaultIssueMessage })

@@ -31,8 +31,8 @@ export function locateConfigFile(
 }
 
 /**
- * Reports whether there is any configuration, valid or not. A single environment variable is enough. `start` runs the
- * simulated cluster only if there is none.
+ * Returns where the configuration comes from, without validating it. One configuration variable is enough for the
+ * result `environment`. The `start` command runs the simulated cluster only if the result is `none`.
  */
 export function detectConfigurationSource(
   env: Environment,

@@ -7,8 +7,9 @@ import { exactly } from './exactly.ts'
 import { DEFAULT_MAX_WATTS } from './schema/power-devices.ts'
 
 /**
- * Builds the core's policy from the configuration. A host with one of `ownAddresses` (this machine's interfaces) is
- * never power-cycled, even without `runsHere`, since that would cut the watchdog's own power.
+ * Builds the core's policy from the configuration. `ownAddresses` lists the addresses of this machine. A host with one
+ * of these addresses is treated as if `runsHere` were set and is never power-cycled, since that would cut the
+ * watchdog's own power.
  */
 export function toPolicy(configuration: Configuration, ownAddresses: readonly string[] = []): Policy {
   const { rounds, recovery, powerDevices } = configuration
@@ -58,7 +59,7 @@ function probesWithoutSettings(probes: readonly ProbeConfiguration[], cache: Map
 }
 
 /**
- * Returns the outlets listed in the file, plus any unlisted outlets that hosts are mapped to. The latter get the
+ * Returns the outlets listed in the file, plus any unlisted outlets that hosts are mapped to. Unlisted outlets get the
  * default power limit.
  */
 function buildOutletPolicies(

@@ -1,6 +1,9 @@
 /** An error in the configuration. It never contains the value of a secret. */
 export type Problem = {
-  /** The file name as given, or `environment`. It is undefined if the problem belongs to neither. */
+  /**
+   * The name of the configuration file, or `environment` for a problem with an environment variable. It is undefined if
+   * the problem has no specific source.
+   */
   readonly file?: string
   /** The line and column start at 1. Either both are set or neither is. */
   readonly line?: number

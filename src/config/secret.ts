@@ -3,8 +3,8 @@ import { formatPath, type Path } from './path.ts'
 import { decodeText } from './text-encoding.ts'
 
 /**
- * A secret whose value must be requested explicitly. It refers to a file or environment variable, or is part of a
- * secret URL.
+ * A secret whose value is only available through `reveal`. The value comes from a file, an environment variable or a
+ * part of a secret URL.
  */
 export interface Revealable {
   reveal(): string
@@ -26,7 +26,8 @@ export class Secret implements Revealable {
   }
 
   /**
-   * Returns the value without the byte order mark and line breaks around it. Throws `SecretMissing` if there is none.
+   * Reads the secret and returns it without a byte order mark or surrounding line breaks. Throws `SecretMissing` if the
+   * secret is unset, empty or unreadable, or is still the placeholder.
    */
   reveal(): string {
     if ('env' in this.source) {
@@ -63,7 +64,10 @@ export class Secret implements Revealable {
   }
 }
 
-/** A part of a secret that has been read, such as the token in a URL. Printing it never shows the value. */
+/**
+ * A secret value that is held in memory, such as a token extracted from a secret URL. Printing the object never shows
+ * the value.
+ */
 export class InMemorySecret implements Revealable {
   readonly #value: string
 
@@ -113,8 +117,8 @@ function trimSecret(text: string, form: SecretForm): string {
 }
 
 /**
- * A probable mistake in the value of a secret. `description` describes the mistake for use in a message, and never contains
- * any part of the secret.
+ * A probable mistake in the value of a secret. `description` describes the mistake for use in a message, and never
+ * contains any part of the secret.
  */
 export type SecretProblem = { readonly isUsable: boolean; readonly description: string; readonly remedy: string }
 

@@ -21,8 +21,8 @@ function detectEncoding(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
 }
 
 /**
- * Decodes a configuration file. Characters from a legacy code page are tolerated only in comments, because the bytes do
- * not reveal which code page was used.
+ * Decodes a configuration file. Characters from a legacy code page are an error unless they are in a comment. They
+ * cannot be decoded reliably, because the bytes do not reveal which code page was used.
  */
 export function decodeConfigurationFile(bytes: Uint8Array): DecodedText {
   const isUnicode = detectEncoding(bytes) !== 'utf-8' || isUtf8(bytes)
@@ -35,7 +35,7 @@ const withoutComment = (line: string) =>
 
 /**
  * Returns an error message with the position of the first character that is not valid UTF-8, or undefined if there is
- * none. The second argument selects the part of each line to check.
+ * none. `selectPart` returns the part of each line to check.
  */
 export function describeEncodingError(bytes: Uint8Array, selectPart = (line: string) => line): string | undefined {
   // Latin-1 maps each byte to one character, so columns can be counted.

@@ -34,7 +34,10 @@ function defaultStages(poweredHosts: ParsedFile['ups']['hosts'], primary: readon
     .map((stage) => stageSchema.parse(stage))
 }
 
-/** Derives the default shutdown and start methods from what the host has: an API, SSH or an outlet. */
+/**
+ * Fills in a host's default shutdown and start methods, depending on whether it has Proxmox API access, SSH access, a
+ * MAC address or an outlet.
+ */
 function resolvePoweredHost(parsed: ParsedFile, entry: ParsedFile['ups']['hosts'][number]) {
   const host = parsed.hosts.find(({ name }) => name === entry.host)
   const proxmox = parsed.proxmox.find(({ cluster }) => cluster === host?.cluster)

@@ -33,8 +33,8 @@ function findDuplicateNames(entries: readonly NamedEntry[], kind: string, field 
 }
 
 /**
- * Finds reference targets that have the same name as a host. Events and probe results identify both by name, so the
- * names must differ.
+ * Finds entries of `references` that have the same name as a host. The names must differ, because events and probe
+ * results identify hosts and reference targets by name alone.
  */
 function checkReferenceNameClashes({ hosts, references }: ConfigOutline): ConfigFinding[] {
   return references.flatMap(({ name, path }) => {

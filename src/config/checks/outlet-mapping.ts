@@ -5,7 +5,7 @@ import type { ConfigOutline, DeviceOutline, HostOutline, OutletReference } from 
 
 /** Checks the mapping of hosts to outlets. A mistake in it would cut the power of the wrong machine. */
 export function checkOutletMapping(outline: ConfigOutline, registries: Registries): ConfigFinding[] {
-  // If several devices share a name, the first one wins. Another check reports the duplicate.
+  // If several devices share a name, use the first one. `checkDuplicateNames` reports the duplicate.
   const devices = new Map(outline.devices.toReversed().map((device) => [device.name, device]))
   return [
     ...outline.hosts.flatMap((host) =>

@@ -11,8 +11,9 @@ export type ConfigOutline = {
   readonly references: readonly NamedEntry[]
   readonly channels: readonly NamedEntry[]
   readonly receivers: readonly NamedEntry[]
-  /** The channel names that receivers refer to. `receiverReferences` holds the receiver names that routes refer to. */
+  /** The channel names that receivers refer to. */
   readonly channelReferences: readonly NameReference[]
+  /** The receiver names that routes refer to. */
   readonly receiverReferences: readonly NameReference[]
   readonly heartbeats: readonly NamedEntry[]
   readonly expectations: readonly NamedEntry[]

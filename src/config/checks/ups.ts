@@ -46,7 +46,7 @@ function checkUpsStages({ ups }: ParsedFile, poweredHosts: readonly string[]): C
   return findings
 }
 
-/** The section that defines each kind of name. */
+/** Maps each kind of name to the configuration section in which such names are defined. */
 const SECTION_BY_NAME_KIND = { host: 'hosts', UPS: 'ups.units', 'UPS-powered host': 'ups.hosts' } as const
 
 function checkKnownName(

@@ -65,7 +65,10 @@ class EnvironmentOverlay {
     return { data, origins: this.#origins, problems: this.#problems, warnings: this.#warnings }
   }
 
-  /** Checks that the variables are complete when there is no file. An incomplete set would leave hosts unprotected. */
+  /**
+   * Sets the mode and checks that all required environment variables are set when there is no configuration file. A
+   * missing variable would leave hosts unprotected.
+   */
   configureWithoutFile(definedNames: readonly VariableName[]): void {
     // The schema validates the mode later. The MODE variable is ignored when there is a file, because it may have been
     // set for another program.
@@ -155,7 +158,8 @@ class EnvironmentOverlay {
       this.root.powerDevices !== undefined && this.root.powerDevices !== null && !Array.isArray(this.root.powerDevices)
     if (kasaVariables.length === 0 || isDeviceListInvalid)
       return kasaIndexes.length === 1 ? nameAt(kasaIndexes[0] as number) : undefined
-    // The missing variables were already reported. Adding an incomplete device would produce duplicate errors.
+    // `configureWithoutFile` has already reported the missing KASA_* variables. Adding an incomplete device would
+    // produce duplicate errors.
     if (this.#hasNoFile && kasaVariables.length < KASA_VARIABLES.length) return undefined
     const index = kasaIndexes[0] ?? devices.length
     if (kasaIndexes.length === 0) {
@@ -205,7 +209,7 @@ class EnvironmentOverlay {
   }
 
   applyStateDirectory(): void {
-    // systemd passes a list if the unit names several directories. The first one is used.
+    // systemd sets STATE_DIRECTORY to a colon-separated list if the unit has several state directories. Use the first.
     const directory = readVariable(this.#env, STATE_DIRECTORY_VARIABLE)?.split(':')[0]
     if (directory === undefined || directory === '' || (this.root.stateDirectory ?? null) !== null) return
     this.root.stateDirectory = directory

@@ -78,10 +78,10 @@ export const ENVIRONMENT_VARIABLES = [
 
 export type VariableName = (typeof ENVIRONMENT_VARIABLES)[number]['name']
 
-/** This variable names the file to load. `--config` takes precedence. */
+/** The environment variable that holds the path of the configuration file. `--config` takes precedence. */
 export const CONFIG_FILE_VARIABLE = 'PROXMOX_WATCHDOG_CONFIG'
 
-/** systemd sets this variable for `StateDirectory=`. */
+/** The environment variable in which systemd passes the path of the unit's `StateDirectory=`. */
 export const STATE_DIRECTORY_VARIABLE = 'STATE_DIRECTORY'
 
 /**

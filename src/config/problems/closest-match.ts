@@ -1,6 +1,9 @@
 const MAX_WORD_LENGTH = 64
 
-/** Ignores case and separators, so that `failure_threshold`, `Failure-Threshold` and `failureThreshold` are equal. */
+/**
+ * Lowercases a word and removes its separators, so that `failure_threshold`, `Failure-Threshold` and `failureThreshold`
+ * compare as equal.
+ */
 function normalize(word: string): string {
   return word.toLowerCase().replaceAll(/[-_\s]/g, '')
 }
@@ -47,7 +50,8 @@ export function closestMatch(word: string, candidates: readonly string[]): strin
     if (!isPrefixMatch && countMissingLetters(normalizedWord, normalizedCandidate) > maxDistance) continue
     const distance = editDistance(normalizedWord, normalizedCandidate)
     const isClose = distance <= maxDistance
-    // Any two one-letter names are one edit apart, which does not make them similar.
+    // Reject a candidate if every letter has to be edited. Otherwise any two one-letter names would be considered
+    // similar, since they are only one edit apart.
     const hasOverlap = distance < Math.max(normalizedWord.length, normalizedCandidate.length)
     if ((!isClose && !isPrefixMatch) || !hasOverlap) continue
     const weight = isPrefixMatch ? Math.min(distance, 1) : distance

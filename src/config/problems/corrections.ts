@@ -8,9 +8,9 @@ import { normalizeBooleanWord, normalizeDuration } from './value-format.ts'
 type Issue = z.core.$ZodIssue
 
 /**
- * Returns the data with rejected but unambiguous values corrected, such as `10 minutes`, `yes`, `Kasa` or a name in
- * typographic quotes. Returns undefined if there is nothing to correct. Accepted values are never touched, so no valid
- * file changes its meaning.
+ * Returns a copy of `data` in which invalid values with an unambiguous meaning are corrected, such as `10 minutes`,
+ * `yes`, `Kasa` or a name in typographic quotes. Returns undefined if there is nothing to correct. Only values that the
+ * schema rejected are changed, so a valid file is never affected.
  */
 export function applyCorrections(data: unknown, issues: readonly Issue[]): unknown {
   let result = data

@@ -13,7 +13,10 @@ const EXPECTED_TYPE_MESSAGES: Readonly<Record<string, string>> = {
 /** The fallback message for a value that matches no member of a union. */
 export const NO_MATCHING_FORMAT = 'this value does not match any accepted format'
 
-/** Returns the message for an issue whose schema defines none. The message never contains the value. */
+/**
+ * Returns the error message for a zod issue whose schema has no custom message. The message never contains the rejected
+ * value.
+ */
 export function defaultIssueMessage(issue: z.core.$ZodRawIssue): string {
   switch (issue.code) {
     case 'invalid_type':

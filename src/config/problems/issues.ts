@@ -44,8 +44,8 @@ function issueToProblems(issue: Issue, base: Path, context: IssueContext): Probl
     return [createProblem(message, host.path, context, { replacementLines: host.lines, showValueType: false })]
   }
   const misspelledKey = findMisspelledKey(path, context)
-  // If an entry's `driver` or `type` key is misspelled, the schema does not check its keys at all, so the typo is
-  // reported here.
+  // Report a misspelled key instead of a missing one. zod normally raises a separate issue for the unknown key, but if
+  // the discriminator (`driver` or `type`) is misspelled, it skips the entry's keys, so the typo is reported here.
   if (misspelledKey !== undefined)
     return 'discriminator' in issue ? [unknownKeyProblem(misspelledKey, path.slice(0, -1), context)] : []
   if (issue.code === 'unrecognized_keys') return issue.keys.map((key) => unknownKeyProblem(key, path, context))
@@ -56,7 +56,10 @@ function issueToProblems(issue: Issue, base: Path, context: IssueContext): Probl
   return [invalidValueProblem(issue, path, context)]
 }
 
-/** Returns the key that is a misspelling of the one at `path`. The typo is then reported instead of a missing key. */
+/**
+ * If the key at `path` is missing, returns the unknown key in the same map that looks like a misspelling of it. Returns
+ * undefined if there is no such key.
+ */
 function findMisspelledKey(path: Path, context: IssueContext): string | undefined {
   const [map, key] = [valueAt(context.data, path.slice(0, -1)), path.at(-1)]
   if (!isRecord(map) || typeof key !== 'string' || Object.hasOwn(map, key)) return undefined
@@ -95,7 +98,8 @@ const KEY_SYNONYMS: readonly [RegExp, readonly string[]][] = [
 const KEY_WITHOUT_COLON = /^([A-Za-z]+)[ =:]+([^\s[\]{}][^[\]{}]*)$/
 
 /**
- * Reports the errors of the union member whose type (string or map) matches the value, since those are the useful ones.
+ * Returns the problems for a value that matches no member of a union. If a member has the same type as the value (such
+ * as string or map), only that member's errors are reported. Otherwise the message lists the accepted forms.
  */
 function closestAlternativeProblems(
   issuesByMember: readonly (readonly Issue[])[],
@@ -115,7 +119,7 @@ function closestAlternativeProblems(
   return [createProblem(message, path, context)]
 }
 
-/** Turns a union member's error message into a noun phrase that can be joined with the others. */
+/** Turns a union member's error message into a noun phrase for use in a combined message, `expected A or B`. */
 function describeAlternative(message: string): string {
   return message === INLINE_SECRET_MESSAGE ? '{ env: NAME } or { file: PATH }' : message.replace(/^expected /, '')
 }
@@ -170,7 +174,7 @@ function invalidValueProblem(issue: Issue, path: Path, context: IssueContext): P
     // A custom validation rule that involves several keys may report its error at a key that is absent. Such a key must
     // not be described as required.
     required: issue.code !== 'custom',
-    // The message says that a list or a map was found only if the error is about the type of the value.
+    // Add "found a list" or "found a map" to the message only if the value has the wrong type.
     showValueType: issue.code === 'invalid_type',
   })
 }

@@ -58,7 +58,7 @@ function suggestAddressLines(
   { data, schema }: SuggestionContext,
 ): readonly string[] | undefined {
   const [singleValue] = Array.isArray(value) && value.length === 1 ? value : [value]
-  // nginx and Go write "all addresses" as `*:8000` or `:8000`.
+  // Convert `*:8000` and `:8000`, which mean "listen on all addresses" in nginx and Go, to `0.0.0.0:8000`.
   const text =
     path.at(-1) === 'listen' && typeof singleValue === 'string'
       ? singleValue.replace(/^\*?(?=:\d|$)/, '0.0.0.0')

@@ -25,7 +25,7 @@ const parsesAsNonString = (text: string) =>
 
 /**
  * Parses outlet shorthand such as `strip/0`, `strip:0`, `strip 0`, `strip@0` or `{ strip: 0 }`. Any other map is
- * returned unchanged. A plain number is taken as an outlet of the device named in the second argument.
+ * returned unchanged. A plain number is treated as an outlet of `defaultDevice`.
  */
 export function suggestOutletRef(value: unknown, defaultDevice = 'DEVICE'): unknown {
   if (isRecord(value)) {

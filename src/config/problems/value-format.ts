@@ -40,7 +40,7 @@ const AMOUNT_WITH_UNIT = /(\d{1,9}(?:\.\d{1,3})?)\s*([a-z]+)\.?/gi
 
 /** Converts `10 minutes` to `10m` and `1 hour and 30 min` to `1h30m`. Returns undefined if the text is ambiguous. */
 export function normalizeDuration(text: string): string | undefined {
-  // A capital M could mean months or millions.
+  // Reject a capital M as ambiguous, because it could mean months or millions rather than minutes.
   if (/\d\s*M(?![A-Za-z])/.test(text)) return undefined
   if (text.replaceAll(AMOUNT_WITH_UNIT, '').replaceAll(/\b(?:and|und)\b|[\s,]/gi, '') !== '') return undefined
   const parts = [...text.matchAll(AMOUNT_WITH_UNIT)].map(([, amount, word = '']) => {

@@ -40,9 +40,9 @@ Byte order marks and surrounding line breaks are ignored. Leading and trailing s
 but removed from a token or URL. \`config check\` reports secrets that look wrong.`
 
 /**
- * Returns the Markdown sections that document the key at `path` and every map nested in it. A scalar key has none.
- * `titles` records the tables that were already rendered, so that a repeated table becomes a link. `kind` is set if
- * only one driver or type has the key.
+ * Returns the Markdown sections that document the key at `path` and every map nested in it, or an empty list for a
+ * scalar key. `titles` maps each table that was already rendered to its title, so that a repeated table becomes a link.
+ * `kind` names the driver or type that the key is specific to, if any.
  */
 function renderKeySections(
   path: readonly string[],
@@ -52,7 +52,8 @@ function renderKeySections(
 ): string[] {
   // Probes are skipped here because they are documented once, in a section of their own.
   const variants = path.at(-1) === 'probes' ? [] : findObjectSchemas(schema)
-  // Alternatives that have one key each, such as the forms of `tls`, are shown in their parent's table row.
+  // A union whose members have one key each, such as `tls`, gets no section of its own. It is described in its row of
+  // the parent's table.
   const isInline =
     variants.length > 1 && variants.every((variant) => Object.keys(variant.properties ?? {}).length === 1)
   if (variants.length === 0 || isInline) return []
@@ -87,7 +88,7 @@ function renderKeySections(
 
 const toAnchor = (title: string) => title.toLowerCase().replace(/[.:]/g, '').replaceAll(' ', '-')
 
-/** Returns the object schemas that the value can match. For a list or dictionary, it returns those of the entries. */
+/** Returns the object schemas in `schema`. For a union, list or dictionary, it searches the members or entries. */
 function findObjectSchemas(schema: JsonSchema): JsonSchema[] {
   if (isSecret(schema)) return []
   if (schema.properties !== undefined) return [schema]

@@ -37,7 +37,7 @@ export const noHeartbeatRisk: RiskRule = ({ mode, alerting }) => {
   ]
 }
 
-/** Warns about routes without receivers that match critical alerts. Such alerts are recorded but never sent. */
+/** Warns about routes that match critical alerts but have no receivers. Such alerts are recorded but never sent. */
 export const droppedCriticalAlertsRisk: RiskRule = ({ alerting }): Risk[] => {
   const { routes } = alerting.alerts
   const droppingRoutes = routes.flatMap(({ receivers, severities }, index) => {
@@ -72,7 +72,8 @@ export const unusedChannelRisk: RiskRule = ({ alerting }): Risk[] => {
 }
 
 /**
- * Validates channel URLs, which the schema cannot do because they are secrets. Another rule reports missing secrets.
+ * Warns about invalid channel URLs. The schema cannot validate the URLs, because they are secrets and are not read
+ * during loading. A missing secret is reported by a separate rule.
  */
 export const invalidChannelUrlRisk: RiskRule = ({ alerting }, { revealSecrets = false, findUrlProblem }): Risk[] => {
   if (!revealSecrets || findUrlProblem === undefined) return []

@@ -3,8 +3,8 @@ import type { RiskRule } from './risk.ts'
 const LOOPBACK = /^https?:\/\/(?:localhost|127(?:\.\d+){3}|\[::1\])(?:[:/]|$)/
 
 /**
- * Warns if etcd is used without authentication or encryption. The next leader executes any request that is stored in
- * etcd.
+ * Warns if etcd is used without authentication or encryption. Anyone who can write to etcd can switch outlets, because
+ * the next instance to become leader executes any request that is stored there.
  */
 export const unprotectedEtcdRisk: RiskRule = ({ pair }) => {
   if (pair === undefined) return []
@@ -23,8 +23,8 @@ export const unprotectedEtcdRisk: RiskRule = ({ pair }) => {
 }
 
 /**
- * Warns whenever both `pair` and a power failure plan are configured. The plan needs etcd, and the configuration does
- * not show whether the plan shuts down etcd's hosts.
+ * Warns that the power failure plan cannot continue if it shuts down the hosts that run etcd. The configuration does
+ * not show where etcd runs, so the warning is given whenever both `pair` and a power failure plan are configured.
  */
 export const etcdShutdownRisk: RiskRule = ({ pair, ups }) => {
   if (pair === undefined || ups === undefined || ups.policy.hosts.length === 0) return []

@@ -9,8 +9,8 @@ const LOOPBACK = /^(?:127(?:\.\d+){3}|\[?::1\]?|\[?::ffff:(?:127\.|7f)[\d.a-f:]*
 const ADDRESS_KEYS = ['url', 'failUrl', 'webhook', 'server', 'servers', 'base', 'apiUrl', 'peer']
 
 /**
- * Warns about secrets that are sent unencrypted. Power drivers report this through `secretInClear`. Proxmox is always
- * contacted over HTTPS, and mail passwords are never sent without TLS.
+ * Warns about secrets that are sent unencrypted. Power drivers report such secrets through `secretInClear`. Proxmox and
+ * mail need no check, because Proxmox is always contacted over HTTPS and mail passwords are only sent over TLS.
  */
 export const plaintextSecretRisk: RiskRule = (configuration, machine) => {
   const devices = configuration.powerDevices.map(({ name, secretInClear: transport }) => {
@@ -76,7 +76,7 @@ function containsSecret(settings: unknown): boolean {
   return typeof settings === 'object' && settings !== null && Object.values(settings).some(containsSecret)
 }
 
-/** Reports whether `host` is this machine, so that the traffic cannot be intercepted on the network. */
+/** Reports whether `host` is this machine, in which case traffic to it cannot be intercepted on the network. */
 function isLocalAddress(host: string, { ownAddresses = [] }: Pick<MachineFacts, 'ownAddresses'>): boolean {
   return LOOPBACK.test(host) || ownAddresses.includes(host.replace(/^\[|\]$/g, ''))
 }

@@ -68,7 +68,7 @@ export type MachineFacts = {
   readonly isMissing?: (file: string) => boolean
   /** Reports whether the service user may read a file. Returns undefined if there is no such user. */
   readonly canServiceUserRead?: (file: string) => boolean | undefined
-  /** Describes the part of the service's environment file that systemd ignores, if any. */
+  /** Returns a problem if the service's environment file contains something that systemd ignores. */
   readonly findEnvironmentFileProblem?: () => { readonly file: string; readonly message: string } | undefined
   /** Enables the checks that read the values of secrets, including their files. */
   readonly revealSecrets?: boolean

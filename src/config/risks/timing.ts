@@ -1,11 +1,16 @@
 import { formatDurationText } from '../../core/format.ts'
 import { joinNames, type RiskRule } from './risk.ts'
 
-/** A network switch that restarts or reconverges makes its hosts unreachable for about this long. */
+/** The approximate time for which hosts are unreachable while their network switch restarts or reconverges. */
 const SWITCH_RESTART_MS = 30_000
-/** Servers with a lot of memory can take longer than this to start their kernel. */
+/**
+ * The shortest recommended boot grace period. Servers with a lot of memory can take even longer to start their kernel.
+ */
 const MIN_BOOT_GRACE_MS = 120_000
-/** Some power supplies keep the board running for several seconds after the outlet is turned off. */
+/**
+ * The time to allow for a power supply to discharge. Some keep the mainboard running for several seconds after the
+ * outlet is turned off.
+ */
 const POWER_SUPPLY_DRAIN_MS = 5000
 
 export const shortDetectionRisk: RiskRule = ({ rounds }) => {

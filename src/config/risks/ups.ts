@@ -3,7 +3,8 @@ import { toPolicy } from '../policy.ts'
 import { joinNames, type RiskRule } from './risk.ts'
 
 /**
- * Warns if no host is listed under `ups.hosts`. The watchdog cannot guess what a UPS powers, so it only monitors it.
+ * Warns if no host is listed under `ups.hosts`. The watchdog then does not know which hosts a UPS powers, so it
+ * monitors the UPS but shuts nothing down.
  */
 export const upsWithoutHostsRisk: RiskRule = ({ ups, hosts }) => {
   if (ups === undefined || ups.policy.hosts.length > 0) return []
@@ -33,8 +34,8 @@ export const noShutdownMethodRisk: RiskRule = ({ ups }) => {
 }
 
 /**
- * Warns about hosts that cannot be started after a power failure. It uses the same logic as `ups plan`, but cannot ask
- * Proxmox for the nodes' MAC addresses.
+ * Warns about hosts that cannot be started after a power failure. It uses the same logic as the `ups plan` command, but
+ * cannot fetch the nodes' MAC addresses from Proxmox.
  */
 export const noStartMethodRisk: RiskRule = (configuration, { ownAddresses }) => {
   const { ups, hosts } = toPolicy(configuration, ownAddresses)

@@ -5,13 +5,14 @@ import { section } from './section.ts'
 
 const MINUTE_MS = 60_000
 /**
- * The maximum number of services that a node can wait for at boot. Each check starts a process on the node in every
- * attempt.
+ * The maximum number of services that a node can wait for at boot. The number is limited because the node starts one
+ * process per service each time it checks them.
  */
 const MAX_BOOT_GATE_TARGETS = 32
 
 /**
- * The node stores these URLs in a space-separated list and logs them, so they may not contain spaces or credentials.
+ * Reports whether `text` is an HTTP or HTTPS URL without spaces or credentials. Neither is allowed, because the node
+ * stores the URLs in a space-separated list and logs them.
  */
 const isPlainUrl = (text: string) => /^https?:\/\/[!-?A-~]+$/.test(text) && URL.canParse(text)
 

@@ -53,7 +53,8 @@ export type ParsedDevice = Readonly<z.output<z.ZodObject<typeof commonKeys>> & {
 export function powerDeviceSchema(drivers: Registries['drivers']) {
   const variants = Object.values(drivers).map((declaration) => {
     for (const key of ['name', 'driver', 'outlets']) {
-      // A driver that declared one of these keys would silently shadow the common one.
+      // These keys are common to all power devices. A driver that declared one of them would silently conflict with the
+      // common definition.
       if (key in declaration.schema.shape) throw new TypeError(`driver ${declaration.driver} declares the key ${key}`)
     }
     const driver = z.literal(declaration.driver).describe('The driver that controls the device.')

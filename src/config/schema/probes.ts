@@ -6,7 +6,10 @@ export type ProbeEntry = string | Readonly<Record<string, Record<string, unknown
 
 const MAX_PROBES = 16
 
-/** Returns the schema of one probe, which is either the name of a kind or a map from that name to its settings. */
+/**
+ * Returns the schema of one entry of `probes`. An entry is either a probe kind, such as `icmp`, or a map from the kind
+ * to its settings, such as `{ tcp: { port: 22 } }`.
+ */
 function probeEntrySchema(probes: Registries['probes']): z.ZodType<ProbeEntry> {
   const kinds = Object.keys(probes)
   const nameOnlySchema = z.enum(kinds).superRefine((kind, context) => {

@@ -6,9 +6,10 @@ type ReadonlyList<Value> = Value extends readonly (infer Item)[] ? readonly Read
 type SectionFields<Parsed> = { readonly [Field in keyof Parsed]: ReadonlyList<Parsed[Field]> }
 
 /**
- * Declares a section of the configuration file by its internal field names. The key in the file is the field name
- * without its unit, so `offHoldMs` is written as `offHold: 10m`. `keys` overrides that rule. Error messages, the JSON
- * Schema and the documentation use the keys, while the parsed value and `refine` use the field names.
+ * Returns the schema of a section of the configuration file. `shape` is keyed by internal field names. The key in the
+ * file is the field name without its unit suffix (`offHoldMs` is written as `offHold: 10m`), unless `keys` gives a
+ * different one. Error messages, the JSON Schema and the documentation use the keys, while the parsed value and
+ * `refine` use the field names.
  */
 export function section<Shape extends Record<string, z.ZodType>>(
   shape: Shape,

@@ -7,8 +7,8 @@ import { toPolicy } from '../policy.ts'
 import { configurationSchema } from '../schema/configuration.ts'
 import { TEST_REGISTRIES } from './registries.ts'
 
-// A minimal file from which the defaults are derived. Tests override only the defaults they need, so new keys do not
-// break them.
+// The defaults for tests are derived from this minimal configuration. Tests override only the values they need, so
+// adding a configuration key does not break them.
 
 const minimalFile = {
   hosts: [{ name: 'pve1', address: '192.0.2.1' }],

@@ -69,7 +69,7 @@ function nearbyIndents(lines: readonly string[], index: number): number[] {
   })
   const previousLine = nearbyLines(lines, index, -1)[0] ?? ''
   const nestedIndents = /:\s*(?:#.*)?$/.test(previousLine) ? [(/^ */.exec(previousLine)?.[0].length ?? 0) + 2] : []
-  // Top-level sections are not indented.
+  // A line that starts with a key may be a top-level section, so also try it without indentation.
   const topLevelIndents = /^\w+:/.test((lines[index] as string).trim()) ? [0] : []
   return [...new Set([...nestedIndents, ...found, ...topLevelIndents])]
 }

@@ -13,8 +13,9 @@ export type ExplainOptions = {
 }
 
 /**
- * Returns a problem with a corrected line for each typo, followed by the remaining problems. If the text cannot be
- * repaired, only the first syntax error is reported, because it usually causes the others.
+ * Returns one problem for each typo, showing the corrected line, followed by the problems that remain after the
+ * corrections. If the text cannot be repaired, only the first syntax error is reported, because it usually causes the
+ * later ones.
  */
 export function explainMistakes(text: string, { file, checkText, knownKeys }: ExplainOptions): readonly Problem[] {
   const conflictLine = findMergeConflict(text)
@@ -68,7 +69,10 @@ function editToProblem(
 const INVISIBLE_CHARACTERS_MESSAGE =
   'this line contains invisible or look-alike characters, probably pasted from a web page or word processor'
 
-/** Reports the first line with invisible or look-alike characters. It is for callers that do not normalize the text. */
+/**
+ * Returns a problem for the first line with invisible or look-alike characters, or undefined if there is none. It is
+ * meant for callers that parse the text without calling `normalizePastedText` first.
+ */
 export function findInvisibleCharacters(
   text: string,
   file: string,
@@ -91,14 +95,15 @@ const KEY_PATTERN = /(?<=^|[\s{,])["']?([\w.-]+)["']?\s*:(?=\s|$)/g
 /** Matches the keys whose values are notification URLs or topics, which contain a secret. */
 const SECRET_ADDRESS_KEYS = /^(?:url|webhook|topic)$/
 /**
- * Matches words that suggest a secret. A syntax error can make the next line, which may hold a password, part of a
- * value.
+ * Matches words that suggest a secret. Values are searched for these words too, because after a syntax error YAML may
+ * parse the next line, which could hold a password, as part of a value.
  */
 const SECRET_WORD_PATTERN = /pass|secret|token|credential|community/i
 
 /**
- * Redacts a line for use in a message. It keeps the values of keys that are known not to be secret and replaces the
- * rest with dots, since a typo may have separated a password from its key.
+ * Redacts a line for use in a message. It keeps only the values of keys that are known not to be secret, and replaces
+ * the rest of the line with dots. Unrecognized text is hidden too, since a typo may have separated a password from its
+ * key.
  */
 function redactLine(line: string, knownKeys: ReadonlySet<string>): string {
   const code = line.replace(/\s+#.*$/, '').trimEnd()

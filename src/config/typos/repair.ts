@@ -2,9 +2,13 @@ import type { Problem } from '../problem.ts'
 import { INVALID_YAML_PREFIX } from '../yaml/error-messages.ts'
 import { candidateEdits, closeBrackets, type Edit, UNBALANCED_MESSAGE } from './edits.ts'
 
-/** The result of checking a text. `readable` is true if the text could be parsed into a document. */
+/**
+ * The result of checking the text of a configuration file. `readable` is true if it could be parsed as a YAML document.
+ */
 export type CheckResult = { readonly readable: boolean; readonly problems: readonly Problem[] }
-/** Checks a text. `parse` reports only YAML syntax errors, and `load` reports all problems. */
+/**
+ * Checks the text of a configuration file. `parse` reports only YAML syntax errors, and `load` reports all problems.
+ */
 export type TextChecker = { parse(text: string): CheckResult; load(text: string): CheckResult }
 
 export type RepairResult = { readonly edits: readonly Edit[]; readonly checkResult: CheckResult }
@@ -13,7 +17,10 @@ type RepairStep = { readonly edit: Edit; readonly lines: readonly string[]; read
 const MAX_EDITS = 6
 const SEARCH_LINES_BEFORE_ERROR = 20
 const SEARCH_LINES_AFTER_ERROR = 3
-/** The search parses at most this many characters, which takes a fraction of a second on a small machine. */
+/**
+ * The maximum number of characters to parse in total while searching for repairs. Parsing this many takes a fraction of
+ * a second on a small machine.
+ */
 const MAX_PARSED_CHARACTERS = 150_000
 type ParseBudget = { remainingCharacters: number }
 
@@ -79,8 +86,8 @@ function findSyntaxFix(
 }
 
 /**
- * Yields candidate edits. An unclosed quote or bracket causes an error far below it, while other mistakes are close to
- * the error.
+ * Yields candidate edits for a syntax error at `errorLine`. All lines up to the error are checked for an unclosed quote
+ * or bracket, which can cause an error much further down. Other edits are only tried near the error.
  */
 function* likelyEdits(lines: readonly string[], errorLine: number): Generator<Edit> {
   for (const [index, line] of lines.slice(0, errorLine + 1).entries()) {
@@ -99,7 +106,8 @@ const STRUCTURE_ERROR_PATTERN =
 const MAX_CANDIDATE_LINES = 8
 
 /**
- * Looks for an edit to a file that is valid YAML but has the wrong structure, such as a list entry without its dash.
+ * Returns an edit that fixes a structural mistake in valid YAML, such as a list entry without its dash. Returns
+ * undefined if no such edit is found.
  */
 function findStructureFix(
   lines: readonly string[],
@@ -158,8 +166,8 @@ const isValidYaml = ({ problems }: CheckResult) =>
   !problems.some(({ message }) => message.startsWith(INVALID_YAML_PREFIX))
 const firstProblemLine = ({ problems }: CheckResult) => Math.min(...problems.map(({ line }) => line ?? 1))
 /**
- * Returns a score for a check result, where lower is better. Invalid YAML scores worst, because its other problems are
- * still unknown.
+ * Returns a score for a check result, where lower is better. Invalid YAML gets a large penalty, because a syntax error
+ * hides any other problems in the file.
  */
 const problemScore = (result: CheckResult) =>
   result.problems.length + (isValidYaml(result) ? 0 : 1000 - firstProblemLine(result) / 1000)

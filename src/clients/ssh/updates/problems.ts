@@ -14,8 +14,8 @@ export function findHostProblems(node: string, report: ScriptReport): HostProble
 }
 
 /**
- * Reports the file systems that lack space. `neededMb` is keyed by directory, and directories on one file system add
- * up.
+ * Returns a problem for each file system that has too little free space. `neededMb` gives the space needed in each
+ * directory. The amounts for directories on the same file system are added together.
  */
 export function findDiskSpaceProblems(
   node: string,
@@ -88,8 +88,9 @@ function hasUnattendedUpgrades(report: ScriptReport): boolean {
 }
 
 /**
- * Explains missing DKMS modules. dkms 3 prints `NAME/VERSION, KERNEL, ARCH: installed`, and dkms 2 uses a comma instead
- * of the slash. dkms may exit with 0 after an error.
+ * Returns a message if a DKMS module of the running kernel is missing for the next kernel, or if `dkms status` failed.
+ * Failure is detected from the output, because dkms may exit with 0 after an error. dkms 3 prints
+ * `NAME/VERSION, KERNEL, ARCH: installed`, and dkms 2 uses a comma instead of the slash.
  */
 function explainDkmsProblem(node: string, report: ScriptReport): string | false {
   const lines = report.all('dkms')
