@@ -13,7 +13,10 @@ export type SecondFactorMethod = 'totp' | 'yubico' | 'recovery'
 
 export type LoginOutcome = Result<{ factors?: readonly SecondFactorMethod[] }, CodedFailure>
 
-/** Proxmox delays the answer to a wrong password by three seconds, and an LDAP realm may take longer. */
+/**
+ * The request timeout. Proxmox delays its response to a wrong password by three seconds, and a login through an LDAP
+ * realm may take longer.
+ */
 const TIMEOUT_MS = 30_000
 const MAX_RESPONSE_BYTES = 8 * 1024 * 1024
 const CHALLENGE_PREFIX = 'PVE:!tfa!'
@@ -89,8 +92,8 @@ export class AdminSession {
 }
 
 /**
- * Returns the factors in a challenge ticket that a user can type. The challenge is percent-encoded JSON such as
- * `{"totp":true,"recovery":[0,1]}`.
+ * Returns the second factors that a challenge ticket offers and that can be typed in a terminal. The ticket contains
+ * percent-encoded JSON such as `{"totp":true,"recovery":[0,1]}`.
  */
 export function parseSecondFactors(ticket: string): readonly SecondFactorMethod[] {
   const [encoded = ''] = ticket.slice(CHALLENGE_PREFIX.length).split(':')

@@ -9,8 +9,8 @@ export type EndpointStatus = {
 
 /**
  * Finds the endpoints that belong to a different cluster than the rest, and returns an explanation for each. The
- * majority decides, and a tie goes to the endpoint that is configured first. Member addresses are compared too, because
- * two clusters can have the same cluster and node names.
+ * cluster with the most endpoints is taken to be the intended one, and a tie goes to the endpoint that is configured
+ * first. Member addresses are compared as well as names, because two clusters can have the same cluster and node names.
  */
 export function findForeignEndpoints(statuses: readonly EndpointStatus[]): ReadonlyMap<string, string> {
   const groups: EndpointStatus[][] = []
@@ -19,8 +19,8 @@ export function findForeignEndpoints(statuses: readonly EndpointStatus[]): Reado
     if (group === undefined) groups.push([entry])
     else group.push(entry)
   }
-  // Ties go to a named cluster. A node whose corosync is down reports no cluster name, and must not outvote its peer in
-  // a two-node cluster.
+  // If two groups of endpoints have the same size, prefer the group that reports a cluster name. A node whose corosync
+  // is down reports no name, and must not cause its peer in a two-node cluster to be treated as foreign.
   const nameRank = ([first]: EndpointStatus[]) => Number(first?.status.name !== undefined)
   const [mainGroup, ...others] = groups.toSorted((a, b) => b.length - a.length || nameRank(b) - nameRank(a))
   const foreign = new Map<string, string>()

@@ -19,7 +19,8 @@ export type ProxmoxAuth =
   | { readonly kind: 'ticket'; readonly username: string; readonly password: Revealable }
 
 /**
- * The settings of one Proxmox cluster. Only nodes with an endpoint are polled, but `endpoints()` lists the others too.
+ * The settings of one Proxmox cluster. Only nodes with a configured endpoint are polled, but the client's `endpoints()`
+ * method also lists the cluster members without one.
  */
 export type ProxmoxSettings = {
   /** The name by which hosts refer to the cluster in the configuration. */

@@ -7,7 +7,10 @@ import type { EndpointPoller } from './polling/endpoint-poller.ts'
 export type EndpointRoles = {
   /** The endpoints that belong to a different cluster, each with the reason. */
   readonly foreignEndpoints: ReadonlyMap<EndpointPoller, ReadError>
-  /** The active endpoint of each node. Other endpoints of the same node are used only if it fails. */
+  /**
+   * The active endpoint of each node. If a node has several endpoints, the others are used only when the active one
+   * fails.
+   */
   readonly activeByNode: ReadonlyMap<string, EndpointPoller>
 }
 
@@ -103,8 +106,8 @@ export function listEndpointStates(pollers: readonly EndpointPoller[], roles: En
 }
 
 /**
- * Lists the members without an endpoint. The list is empty until every endpoint is identified, because an unidentified
- * one could belong to any member.
+ * Lists the cluster members that have no endpoint. The list is empty until the node name of every endpoint is known,
+ * because an endpoint with an unknown name could belong to any member.
  */
 function listMembersWithoutEndpoint(pollers: readonly EndpointPoller[], roles: EndpointRoles): EndpointState[] {
   if (pollers.some(({ node }) => node === undefined)) return []

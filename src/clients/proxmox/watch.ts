@@ -48,11 +48,14 @@ export type ClusterWatchDeps = {
   readonly random: () => number
 }
 
-/** The cluster's concurrency limit grows with its endpoints, so that hanging endpoints cannot block the others. */
+/**
+ * The cluster-wide concurrency limit is this number times the number of endpoints, so that calls to unresponsive
+ * endpoints cannot use up the slots of the other endpoints.
+ */
 const CALLS_PER_ENDPOINT = 5
 /**
- * Multiplies the timeout of slow requests. With the default timeout, the result is longer than the 30 seconds after
- * which pveproxy gives up.
+ * The timeout multiplier for slow requests. Applied to the default timeout, it allows more than the 30 seconds after
+ * which pveproxy itself times out.
  */
 const SLOW_TIMEOUT_FACTOR = 4
 
@@ -210,8 +213,7 @@ class PollingClusterWatch implements WritableCluster {
   }
 
   #getPollingScope(poller: EndpointPoller): { readonly includesNodeData: boolean; readonly pollsClusterData: boolean } {
-    // The roles of the endpoints are reassigned, because the response that the poller has just received may have
-    // changed them.
+    // Recompute the endpoint roles, because the response that the poller has just received may affect them.
     this.#roles = assignRoles(this.#pollers)
     this.#clusterWidePoller = chooseClusterWidePoller(
       this.#roles,
@@ -252,8 +254,9 @@ class PollingClusterWatch implements WritableCluster {
 }
 
 /**
- * Returns the commands that grant the missing privileges. A new role is added to the other roles on the same path, but
- * replaces roles inherited from parent paths, so the commands grant PVEAuditor along with it.
+ * Returns the commands that grant the missing privileges. In Proxmox, a role that is granted on a path is added to the
+ * other roles on that path, but overrides the roles inherited from parent paths. The commands therefore grant
+ * PVEAuditor together with each new role.
  */
 function formatGrantInstructions(auth: ProxmoxAuth, privileges: readonly RequiredPrivilege[]): string {
   const subjectFlags =

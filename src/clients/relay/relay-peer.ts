@@ -19,8 +19,8 @@ export type RelaySettings = {
 const TIMEOUT_MS = 5_000
 
 /**
- * Returns a client that queries the other relay with `POST /relay/states`. An unreachable relay or an invalid response
- * is a failure.
+ * Returns a client that queries the other relay with `POST /relay/states`. A query returns a failure if the relay is
+ * unreachable or its response is invalid.
  */
 export function createRelayPeer(settings: RelaySettings): RelayPeer {
   return { queryDelivered: (keys, signal) => queryInBatches(settings, [...new Set(keys)], signal) }

@@ -3,8 +3,8 @@ import type { SshSettings } from './settings.ts'
 const CONNECT_TIMEOUT_S = 8
 
 /**
- * Returns the arguments for ssh(1), which then reads no configuration file and never prompts. An unknown host key is
- * accepted on first use, and a changed key is rejected. The remote command is fixed, and the script is sent on standard
+ * Returns the arguments for ssh(1). They disable configuration files and prompts. An unknown host key is accepted on
+ * first use, and a changed key is rejected. The remote command is always `sh -s`, and the script is sent on standard
  * input.
  */
 export function buildSshArguments(

@@ -49,7 +49,8 @@ echo done
 systemctl unmask watchdog-mux.service >/dev/null 2>&1 || refuse 'systemd could not unmask watchdog-mux'
 echo done
 `,
-  // watchdog-mux exits immediately if a crashed instance left /run/watchdog-mux.active behind.
+  // If a crashed watchdog-mux left /run/watchdog-mux.active behind, a new instance would exit immediately, so the
+  // script checks for that path first.
   'start-mux': `${SCRIPT_PRELUDE}
 pid=$(systemctl show -p MainPID --value watchdog-mux.service 2>/dev/null)
 [ "\${pid:-0}" -gt 0 ] && { echo done; exit 0; }

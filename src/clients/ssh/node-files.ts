@@ -4,7 +4,8 @@ import { join } from 'node:path'
 const BUNDLED_NODE_FILES_DIR = join(import.meta.dirname, 'node')
 
 /**
- * The directory of the node package's files. It is `deploy/node/` in a clone, and the build copies it next to the code.
+ * The directory that contains the files of the node package. In a source checkout this is `deploy/node/`. In a build it
+ * is a copy of that directory next to the bundled code.
  */
 export const NODE_FILES_DIR = existsSync(BUNDLED_NODE_FILES_DIR)
   ? BUNDLED_NODE_FILES_DIR

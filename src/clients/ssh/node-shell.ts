@@ -21,7 +21,10 @@ export function createNodeShell(cluster: string, settings: SshSettings, deps: No
   return new SshNodeShell(cluster, settings, deps)
 }
 
-/** Wraps a shell so that it accepts node names, because SSH addresses are keyed by host name. */
+/**
+ * Wraps a shell so that it accepts Proxmox node names. They must be translated, because SSH addresses are keyed by the
+ * host names in the configuration.
+ */
 export function withNodeNameLookup(
   shell: WritableShell,
   findHostName: (node: string) => string | undefined,

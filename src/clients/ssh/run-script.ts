@@ -13,7 +13,10 @@ export type ScriptOptions = {
   /** The OpenSSH client, given as a path or as a name in PATH. */
   readonly program?: string
   readonly maxOutputBytes?: number
-  /** The local user to run the SSH client as. It is set when root tests whether the service user has access. */
+  /**
+   * The local user to run the SSH client as. It is set when a command that runs as root checks whether the service user
+   * has SSH access.
+   */
   readonly user?: { readonly uid: number; readonly gid: number }
 }
 
@@ -111,7 +114,8 @@ function prepareKnownHosts(file: string): string | undefined {
   try {
     mkdirSync(dirname(file), { recursive: true, mode: 0o700 })
     const { uid, gid } = statSync(dirname(file))
-    // A command run with sudo must not leave behind a file that the service cannot append to.
+    // When running as root (under sudo), create the file and give it to the owner of the directory. Otherwise ssh would
+    // create it as root, and the service could not append to it.
     if (process.getuid?.() === 0 && uid !== 0 && !existsSync(file)) {
       const fd = openSync(file, 'wx', 0o600)
       fchownSync(fd, uid, gid)
@@ -156,7 +160,7 @@ const SSH_ERRORS: readonly (readonly [RegExp, ShellFailureCode, string])[] = [
 /** Classifies exit status 255, which ssh uses for all of its own errors. */
 function classifyConnectionFailure(target: string, keyFile: string, errorOutput: string): ShellFailure {
   for (const [pattern, code, sentence] of SSH_ERRORS) {
-    // A connection can also break while the script is running, so the script may have taken effect.
+    // `mayHaveRun` is set for connection errors, because a connection can also break while the script is running.
     if (pattern.test(errorOutput)) {
       const detail = code === 'unreachable' ? ` (${errorOutput})` : ''
       // If ssh cannot use the key file, it continues without a key, and the node then refuses the login.
@@ -166,7 +170,7 @@ function classifyConnectionFailure(target: string, keyFile: string, errorOutput:
       return { ok: false, code, sentence: `${target} ${reason}.`, mayHaveRun: code === 'unreachable' }
     }
   }
-  // ssh prints nothing at our log level if the server closes the connection during the key exchange or the login.
+  // With LogLevel=ERROR, ssh prints nothing if the server closes the connection during the key exchange or the login.
   const reason =
     errorOutput ||
     'the node closed the connection without giving a reason. Run `journalctl -u ssh` on the node, and check whether fail2ban is blocking the watchdog'

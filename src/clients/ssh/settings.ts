@@ -1,13 +1,13 @@
 /** The SSH settings for the nodes of one cluster. */
 export type SshSettings = {
-  /** The login user. It must be root or be able to run the scripts without a password, because ssh never prompts. */
+  /** The login user. It must be root to change or update a node, and must be able to log in without a prompt. */
   readonly user: string
   readonly port: number
   /** The absolute path of a private key that has no passphrase and is readable only by the watchdog. */
   readonly keyFile: string
   /**
-   * The absolute path of the known hosts file in the state directory. New keys are accepted, and changed keys are
-   * rejected.
+   * The absolute path of the known hosts file in the state directory. New host keys are accepted, and changed host keys
+   * are rejected.
    */
   readonly knownHostsFile: string
   /** The address of each node, keyed by name. */

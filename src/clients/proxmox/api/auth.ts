@@ -18,9 +18,9 @@ type LoginContext = {
 /** Authenticates the requests to one endpoint. */
 export interface Authenticator {
   headers(method: 'GET' | 'POST' | 'PUT' | 'DELETE', login: LoginContext): Promise<HeadersOutcome>
-  /** Handles a 401 response to these headers, and reports whether a retry may succeed. */
+  /** Handles a 401 response to a request that was sent with `headers`, and reports whether a retry may succeed. */
   handleUnauthorized(headers: Headers): boolean
-  /** Redacts secrets from a server's text, because a server may echo what it received. */
+  /** Redacts secrets from response text, because a server may echo the credentials that it received. */
   redact(text: string): string
 }
 
@@ -76,14 +76,14 @@ export class TokenAuthenticator implements Authenticator {
   }
 }
 
-/** A ticket is valid for two hours and is renewed well before it expires. */
+/** The age at which a login ticket is renewed. Proxmox accepts a ticket for two hours. */
 const TICKET_RENEWAL_MS = 3_600_000
 
 type Ticket = { readonly value: string; readonly cookie: string; readonly csrf: string; readonly sinceMs: number }
 
 /**
- * Logs in with a user name and password every hour. It does not renew with the old ticket, because that would fail once
- * the node had been unreachable for two hours.
+ * Authenticates with a login ticket, which is renewed every hour by logging in with the user name and password. The old
+ * ticket is not used for renewal, because it would expire if the node were unreachable for two hours.
  */
 export class TicketSession implements Authenticator {
   readonly #auth: Extract<ProxmoxAuth, { readonly kind: 'ticket' }>
@@ -105,7 +105,7 @@ export class TicketSession implements Authenticator {
   }
 
   handleUnauthorized(headers: Headers): boolean {
-    // Another call may have fetched a new ticket in the meantime.
+    // Discard the cached ticket only if it is the rejected one. A concurrent call may already have replaced it.
     if (this.#ticket?.cookie === headers.cookie) this.#ticket = undefined
     return true
   }

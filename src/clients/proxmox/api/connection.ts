@@ -13,7 +13,7 @@ export type OutgoingRequest = {
   readonly headers: Readonly<Record<string, string>>
   readonly body?: string
   readonly limit: BodyLimit
-  /** Aborts the request immediately. The caller decides how to report that. */
+  /** Aborts the request immediately. The caller decides whether to report the abort as a timeout or a cancellation. */
   readonly signal: AbortSignal
 }
 
@@ -47,8 +47,8 @@ export type ExchangeFailure = Failure<{
 }>
 
 /**
- * pveproxy closes a connection after 5 s of idle time. The client closes it earlier, so that it never uses one that is
- * closing.
+ * How long an idle connection is kept open. This is shorter than pveproxy's idle timeout of 5 s, so that the client
+ * never reuses a connection that the server is closing.
  */
 const IDLE_TIMEOUT_MS = 4_000
 const MAX_SOCKETS = 8
@@ -57,8 +57,8 @@ const SELF_SIGNED_ERRORS = /^(?:SELF_SIGNED|DEPTH_ZERO|UNABLE_TO_VERIFY|UNABLE_T
 
 /**
  * An HTTPS client for one endpoint that reuses connections. Each new connection is checked against the pinned
- * certificate before any header is sent. Writes always use a new connection, because it is impossible to know whether a
- * write arrived if a reused connection has just closed.
+ * certificate before any header is sent. Writes always use a new connection: if the server closed a reused connection
+ * during a write, the client could not know whether the write had arrived.
  */
 export class Connection {
   readonly #base: URL

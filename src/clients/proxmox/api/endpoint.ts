@@ -50,7 +50,10 @@ export type EndpointDeps = {
 }
 
 const MAX_RESPONSE_BYTES = 8 * 1024 * 1024
-/** Each endpoint allows one concurrent call for each of the three polling loops, one for checks, and one on demand. */
+/**
+ * The concurrency limit of an endpoint. It allows one call for each of the three polling loops, one for health checks,
+ * and one for on-demand queries and actions.
+ */
 const MAX_CONCURRENT_CALLS = 5
 
 /** A client for the API of one node. Network and server errors are returned as values and never thrown. */
@@ -102,7 +105,10 @@ export class Endpoint {
     return { ok: true, value: { ...timestamps, data: body.data } }
   }
 
-  /** Returns the raw body of a 200 response. With `keep-end`, an oversized body is truncated to its end. */
+  /**
+   * Sends a request and returns the raw body of a 200 response. If `onOverflow` is `keep-end`, only the end of an
+   * oversized body is returned.
+   */
   async callText(
     request: ApiRequest,
     options: CallOptions,
@@ -159,7 +165,8 @@ export class Endpoint {
         return this.#callFailure(request, response.code, response.sentence, response.mayHaveArrived)
       }
       if (apiError === undefined) return { ok: true, value: withTimestamps(response, sentAt, at) }
-      // The client logs in again once, because the ticket may have expired or the cluster may have changed its key.
+      // After a 401 response, log in again and retry once. The ticket may have expired, or the cluster may have rotated
+      // the key that signs tickets.
       if (
         apiError.code === 'unauthorized' &&
         attempt === 1 &&
@@ -254,8 +261,8 @@ function withTimestamps(response: RawResponse, sentAt: Instant, at: Instant): Te
 }
 
 /**
- * Reports whether a failed write may have taken effect. Status 595 means that the proxy could not connect to the peer.
- * Most other server errors occur after the call was forwarded.
+ * Reports whether a failed write may have taken effect. Status 595 means that pveproxy could not connect to the target
+ * node, so the write was not delivered. Most other server errors occur after the call was forwarded.
  */
 function mayHaveArrived(status: number, code: ApiFailure): boolean {
   return status >= 500 && status !== 501 && status !== 595 && code !== 'no-quorum'
@@ -269,10 +276,13 @@ function describeInvalidJson(text: string): string {
   return beginning === '' ? 'returned an empty body instead of JSON' : 'returned invalid or incomplete JSON'
 }
 
-/** The minimum timeout in real time, because network I/O does not speed up with the lab's accelerated clock. */
+/**
+ * The minimum timeout in real time. The lab (the simulated cluster) can run on an accelerated clock, but network I/O
+ * does not speed up with that clock.
+ */
 const MIN_REAL_TIMEOUT_MS = 1_000
 
-/** Provides a signal that aborts on timeout, or when any of the other signals aborts. */
+/** Provides a signal that aborts when the timeout expires or when any of the parent signals aborts. */
 class Deadline {
   readonly ms: number
   readonly #abortController = new AbortController()

@@ -22,7 +22,8 @@ export function classifyErrorResponse(
   if (status === 401) return errorResponse('unauthorized', 'rejected the credentials', detail)
   if (status === 403) return parseForbiddenError(detail)
   if (status === 404 || status === 501) return errorResponse('not-supported', 'does not support this API call', detail)
-  // AnyEvent::HTTP uses these codes when pveproxy cannot reach the node or pvedaemon to which it forwards the call.
+  // pveproxy's HTTP client (AnyEvent::HTTP) returns 595 to 599 if it cannot forward the call to another node or to
+  // pvedaemon.
   if (status >= 595 && status <= 599) return errorResponse('peer-unreachable', 'could not forward the request', detail)
   if (status >= 300 && status < 400) {
     return errorResponse(

@@ -1,4 +1,4 @@
-/** One API request, with a path template from the API schema and all parameters, including those of the path. */
+/** An API request. It consists of a path template from the API schema and the parameters, including path parameters. */
 export type ApiRequest = {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE'
   /** The path template, such as `/nodes/{node}/journal`. */
@@ -16,8 +16,8 @@ export type EncodedRequest = {
 const API_BASE_PATH = '/api2/json'
 
 /**
- * Encodes a request. `=` and `;` are percent-encoded too, because cursors and UPIDs contain them and pveproxy splits
- * forms at both. Booleans are sent as 0 and 1.
+ * Encodes a request. `=` and `;` in values are percent-encoded, because journal cursors and task IDs (UPIDs) contain
+ * them and pveproxy treats both as separators in form data. Booleans are sent as 0 and 1.
  */
 export function encodeRequest({ method, path, params = {} }: ApiRequest): EncodedRequest {
   const pathParams = new Set<string>()

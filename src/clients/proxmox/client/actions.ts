@@ -13,7 +13,10 @@ import { explainTask } from './queries.ts'
 const GUEST_START_TIMEOUT_MS = 600_000
 /** The extra time to wait after the shutdown timeout of a guest. */
 const GUEST_STOP_MARGIN_MS = 60_000
-/** This is the longest migration timeout that can be configured. The caller's signal ends the wait sooner. */
+/**
+ * How long to wait for a migration task. It equals the longest migration timeout that can be configured. Callers apply
+ * a shorter timeout through their abort signal.
+ */
 const MIGRATION_TIMEOUT_MS = 86_400_000
 
 /** Performs an action through the API, and waits for its task if it starts one. */
@@ -43,7 +46,7 @@ export async function performAction(
     // The shutdown request is sent to the node's own endpoint first, because that works without quorum.
     case 'shutdown-node':
       return send([post('/nodes/{node}/status', { node: action.node, command: 'shutdown' })], action.node)
-    // The target node is off, so another node is asked to send the Wake-on-LAN packet.
+    // The target node is off, so the request goes to another node, which sends the Wake-on-LAN packet.
     case 'wake':
       return send([post('/nodes/{node}/wakeonlan', { node: action.node })])
     case 'replicate':
@@ -103,8 +106,9 @@ async function startOrStopGuest(
 }
 
 /**
- * Migrates a guest with `migrate_vm` (qemu-server 9.2.6, pve-container 6.1.10). Replicated disks need
- * `with-local-disks` too. The caller decides whether other disks may be copied.
+ * Migrates a guest with `migrate_vm` (qemu-server 9.2.6, pve-container 6.1.10). `with-local-disks` is always set for a
+ * VM, because even replicated disks require it. The flag also lets Proxmox copy unreplicated disks, so the caller must
+ * decide beforehand whether that is acceptable.
  */
 async function migrateGuest(
   cluster: ClusterClient,
@@ -163,9 +167,9 @@ const TASK_POLL_MS = 1_000
 const MAX_TASK_POLL_MS = 5_000
 
 /**
- * Polls a task until it ends, first every second and then less often. Failed polls are retried, because the task
- * continues even if its node is unreachable. After `timeoutMs` the task may still be running. The status of a failed task
- * includes the reason from its log.
+ * Polls a task until it finishes, first every second and then less often. Failed polls are retried, because the task
+ * continues even if its node is unreachable. Returns a timeout failure after `timeoutMs`, although the task may still
+ * be running. If the task fails, the returned status includes the reason from its log.
  */
 export async function waitForTask(
   cluster: ClusterClient,

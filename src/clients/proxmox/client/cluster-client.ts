@@ -7,7 +7,8 @@ import type { CallFailure, CallOutcome, Endpoint } from '../api/endpoint.ts'
 export type ClusterClient = {
   readonly clock: Clock
   /**
-   * Sends a call to the endpoint of `node` if there is one, and falls back to the others, preferring those with quorum.
+   * Sends a call to the endpoint of `node` if there is one. Falls back to the other endpoints, preferring nodes that
+   * have quorum.
    */
   readonly request: <T>(
     kind: 'read' | 'write',
@@ -18,8 +19,8 @@ export type ClusterClient = {
 }
 
 /**
- * These failures are worth retrying on another endpoint. A missing permission or a missing object is not, because every
- * node would return the same error.
+ * The failures that are retried on another endpoint. Errors such as a missing permission or a missing object are not
+ * retried, because every node would return the same error.
  */
 const FAILOVER_CODES: ReadonlySet<ApiFailure> = new Set([
   'unreachable',
@@ -35,8 +36,9 @@ const FAILOVER_CODES: ReadonlySet<ApiFailure> = new Set([
 const MAX_FAILOVER_ATTEMPTS = 3
 
 /**
- * Tries the endpoints in turn until one responds, each with its own timeout. A write is retried only if it certainly
- * did not arrive. If all fail, it returns the failure of the first, which is the preferred endpoint.
+ * Tries the endpoints in order until a call succeeds. Each attempt has its own timeout. A write is retried only if it
+ * certainly did not arrive. If every attempt fails with a retryable error, the error from the first (preferred)
+ * endpoint is returned.
  */
 export async function callWithFailover<T>(
   endpoints: readonly Endpoint[],

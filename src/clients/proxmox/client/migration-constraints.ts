@@ -10,7 +10,8 @@ import type { ClusterClient } from './cluster-client.ts'
 type ApiGetter = (path: string, params?: ApiRequest['params']) => Promise<ApiOutcome<{ readonly data: unknown }>>
 
 /**
- * Finds out where a guest such as `qemu/100` can be migrated. It needs VM.Migrate, and fails while the guest is locked.
+ * Fetches the constraints on where a guest such as `qemu/100` can be migrated. The call needs the VM.Migrate privilege,
+ * and fails while the guest is locked.
  */
 export async function fetchMigrationConstraints(
   cluster: ClusterClient,
@@ -60,7 +61,7 @@ async function fetchPendingAndSnapshotConfigs(
   if (!pending.ok) return pending
   const snapshotList = await get('/nodes/{node}/lxc/{vmid}/snapshot', params)
   if (!snapshotList.ok && snapshotList.code !== 'not-supported') return snapshotList
-  // If snapshots cannot be listed, the configuration still names its parent snapshot.
+  // If the API cannot list snapshots, use the snapshot that the configuration names in `parent`.
   const names = snapshotList.ok
     ? (asRows(snapshotList.value.data) ?? []).map(({ name }) => name)
     : [asRow(current)?.parent]

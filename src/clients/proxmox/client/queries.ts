@@ -20,8 +20,9 @@ const JOURNAL_TIMEOUT_FACTOR = 3
 const JOURNAL_PATH = '/nodes/{node}/journal'
 
 /**
- * Reads a node's journal. If it exceeds `maxBytes`, the end is kept, because the last lines before a reset matter most.
- * The API does not accept `lastEntries` together with a range, so in that case the limit is applied here.
+ * Reads a node's journal. If the response exceeds `maxBytes`, only its end is kept, because the last lines before a
+ * reset matter most. The API does not accept `lastEntries` together with a time range or cursor, so in that case this
+ * function applies the limit itself.
  */
 export async function fetchJournal(
   cluster: ClusterClient,
@@ -36,7 +37,7 @@ export async function fetchJournal(
     // The API accepts either a start time or a cursor, but not both.
     ...(startCursor === undefined ? { since: toNonNegativeInteger(sinceS) } : { startcursor: startCursor }),
     until: toNonNegativeInteger(untilS),
-    // The value is at least 1, because the API treats 0 as no limit.
+    // Request at least one entry, because the API treats 0 as no limit.
     ...(hasRange ? {} : { lastentries: Math.max(1, toNonNegativeInteger(lastEntries ?? 1000) ?? 1) }),
   }
   const maxBytes = Math.min(query.maxBytes ?? DEFAULT_JOURNAL_BYTES, MAX_JOURNAL_BYTES)
@@ -63,8 +64,8 @@ function toNonNegativeInteger(value: number | undefined): number | undefined {
 }
 
 /**
- * Reads Proxmox's round-robin data. Every node stores the data of all nodes and guests, so it is available for dead
- * nodes too.
+ * Reads Proxmox's metric history (RRD data). Every node stores the history of all nodes and guests, so the history of a
+ * dead node is still available.
  */
 export async function fetchHistory(
   cluster: ClusterClient,
@@ -191,8 +192,8 @@ export async function fetchWakeAddress(
 }
 
 /**
- * Reads the storage status of a node. The node checks each storage for this call, so the result is never from an
- * earlier boot.
+ * Reads the storage status of a node. The node checks each storage while it handles the call, so the result cannot be
+ * stale data from before a reboot.
  */
 export async function fetchStorages(
   cluster: ClusterClient,
@@ -212,8 +213,9 @@ const LOG_PAGE_LINES = 2_000
 const MAX_LOG_PAGES = 25
 
 /**
- * Returns the status of a failed task, followed by the reason from its log. The status alone often says no more than
- * "migration aborted". Copying a disk logs a line every second, so only the last two pages are kept.
+ * Returns the status of a failed task, followed by the reason from its log. The status alone is often just "migration
+ * aborted". The log can be long, because copying a disk adds a line every second, so only its last two pages are
+ * searched for the reason.
  */
 export async function explainTask(
   cluster: ClusterClient,

@@ -34,11 +34,11 @@ export class GuestAgent {
       params: { node, vmid, ...extraParams },
     }
     const options = { section: 'agent', signal: this.#signal, maxBytes: MAX_RESPONSE_BYTES }
-    // The call is sent as a write so that it is not retried, because an unresponsive agent blocks a pvedaemon worker
-    // for 3 s each time.
+    // Send the call as a write to avoid retries on other endpoints. If the agent is unresponsive, each attempt blocks a
+    // pvedaemon worker for 3 s.
     const outcome = await this.#cluster.request('write', node, (endpoint) => endpoint.call(request, options))
     if (outcome.ok) return { ok: true, value: asRow(outcome.value.data) ?? {} }
-    // Proxmox returns status 500 for all of these errors, so only the text distinguishes them.
+    // Proxmox returns status 500 for each of the agent errors below, so only the message distinguishes them.
     const { sentence } = outcome
     const error = /Agent error: (.*)/.exec(sentence)?.[1]
     if (error !== undefined) return failure('agent-error', `The guest agent returned an error: ${error}`)
@@ -58,8 +58,9 @@ export class GuestAgent {
   }
 
   /**
-   * Runs a shell script and returns its output. The script goes to standard input, because `command` is a string in
-   * Proxmox VE 7 and an array from 8 on, and only a single word is valid as both.
+   * Runs a shell script in the guest and returns its output. The script is sent on standard input, because the
+   * `command` parameter is a string in Proxmox VE 7 and an array in later versions. Only a command without arguments is
+   * valid in both forms.
    */
   async run(script: string): Promise<VmOutcome<string>> {
     const { clock } = this.#cluster

@@ -4,8 +4,8 @@ import type { VmOutcome } from '../../../ports/vms.ts'
 import { sanitizeText } from '../api/errors.ts'
 import type { GuestAgent } from './agent.ts'
 
-// This file reads state and runs scripts in a Linux guest. test/peers/guest-watchdog.test.ts tests it on Debian's
-// kernel.
+// This file reads state and runs scripts in a Linux guest. It is tested against Debian's kernel in
+// test/peers/guest-watchdog.test.ts.
 
 const WATCHDOG_SYSFS_DIR = '/sys/class/watchdog'
 /** Several devices are checked, because the q35 chipset's watchdog or softdog may be registered before the i6300esb. */
@@ -88,9 +88,9 @@ export function parseGuestInspection(output: string): GuestInspection | undefine
 }
 
 /**
- * Returns a script that crashes the guest's kernel. It unloads kdump and sets `kernel.panic` until the next boot,
- * because either could restart the guest without its watchdog. The panic is delayed so that the agent can still report
- * the exit code.
+ * Returns a script that crashes the guest's kernel. kdump or a short `kernel.panic` timeout could restart the guest
+ * before its watchdog does, so the script unloads kdump and sets `kernel.panic` to `fallbackS` until the next boot. The
+ * panic is delayed so that the agent can still report the exit code.
  */
 export function buildKernelPanicScript(fallbackS: number): string {
   return `set -e

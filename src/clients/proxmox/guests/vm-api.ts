@@ -14,7 +14,7 @@ const TASK_TIMEOUT_MS = 60_000
 
 /** Wraps the watchdog, reset and resume calls of PVE/API2/Qemu.pm (qemu-server 9.2.6). `signal` aborts all of them. */
 export function createVmApi(cluster: ClusterClient, signal: AbortSignal): WritableVmApi {
-  // Calls are sent as writes so that they are not retried, because every endpoint would forward them to the same node.
+  // Send all calls as writes to avoid retries on other endpoints, which would only forward them to the same node.
   const send = async (node: string, request: ApiRequest): Promise<VmOutcome> => {
     const outcome = await cluster.request('write', node, (endpoint) =>
       endpoint.call(request, { section: 'vms', signal }),

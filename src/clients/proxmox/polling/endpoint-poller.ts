@@ -16,7 +16,10 @@ import type { SectionOutcome, SectionReader } from './section.ts'
 import { createSectionReaders } from './sections.ts'
 import { TaskLogs } from './tasks-section.ts'
 
-/** If the status request fails with one of these codes, no other section is polled until it succeeds again. */
+/**
+ * The errors that mark an endpoint as down if its status request fails with one of them. While an endpoint is down,
+ * only its cluster status is polled.
+ */
 const ENDPOINT_DOWN_CODES: ReadonlySet<ApiFailure> = new Set([
   'unreachable',
   'timeout',
@@ -30,7 +33,10 @@ const ENDPOINT_DOWN_CODES: ReadonlySet<ApiFailure> = new Set([
 ])
 /** After this many consecutive failures, an endpoint is polled at half the normal rate. */
 const FAILURES_BEFORE_BACKOFF = 4
-/** Sections that are due within this fraction of the poll interval are requested together on one connection. */
+/**
+ * Sections (kinds of polled data) that are due within this fraction of the poll interval are requested in the same
+ * batch, so that they reuse one connection.
+ */
 const BATCH_WINDOW_RATIO = 0.1
 /** A polling loop that has nothing to do sleeps this long unless it is woken. */
 const IDLE_SLEEP_MS = 3_600_000
@@ -44,12 +50,12 @@ export type PollerDeps = {
   readonly pollMs: number
   /** The task logs that all endpoints of the cluster share. They can be omitted if there is only one endpoint. */
   readonly logs?: TaskLogs
-  /** The guests that any endpoint last listed, by ID. They are shared like `logs`. */
+  /** The most recently listed guests, keyed by ID. All endpoints of the cluster share this map. */
   readonly guests?: Map<string, GuestRow>
   readonly configuredNode?: string
   /**
-   * Reports whether this endpoint should poll the node's own data (`all`) and the cluster-wide data (`pollsClusterData`) in
-   * addition to the cluster status.
+   * Reports whether this endpoint should poll the node's own data (`includesNodeData`) and the cluster-wide data
+   * (`pollsClusterData`) in addition to the cluster status.
    */
   readonly getPollScope: (poller: EndpointPoller) => {
     readonly includesNodeData: boolean
@@ -219,7 +225,7 @@ export class EndpointPoller {
 
   #applyOutcome(section: Section, outcome: SectionOutcome<unknown>): void {
     if (!outcome.ok) {
-      // Errors are not recorded while the endpoint is down, because every section already shows the connection error.
+      // Do not record the error while the endpoint is down, because every section already has the connection error.
       if (this.#isReachable) this.#errors = { ...this.#errors, [section]: toReadError(outcome) }
       return
     }
@@ -232,16 +238,16 @@ export class EndpointPoller {
     this.#readings = { ...this.#readings, [section]: reading }
   }
 
-  /** Uses the result of a status request to update whether the endpoint is up and which node it is. */
+  /** Updates the endpoint's reachability and node name from the result of a status request. */
   #updateReachability(outcome: SectionOutcome<ClusterStatus>): void {
     if (!outcome.ok) {
-      // The other sections cannot be requested without the name of the node.
+      // An endpoint whose node name is unknown is also treated as down, because the other requests need that name.
       const isDown = ENDPOINT_DOWN_CODES.has(outcome.code) || this.node === undefined
       this.#consecutiveFailures += 1
       if (!isDown) return this.#markUp()
       this.#isReachable = false
       const error = toReadError(outcome)
-      // No other section is polled while the endpoint is down, so each gets the same error.
+      // Only the status is polled while the endpoint is down, so record its error for every section.
       this.#errors = Object.fromEntries([...this.#tasks.keys()].map((section) => [section, error]))
       this.#downError = error
       return
@@ -283,7 +289,7 @@ function toReadError({ at, code, sentence }: ReadError): ReadError {
   return { at, code, sentence }
 }
 
-/** A set of sleeps that can all be interrupted at once. */
+/** Provides `sleep` calls that `wakeAll` can interrupt all at once. */
 class InterruptibleSleeps {
   readonly #clock: Clock
   readonly #activeSleeps = new Set<AbortController>()

@@ -5,10 +5,13 @@ import { readAgentAddresses, readContainerAddresses, readGuestConfig } from '../
 import { type PollContext, type SectionOutcome, type SectionReader, unexpectedFormatFailure } from './section.ts'
 
 const HOUR_MS = 3_600_000
-/** Each poll reads a twentieth of the guests, but at least ten, so that all of them are read within five minutes. */
+/**
+ * The number of polls over which reading all guest configurations is spread. Each poll reads up to a twentieth of the
+ * guests or ten guests, whichever is more, so that all are read within five minutes.
+ */
 const POLLS_PER_SWEEP = 20
 const MIN_GUESTS_PER_POLL = 10
-/** These errors affect only one guest. Any other error fails the whole section. */
+/** The errors that affect only one guest. Any other error fails the whole poll of the guest configurations. */
 const PER_GUEST_ERRORS = new Set(['not-found', 'server-error', 'rejected', 'malformed-answer', 'not-supported'])
 
 type CachedGuest = {
@@ -19,14 +22,16 @@ type CachedGuest = {
 }
 
 /**
- * Reads the settings of the guests on a node when a guest is new, when its resource row changes, and otherwise about
- * hourly. It reads a few at a time to keep the load steady.
+ * Reads the configuration of each guest on a node. A configuration is read when the guest is new, when its row in
+ * `/cluster/resources` changes, and otherwise about hourly. Each poll reads only a few guests to keep the load steady.
  */
 export class GuestsSection implements SectionReader<'guests'> {
   readonly section = 'guests'
   readonly #random: () => number
   readonly #cachedGuests = new Map<string, CachedGuest>()
-  /** The time at which an agent request was last forbidden. Agent requests resume an hour later. */
+  /**
+   * The time at which a guest agent request last failed with a permission error. Agent requests resume an hour later.
+   */
   #agentForbiddenAt: Instant | undefined
 
   constructor(random: () => number) {
@@ -73,14 +78,15 @@ export class GuestsSection implements SectionReader<'guests'> {
       config: config && { ...config, addresses: [...new Set([...config.addresses, ...reportedAddresses])] },
       key: guestCacheKey(guest),
       cachedAt: context.now(),
-      // The jitter keeps guests that were read together from expiring together.
+      // Add jitter so that cache entries that were created together do not all expire together.
       ttlMs: HOUR_MS * (0.75 + this.#random() / 4),
     })
     return undefined
   }
 
   /**
-   * Returns the addresses that a running guest reports. A failure is not an error, because many guests have no agent.
+   * Returns the addresses that a running guest reports. Returns an empty list if the request fails, because many guests
+   * have no agent.
    */
   async #fetchReportedAddresses(
     guest: GuestRow,
@@ -110,8 +116,8 @@ export class GuestsSection implements SectionReader<'guests'> {
 }
 
 /**
- * Returns a cache key built from those fields of a guest's resource row whose change suggests that the guest's
- * configuration has changed.
+ * Returns a cache key built from a guest's row in `/cluster/resources`. A change in any of the included fields suggests
+ * that the guest's configuration has changed.
  */
 function guestCacheKey({ status, name, tags, lock, template, cpus, memoryMaxBytes, haState }: GuestRow): string {
   return JSON.stringify([status, name, tags, lock, template, cpus, memoryMaxBytes, haState])

@@ -7,12 +7,18 @@ import { readNodeStatus } from '../reading/node.ts'
 import { type PollContext, type SectionOutcome, type SectionReader, unexpectedFormatFailure } from './section.ts'
 
 const NODE_STATUS_PATH = '/nodes/{node}/status'
-/** The computed boot time may drift by this much, because uptime is in whole seconds and calls take time. */
+/**
+ * How far the boot time computed from the uptime may drift between polls and still be treated as the same boot. It
+ * drifts because the uptime is in whole seconds and calls take time.
+ */
 const BOOT_TIME_TOLERANCE_S = 30
-/** An unreadable boot ID is requested again after this time, in case the privilege has been granted since. */
+/**
+ * If the boot ID could not be read, it is requested again after this time, in case a missing privilege has been granted
+ * in the meantime.
+ */
 const BOOT_ID_RETRY_MS = 600_000
 
-/** The last known boot of a node, with its uptime at the time of a response. */
+/** The most recent known boot of a node. `uptimeS` is the uptime that was reported in `lastResponse`. */
 type LastKnownBoot = {
   readonly uptimeS: number
   readonly lastResponse: ApiResponse

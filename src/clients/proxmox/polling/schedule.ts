@@ -8,7 +8,7 @@ import type { ApiFailure, Section } from '../../../core/cluster/types.ts'
 const SLOW_RETRY_MS = 600_000
 const SLOW_RETRY_CODES: ReadonlySet<ApiFailure> = new Set(['forbidden', 'not-supported'])
 
-/** After any other failure, a section is retried within this many polls. */
+/** The maximum retry delay, in poll intervals, for failures that are not in `SLOW_RETRY_CODES`. */
 const RETRY_POLLS = 4
 const STAGGER_MS = 60_000
 
@@ -30,7 +30,8 @@ export function sectionIntervalMs(section: Section, pollMs: number, failure?: Ap
   const { interval } = SECTION_TABLE[section]
   const normalMs = 'polls' in interval ? interval.polls * pollMs : Math.max(interval.minutes * 60_000, pollMs)
   if (failure === undefined) return normalMs
-  // The cluster status is still polled at the normal interval, because that is how restored access is detected.
+  // After a `forbidden` or `not-supported` error, the cluster status is still polled at the normal interval, so that
+  // restored access is detected quickly.
   if (SLOW_RETRY_CODES.has(failure)) return section === 'status' ? normalMs : Math.max(normalMs, SLOW_RETRY_MS)
   return Math.min(normalMs, RETRY_POLLS * pollMs)
 }

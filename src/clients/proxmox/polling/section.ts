@@ -5,11 +5,11 @@ import type { ApiRequest } from '../api/request.ts'
 
 /** The context that a section reader needs to make its requests. */
 export type PollContext = {
-  /** The name of the polled node, which is empty until its first response. */
+  /** The name of the polled node. It is empty if no name is configured and the node has not responded yet. */
   readonly node: string
   readonly request: (request: ApiRequest) => Promise<CallOutcome<ApiResponse>>
   readonly now: () => Instant
-  /** The resources that the same node last reported. */
+  /** The most recent result of `GET /cluster/resources` from the polled node. */
   readonly resources?: Resources
 }
 

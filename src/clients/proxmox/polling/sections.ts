@@ -43,7 +43,10 @@ export function createSectionReaders(
   ]
 }
 
-/** Parses the resources, and keeps their guests in `known` for the next time. */
+/**
+ * Parses `GET /cluster/resources` and stores the guests in `guestCache`. The next poll uses the cache to fill in fields
+ * that Proxmox omits for guests on unreachable nodes.
+ */
 function parseResourcesAndCacheGuests(data: unknown, guestCache: Map<string, GuestRow>): Resources | undefined {
   const resources = readResources(data, guestCache)
   if (resources === undefined) return undefined
@@ -55,8 +58,8 @@ function parseResourcesAndCacheGuests(data: unknown, guestCache: Map<string, Gue
 const HA_STATUS_PATH = '/cluster/ha/status/current'
 
 /**
- * Reads the HA status and the HA manager's status, which is the only source of each node's HA state. If the latter
- * cannot be read, the former is still reported.
+ * Reads the current HA status and the HA manager's status, which is the only source of each node's HA state. If the
+ * manager's status cannot be read, the current status is still reported.
  */
 const haSection: SectionReader<'ha'> = {
   section: 'ha',
@@ -92,8 +95,8 @@ const APT_VERSIONS_PATH = '/nodes/{node}/apt/versions'
 const APT_UPDATES_PATH = '/nodes/{node}/apt/update'
 
 /**
- * Reads the kernel versions (Sys.Audit) and the pending updates (Sys.Modify). The kernels are reported even if the
- * updates are forbidden, because they show whether the node needs a reboot.
+ * Reads the kernel versions (which needs Sys.Audit) and the pending updates (which needs Sys.Modify). The kernel
+ * versions are reported even without permission to list updates, because they show whether the node needs a reboot.
  */
 const updatesSection: SectionReader<'updates'> = {
   section: 'updates',

@@ -13,11 +13,11 @@ const PAGE_LINES = 2_000
 const MAX_PAGES_PER_POLL = 5
 /** The maximum number of log lines to read. A backup of a hundred guests writes about ten thousand. */
 const MAX_LINES = 100_000
-/** The logs of an unreachable node are not requested again for this long. */
+/** How long to wait before requesting task logs again from a node that was unreachable. */
 const UNREACHABLE_BACKOFF_MS = 300_000
 /** The maximum number of attempts to read a task log. */
 const MAX_ATTEMPTS = 3
-/** Tasks are kept long enough to span the gap between weekly backups. */
+/** How long past tasks are kept. The period is long enough to span the gap between weekly backups. */
 const RETENTION_S = 9 * 86_400
 const MAX_TRACKED_TASKS = 500
 
@@ -31,15 +31,16 @@ type TrackedTask = {
 }
 
 /**
- * Reads each required task log of a cluster once, regardless of which endpoint listed the task. It also remembers older
- * tasks, because Proxmox lists only 25 per node, with running tasks first.
+ * Reads and caches the logs of a cluster's backup and `startall` tasks. Each log is read once, regardless of which
+ * endpoint listed the task. Older tasks are cached too, because Proxmox lists only 25 per node, with running tasks
+ * first.
  */
 export class TaskLogs {
   readonly #trackedTasks = new Map<string, TrackedTask>()
   readonly #unreachableSince = new Map<string, Instant>()
   #isReadingLogs = false
 
-  /** Returns the listed tasks with their parsed logs, plus the remembered tasks that are no longer listed. */
+  /** Returns the listed tasks with their parsed logs, followed by the cached tasks that Proxmox no longer lists. */
   async addLogsAndPastTasks(listedTasks: readonly Task[], context: PollContext): Promise<readonly Task[]> {
     const upids = new Set(listedTasks.map(({ upid }) => upid))
     for (const task of listedTasks) if (isTracked(task)) this.#track(task)
@@ -117,8 +118,8 @@ export class TaskLogs {
     if (task.endS !== undefined) {
       tracked.log = log
     } else if (log.end === undefined) {
-      // The task is still running. It was missing from the task list only because the node that returned the list does
-      // not know about it yet.
+      // The log has no result line, so the task is still running. It was missing from the task list only because the
+      // node that returned the list has not learned of it yet.
       tracked.tries += 1
     } else {
       tracked.log = log
@@ -136,8 +137,8 @@ export class TaskLogs {
 }
 
 /**
- * Reports whether a task is a backup, or the task that starts all guests when a node boots. The storage that a backup
- * writes to appears only in the task's log.
+ * Reports whether the log of a task is needed. This is the case for `startall`, which starts the guests when a node
+ * boots, and for backups, whose target storage appears only in the log.
  */
 function isTracked({ type }: Task): boolean {
   return type === 'vzdump' || type === 'startall'

@@ -49,7 +49,10 @@ export function readServerStorages(data: unknown): readonly BackupServerStorage[
     }))
 }
 
-/** Returns the schedule of a job. Jobs created before 7.1 have days and a start time instead. */
+/**
+ * Returns the schedule of a backup job. Jobs created before Proxmox VE 7.1 have weekdays and a start time instead of a
+ * `schedule` field.
+ */
 function parseJobSchedule(row: Row): string | undefined {
   const days = maybeText(row.dow)
   const time = maybeText(row.starttime)

@@ -31,16 +31,17 @@ export function readGuestConfig(data: unknown): GuestConfig | undefined {
     ...optional('upS', maybeNonNegative(startup.up)),
     ...optional('downS', maybeNonNegative(startup.down)),
     ...optional('lock', maybeText(config.lock)),
-    // The value looks like `creation-qemu=11.0.2,ctime=1797553297`.
+    // `meta` looks like `creation-qemu=11.0.2,ctime=1797553297`.
     ...optional('createdS', maybeNumber(parsePropertyString(asText(config.meta), 'meta').ctime)),
-    // The model may appear without the `model=` key.
+    // Proxmox allows the watchdog model to be given without `model=`, so add the key if it is missing.
     ...optional('watchdog', watchdog === undefined || /(?:^|,)model=/.test(watchdog) ? watchdog : `model=${watchdog}`),
   }
 }
 
 const DISK_KEY_PATTERN = /^(?:ide|sata|scsi|virtio|efidisk|tpmstate|mp)\d+$|^rootfs$/
 /**
- * Matches `local-lvm:vm-100-disk-0`, which may have a `file=` prefix in a VM, but not `none`, devices or bind mounts.
+ * Captures the storage name in a volume ID such as `local-lvm:vm-100-disk-0`, which may have a `file=` prefix in a VM.
+ * It does not match `none`, device paths or bind mounts.
  */
 const VOLUME_STORAGE_PATTERN = /^(?:(?:file|volume)=)?([A-Za-z][A-Za-z0-9._-]*):/
 

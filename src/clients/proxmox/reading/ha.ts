@@ -45,8 +45,9 @@ export function readHa(current: unknown, manager: unknown): HaStatus | undefined
 }
 
 /**
- * Parses an LRM status such as `pve3 (old timestamp - dead?, watchdog standby, Fri Nov 20 18:47:26 2026)`. The watchdog
- * part is missing before pve-ha-manager 5.1.3. `given` is the status that the LRM itself wrote.
+ * Parses the status of a local resource manager (LRM), such as `pve3 (old timestamp - dead?, watchdog standby, Fri Nov
+ * 20 18:47:26 2026)`. The watchdog part is missing before pve-ha-manager 5.1.3. `lrmStatus` is the status that the LRM
+ * itself wrote.
  */
 function readLrm(item: Row, lrmStatus: Row | undefined, isBusy: boolean): LrmStatus {
   const words = asText(item.status)
@@ -66,12 +67,14 @@ function readLrm(item: Row, lrmStatus: Row | undefined, isBusy: boolean): LrmSta
 }
 
 /**
- * Determines from its state whether a local resource manager (LRM) holds its watchdog open. An LRM opens the watchdog
- * when it acquires the agent lock, and closes the watchdog when it goes idle, is disarmed, or has no service left in
- * maintenance (PVE/HA/LRM.pm, pve-ha-manager 3.6.1 to 5.2.0). The display text (PVE/API2/HA/Status.pm, since 5.1.3)
- * shows `active`, `standby`, or, while HA is disarmed, `released`. That text is used only if the state is unknown,
- * because it can be misleading: it shows `standby` or `released` for an LRM that has lost its lock and is about to be
- * reset, and `active` for an LRM in maintenance that has closed its watchdog.
+ * Infers from the state of a local resource manager (LRM) whether it holds its watchdog open. An LRM opens the watchdog
+ * when it acquires the agent lock. It closes the watchdog when it goes idle, when it is disarmed, or when it is in
+ * maintenance and has no services left (PVE/HA/LRM.pm, pve-ha-manager 3.6.1 to 5.2.0).
+ *
+ * The display text (PVE/API2/HA/Status.pm, since 5.1.3) shows `active`, `standby`, or, while HA is disarmed,
+ * `released`. That text is used only if the state is unknown, because it can be misleading: it shows `standby` or
+ * `released` for an LRM that has lost its lock and is about to be reset, and `active` for an LRM in maintenance that
+ * has closed its watchdog.
  */
 function inferLrmWatchdogState(
   agentState: string,
@@ -112,9 +115,10 @@ function parseNodeStates(manager: unknown): Readonly<Record<string, string>> {
 }
 
 /**
- * Returns the nodes for which an operator requested maintenance with `ha-manager crm-command node-maintenance enable`.
- * Only `node_request` shows this (PVE/HA/Manager.pm, pve-ha-manager 3.6 to 5.2). The node state does not, because with
- * `shutdown_policy=migrate` an LRM enters maintenance on every reboot (PVE/HA/LRM.pm, PVE/HA/NodeStatus.pm).
+ * Returns the nodes for which an operator requested maintenance with `ha-manager crm-command node-maintenance
+ * enable`. The requests are read from `node_request` (PVE/HA/Manager.pm, pve-ha-manager 3.6 to 5.2). The node state
+ * cannot be used instead, because with `shutdown_policy=migrate` a node also enters maintenance on every reboot
+ * (PVE/HA/LRM.pm, PVE/HA/NodeStatus.pm).
  */
 function parseMaintenanceRequests(manager: unknown): readonly string[] | undefined {
   const status = asRow(asRow(manager)?.manager_status)

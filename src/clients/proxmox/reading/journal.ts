@@ -29,7 +29,10 @@ function parseCompleteList(body: string): readonly string[] | undefined {
   return filterStrings(Array.isArray(data) ? data : asRow(data)?.data)
 }
 
-/** Parses a truncated JSON list from its first element separator, which is a `","` whose first quote is not escaped. */
+/**
+ * Parses a JSON list of strings whose beginning was cut off. Parsing starts after the first element separator, which is
+ * a `","` whose first quote is not escaped.
+ */
 function parseTruncatedList(body: string): readonly string[] | undefined {
   const end = body.lastIndexOf('"]')
   for (const separator of body.matchAll(/"\s*,\s*(?=")/g)) {
@@ -37,7 +40,7 @@ function parseTruncatedList(body: string): readonly string[] | undefined {
     try {
       return filterStrings(JSON.parse(`[${body.slice(separator.index + separator[0].length, end + 1)}]`))
     } catch {
-      // The response was cut between a backslash and its quote, so the next separator is tried.
+      // The match was an escaped quote whose backslash had been cut off, not a separator. Try the next match.
     }
   }
   return []

@@ -4,8 +4,9 @@ import type { MigrationConstraints, Volume } from '../../../core/state/features/
 import { readGuestConfig } from './guest-config.ts'
 
 /**
- * Parses a guest's configuration and `GET .../migrate` (`migrate_vm_precondition` in qemu-server 9.2.6 and
- * pve-container 6.1.10). For a container, that precheck covers only HA rules and is missing in older versions.
+ * Parses a guest's configuration and its migration precheck, `GET .../migrate` (`migrate_vm_precondition` in
+ * qemu-server 9.2.6 and pve-container 6.1.10). For a container, the precheck covers only HA rules and does not exist in
+ * older versions.
  */
 export function readMigrationConstraints(config: unknown, precheck: unknown): MigrationConstraints | undefined {
   const [rawConfig, check, guestConfig] = [asRow(config), asRow(precheck), readGuestConfig(config)]
@@ -34,8 +35,9 @@ export function readMigrationConstraints(config: unknown, precheck: unknown): Mi
 const VOLUME_KEY_PATTERN = /^(?:(?:ide|sata|scsi|virtio|efidisk|tpmstate|mp|unused)\d+|rootfs)$/
 
 /**
- * Lists the volumes of a guest. `configs` holds its current and pending configuration. For a VM, the migration precheck
- * lists the volumes of snapshots and pending changes. For a container, the caller must pass those configurations.
+ * Lists the volumes of a guest. `configs` holds its current and pending configuration. For a VM, `precheck` already
+ * lists the volumes of snapshots and pending changes. For a container it does not, so the caller must pass the pending
+ * configuration in `configs` and the snapshot configurations in `snapshots`.
  */
 export function readVolumes(
   type: string,
@@ -45,7 +47,7 @@ export function readVolumes(
 ): readonly Volume[] {
   const volumes = new Map<string, Volume>()
   const addVolume = (id: string, hasSnapshot: boolean, replicate: unknown) => {
-    // A pending value such as `local:8` only requests a new volume of that size.
+    // Skip pending values such as `local:8`, which request a new volume of that size and do not name an existing one.
     const [, storage, name = ''] = /^([A-Za-z][\w.-]*):(?![\d.]+$)(.+)$/.exec(id) ?? []
     if (storage === undefined) return
     const existing = volumes.get(id)
@@ -96,8 +98,8 @@ function listDiskBlockers(disk: Row): readonly string[] {
 }
 
 /**
- * Lists the reasons why a guest cannot migrate to a node. Node affinity is evaluated separately, because the precheck
- * also rejects lower-priority nodes that HA does use during maintenance.
+ * Lists the reasons why a guest cannot migrate to a node. Node affinity conflicts are left out and evaluated
+ * separately, because the precheck also rejects lower-priority nodes, which HA does use during maintenance.
  */
 function listTargetNodeBlockers(reasons: Row): readonly string[] {
   const conflictingResources = (asRows(reasons['blocking-ha-resources']) ?? []).filter(

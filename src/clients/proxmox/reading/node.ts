@@ -2,7 +2,8 @@ import type { NodeStatus } from '../../../core/cluster/types.ts'
 import { asRow, asText, maybeText, numberOrZero } from '../../../core/lenient-parse.ts'
 
 /**
- * Parses `GET /nodes/{node}/status`. Load averages are strings, and the kernel release is a separate field since 8.0.
+ * Parses `GET /nodes/{node}/status`. The API returns load averages as strings. The kernel release has its own field
+ * since Proxmox VE 8.0, and is extracted from `kversion` for older versions.
  */
 export function readNodeStatus(data: unknown): NodeStatus | undefined {
   const status = asRow(data)

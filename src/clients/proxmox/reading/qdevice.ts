@@ -7,7 +7,7 @@ import type { QDevice } from '../../../core/state/features/update-observation.ts
  */
 export function readQDevice(data: unknown): QDevice | undefined {
   const fields = asRow(data)
-  // An empty list is accepted too, because Perl code easily returns one in place of an empty hash.
+  // Treat an empty list as "no QDevice" too, because the API is written in Perl and may return `[]` in place of `{}`.
   if (fields === undefined) return Array.isArray(data) && data.length === 0 ? NO_QDEVICE : undefined
   if (Object.keys(fields).length === 0) return NO_QDEVICE
   const state = maybeText(fields.State)

@@ -29,8 +29,8 @@ export function readReplication(data: unknown): readonly ReplicationStatus[] | u
 }
 
 /**
- * Returns why a job does not run. If `remove_job` is set (`local` or `full`), the job is deleted once its copies are
- * removed.
+ * Returns why a replication job is not running, or undefined if it is active. If `remove_job` is set (to `local` or
+ * `full`), Proxmox removes the job's copies and then deletes the job.
  */
 function idleReason(row: Row): ReplicationStatus['idle'] {
   if (maybeText(row.remove_job) !== undefined) return 'being removed'

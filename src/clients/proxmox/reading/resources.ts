@@ -12,8 +12,9 @@ import {
 
 /**
  * Parses `GET /cluster/resources`. Rows for nodes that the responding node cannot reach keep their last values and are
- * not marked as stale. After some minutes their guests lose the name and the template flag, but not the tags or the lock
- * (pve-manager, PVE/API2Tools.pm, extract_vm_stats). Those two are then taken from `known`, which is keyed by guest ID.
+ * not marked as stale. After some minutes, Proxmox omits the name and the template flag of the guests on those nodes,
+ * but still reports their tags and lock (pve-manager, PVE/API2Tools.pm, extract_vm_stats). The name and the template
+ * flag are then taken from `previousGuests`, which is keyed by guest ID.
  */
 export function readResources(data: unknown, previousGuests?: ReadonlyMap<string, GuestRow>): Resources | undefined {
   const resourceRows = asRows(data)
@@ -94,7 +95,7 @@ function parseStorageRow(row: Row): StorageRow {
   }
 }
 
-/** Splits a tag list. Proxmox writes semicolons, but also accepts commas and spaces. */
+/** Splits a tag list. Proxmox separates tags with semicolons, but also accepts commas and spaces. */
 function parseTags(value: unknown): readonly string[] {
   return asText(value)
     .split(/[;,\s]+/)

@@ -9,7 +9,7 @@ import {
   optional,
 } from '../../../core/lenient-parse.ts'
 
-/** Parses `GET /cluster/status`. A standalone node returns no cluster row and counts as quorate. */
+/** Parses `GET /cluster/status`. A standalone node returns no cluster row and is treated as quorate. */
 export function readClusterStatus(data: unknown): ClusterStatus | undefined {
   const statusRows = asRows(data)
   if (statusRows === undefined) return undefined

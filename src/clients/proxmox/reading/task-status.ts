@@ -1,7 +1,7 @@
 import { asRow, maybeText } from '../../../core/lenient-parse.ts'
 import type { TaskOutcome } from '../../../ports/cluster.ts'
 
-/** Parses `GET /nodes/{node}/tasks/{upid}/status`. A task that ends with warnings counts as successful. */
+/** Parses `GET /nodes/{node}/tasks/{upid}/status`. A task that finishes with warnings is treated as successful. */
 export function readTaskStatus(upid: string, data: unknown): TaskOutcome | 'running' | undefined {
   const task = asRow(data)
   if (task?.status === 'running') return 'running'

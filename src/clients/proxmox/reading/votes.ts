@@ -1,7 +1,7 @@
 import type { NodeVotes } from '../../../core/cluster/types.ts'
 import { asRows, maybeNumber, maybeText, numberOrZero } from '../../../core/lenient-parse.ts'
 
-/** Parses `GET /cluster/config/nodes`, which lists the nodes of corosync.conf with numbers as strings. */
+/** Parses `GET /cluster/config/nodes`, which lists the nodes in corosync.conf. The API returns numbers as strings. */
 export function readVotes(data: unknown): readonly NodeVotes[] | undefined {
   return asRows(data)?.flatMap((row) => {
     const node = maybeText(row.name) ?? maybeText(row.node)

@@ -39,7 +39,10 @@ function defaultResponse(node: string, { method, path }: ReceivedRequest): Scrip
   }
 }
 
-/** Returns the recorded cluster status as `node` sees it, with the given changes applied. */
+/**
+ * Returns the recorded cluster status as `node` would report it. `cluster` overrides fields of the cluster row, and the
+ * nodes in `offline` are marked as offline.
+ */
 export function buildClusterStatus(node: string, cluster: Row = {}, offline: readonly string[] = []): readonly Row[] {
   return (recordedData('healthy/cluster_status') as Row[]).map((row) => {
     if (row.type === 'cluster') return { ...row, ...cluster }

@@ -70,7 +70,7 @@ function findPropertyViolations(property: Property, value: string): string[] {
   if (maximum !== undefined && Number(value) > maximum) errors.push(`is above ${maximum}`)
   if (maxLength !== undefined && value.length > maxLength) errors.push(`is longer than ${maxLength}`)
   if (property.enum !== undefined && !property.enum.includes(value)) errors.push('is none of the choices')
-  // Perl patterns have flags at the start of a group, which JavaScript does not accept.
+  // The schema's Perl patterns start groups with `(?^:`, which JavaScript does not support, so replace it with `(?:`.
   if (pattern !== undefined && !new RegExp(`^(?:${pattern.replaceAll('(?^:', '(?:')})$`).test(value)) {
     errors.push('does not match the pattern')
   }

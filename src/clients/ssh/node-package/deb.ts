@@ -34,7 +34,10 @@ export function packageChecksums(): ReadonlyMap<string, string> {
   return new Map(listPackageFiles().map(({ path, text }) => [path, md5(text)]))
 }
 
-/** Builds the package in deb(5) format without dpkg-deb, which may not be installed where the watchdog runs. */
+/**
+ * Builds the node package in deb(5) format. It does not use dpkg-deb, which may not be installed on the watchdog's
+ * machine.
+ */
 export function buildNodeDeb(version: string, date: Date, maintainer = MAINTAINER): Buffer {
   const files = listPackageFiles()
   const timeS = Math.floor(date.getTime() / 1000)

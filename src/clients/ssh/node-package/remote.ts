@@ -14,7 +14,7 @@ export type InstalledPackage = {
   readonly version?: string
   /** The major version of Proxmox VE. */
   readonly pveMajorVersion?: number
-  /** The watchdog's address as the node sees it. */
+  /** The source address of the watchdog's SSH connection, as seen by the node. */
   readonly clientAddress: string
   /** The MD5 sums of the installed files, keyed by path. */
   readonly checksums: ReadonlyMap<string, string>
@@ -38,7 +38,10 @@ echo "client \${SSH_CONNECTION%% *}"
 echo "settings $(base64 -w 0 ${NODE_SETTINGS_FILE} 2>/dev/null)"
 dpkg-query -L ${NODE_PACKAGE_NAME} 2>/dev/null | xargs -r -d '\\n' md5sum 2>/dev/null | sed 's/^/sum /'`
 
-/** Output goes to a file first, so that a lost connection does not stop dpkg halfway. */
+/**
+ * The common start of the scripts that change the package. `step` redirects a command's output to a file, so that a
+ * lost SSH connection does not interrupt dpkg.
+ */
 const CHANGE_PRELUDE = `trap '' HUP
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -51,7 +54,7 @@ step() {
 
 const DPKG_PROGRESS = /^(?:Selecting|\(Reading|Preparing|Unpacking|Setting up|Removing|Purging|Processing) /
 
-/** Manages the package on one node over SSH. */
+/** Manages the proxmox-watchdog-node package on one node over SSH. */
 export class RemotePackage {
   readonly #ssh: SshSettings
   readonly #node: string
@@ -88,8 +91,8 @@ export class RemotePackage {
   }
 
   /**
-   * Installs `deb` if it is given, then writes and applies `settings`. `installed` is the state from which the diff was
-   * computed.
+   * Installs `deb` if it is given, then writes and applies `settings`. `installed` is the state that was read to show
+   * the user a diff. If the settings file has changed since then, the script makes no changes.
    */
   write(installed: InstalledPackage, settings: string, deb?: Buffer): Promise<ScriptOutputResult> {
     const assertUnchanged = `[ "$(cat ${NODE_SETTINGS_FILE} 2>/dev/null | md5sum)" = '${md5(installed.settings)}  -' ] ||
@@ -100,7 +103,8 @@ export class RemotePackage {
     return this.#runChangeSteps([
       assertUnchanged,
       `echo ${deb.toString('base64')} | base64 -d >"$work/${NODE_PACKAGE_NAME}.deb"`,
-      // The settings are written between unpacking and configuring, so that the package never runs with other settings.
+      // Write the settings between unpacking and configuring, so that the package never starts with old or default
+      // settings.
       `step dpkg --unpack "$work/${NODE_PACKAGE_NAME}.deb"`,
       writeSettings,
       `step dpkg --configure ${NODE_PACKAGE_NAME}`,
@@ -116,7 +120,10 @@ export class RemotePackage {
     return result.ok ? { ok: true, lines: result.lines.filter((line) => !DPKG_PROGRESS.test(line)) } : result
   }
 
-  /** Runs a script on the node. It is wrapped in braces so that the shell runs nothing unless all of it has arrived. */
+  /**
+   * Runs a script on the node. The script is wrapped in braces, so that the shell does not run any of it unless it
+   * arrives completely.
+   */
   async #run(body: string, timeoutMs: number): Promise<ScriptOutputResult> {
     const script = `{
 set -e

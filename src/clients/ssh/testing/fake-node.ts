@@ -65,7 +65,10 @@ export class FakeNode {
     writeFileSync(join(this.root, path), text)
   }
 
-  /** Sets up the state of a newly installed Proxmox node, on which watchdog-mux holds softdog and has no clients. */
+  /**
+   * Sets up the state of a newly installed Proxmox node, on which watchdog-mux has the softdog device open and has no
+   * clients.
+   */
   setUpFreshInstall(pid = 77): this {
     this.put('mux-pid', `${pid}\n`)
     this.put(`proc/${pid}/comm`, 'watchdog-mux\n')

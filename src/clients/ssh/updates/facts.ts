@@ -11,7 +11,7 @@ const UPGRADE_STAGE_LABELS = new Map([
   ['install', 'Installing packages'],
 ])
 
-/** Parses the output of `inspect`. Returns undefined if it is incomplete. */
+/** Parses the output of the `inspect` shell function. Returns undefined if the output is incomplete. */
 export function parseHostFacts(node: string, report: ScriptReport): HostFacts | undefined {
   const [bootId, runningKernel, nextKernel] = ['boot-id', 'running', 'next'].map((key) => report.get(key))
   if (!bootId || !runningKernel || !nextKernel) return undefined
@@ -47,14 +47,18 @@ const STORAGE_SERVICE_BY_PORT = new Map([
   ['4420', 'NVMe over TCP'],
 ])
 
-/** Returns the storage that this host serves to other machines, and the server addresses of the remaining storage. */
+/**
+ * Returns the storages that this host serves to other machines, and the server addresses of the storages that it does
+ * not serve.
+ */
 function readStorageRoles(report: ScriptReport): Pick<HostFacts, 'servedStorages' | 'storageServers'> {
   const localAddresses = new Set(report.all('own-address'))
   const serves = new Set<string>()
   const servers: [string, string[]][] = []
   for (const line of report.all('storage-server')) {
     const [storage = '', ...addresses] = line.trim().split(/\s+/)
-    // A loopback address does not count, because it means that each node serves the storage only to itself.
+    // Ignore loopback addresses. If a storage's server is a loopback address, each node serves that storage only to
+    // itself.
     if (addresses.some((address) => localAddresses.has(address) && !/^(?:127\.|::1$)/.test(address)))
       serves.add(storage)
     else servers.push([storage, [...new Set(addresses)]])

@@ -40,7 +40,10 @@ export const HOST_SHELL_FUNCTIONS = ['prelude', 'apt', 'upgrade', 'boot', 'proof
   .concat(readNodeFile('lib/next-kernel.sh'))
   .join('\n')
 
-/** Updates nodes over SSH, with one connection for each call. Nothing has to be installed on them. */
+/**
+ * Creates an updater that manages nodes over SSH, with one connection for each call. Nothing has to be installed on the
+ * nodes.
+ */
 export function createHostUpdater(cluster: string, settings: SshSettings, deps: HostUpdaterDeps = {}): WritableUpdater {
   async function call(
     node: string,
@@ -90,7 +93,8 @@ export function createHostUpdater(cluster: string, settings: SshSettings, deps: 
 
 function buildActionCommand(action: HostAction): readonly string[] {
   switch (action.do) {
-    // This only queues a command for the HA manager (PVE/CLI/ha_manager.pm, pve-ha-manager 5.2.0).
+    // `ha-manager crm-command` only queues the request for the HA manager, which applies it later
+    // (PVE/CLI/ha_manager.pm, pve-ha-manager 5.2.0).
     case 'maintenance':
       return [
         'must',
@@ -119,8 +123,8 @@ function buildActionCommand(action: HostAction): readonly string[] {
 }
 
 /**
- * Builds the script that runs a command. The braces keep the shell from running a truncated script, and the markers
- * separate its output from login messages.
+ * Builds the script that runs a command. The braces keep the shell from running a truncated script. The `--- begin` and
+ * `--- end` lines separate the command's output from login messages.
  */
 function buildScript(argv: readonly string[]): string {
   return `{\necho\necho '--- begin'\n${HOST_SHELL_FUNCTIONS}\n${argv.map(shellQuote).join(' ')}\necho '--- end'\n} </dev/null\n`

@@ -3,14 +3,18 @@ import { explainUnsafeUpgrade } from './apt-failures.ts'
 import { findDiskSpaceProblems } from './problems.ts'
 import { formatShortNameList, type ScriptReport } from './report.ts'
 
-/** The initramfs is built on the host, so apt does not include it in its size estimate. */
+/**
+ * The space that each new kernel is assumed to need in /boot. apt's size estimate cannot be used, because it excludes
+ * the initramfs, which is built on the host.
+ */
 const BOOT_MB_PER_KERNEL = 100
 const MB_PER_UNIT: Readonly<Record<string, number>> = { B: 1e-6, kB: 1e-3, MB: 1, GB: 1e3 }
 /** Matches a kernel image, but not a metapackage such as proxmox-kernel-6.14. */
 const KERNEL_PACKAGE = /^(?:(?:proxmox|pve)-kernel|linux-image)-(\d+\.\d+\.\d+.*?)(?:-(?:un)?signed)?$/
 
 /**
- * Parses the output of `check`, in which apt prints `Inst NAME [FROM] (TO ORIGIN [ARCH])` and `Remv NAME [VERSION]`.
+ * Parses the output of the `check` shell function, which includes apt's `Inst NAME [FROM] (TO ORIGIN [ARCH])` and
+ * `Remv NAME [VERSION]` lines.
  */
 export function readPendingUpgrade(node: string, report: ScriptReport): PendingUpgrade {
   const packages = report.all('Inst').flatMap((line) => {
