@@ -6,26 +6,27 @@ export type SocketRoute = {
 
 export type HttpAccessRule = {
   /**
-   * The required role. Requests from this machine count as `viewer`, unless `http.read` is `login` or `http.url` names
-   * another host.
+   * The role that a caller needs over HTTP, or `socket` if the route is served only on the Unix socket. Requests from
+   * this machine get the `viewer` role without a login, unless `http.read` is `login` or `http.url` names another host.
    */
   readonly requiredAccess: 'viewer' | 'operator' | 'socket'
   /**
-   * A description of the request, used in the audit event that records the caller. It is set for routes whose body has
-   * no `by` field.
+   * A description of the request, such as `a configuration reload`. If it is set, the server records an audit event
+   * that names the caller. It is needed for routes whose body has no `by` field to identify the caller.
    */
   readonly auditDescription?: string
 }
 
 /**
- * The role required to call each Unix socket route over the HTTP port. A new route does not compile until it is listed
- * here.
+ * The role required to call each Unix socket route over the HTTP port. Adding a socket route without listing it here is
+ * a compile error.
  */
 export const HTTP_ACCESS_RULES: Readonly<Record<SocketRoute, HttpAccessRule>> = {
   // These routes are socket-only, because a backup writes a file to any path that the caller chooses.
   backup: { requiredAccess: 'socket' },
   export: { requiredAccess: 'socket' },
-  // Event streams are limited in number, so they are reserved for the command line. The web page has its own stream.
+  // The number of open event streams is limited, so this route is reserved for the CLI. The web page has its own
+  // stream.
   stream: { requiredAccess: 'socket' },
   // The patching routes are socket-only, because Ansible runs on the same machine as the watchdog.
   inventory: { requiredAccess: 'socket' },

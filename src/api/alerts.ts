@@ -280,7 +280,7 @@ export const alertingReportSchema = z.object({
 })
 export type AlertingReport = z.infer<typeof alertingReportSchema>
 
-/** The summary of the alerting report that a health check includes. */
+/** A short version of the alerting report, which is included in the watchdog's health status. */
 export const alertingSummarySchema = z.object({
   firing: countsByNameSchema.describe('the number of firing alerts, by severity'),
   inbox: z.int(),

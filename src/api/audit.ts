@@ -116,8 +116,8 @@ const nodeWatchdogStatusSchema = nodeWatchdogProgressSchema.extend({
 export type NodeWatchdogStatusResponse = z.infer<typeof nodeWatchdogStatusSchema>
 
 /**
- * The routes for the audit and for node watchdogs. They reveal weak points of the installation, so they are not part of
- * the public read-only API.
+ * The API routes for the audit and for node watchdogs. Their responses reveal weak points of the installation, so these
+ * routes are not part of the public read-only API.
  */
 export const AUDIT_ROUTES = {
   audit: {

@@ -8,7 +8,7 @@ const POWER_FIELDS = { operations: 'plans', requests: 'claims' }
 const EVENT_LIST_FIELDS = { 'events[].operation': 'intent' }
 
 /**
- * The JSON fields that had a different name in an earlier release. The key is the route that returns them, or the
+ * The JSON fields that had a different name in an earlier release, keyed by the API route that returns them or the
  * offline command that prints them. All other code uses only the current names.
  */
 export const FORMER_FIELDS: Readonly<Record<string, FormerNames>> = {
@@ -38,8 +38,9 @@ export const FORMER_FIELDS: Readonly<Record<string, FormerNames>> = {
 }
 
 /**
- * Returns a copy of `value` in which each renamed field of `source` appears under both of its names. This lets older
- * scripts read this version, and lets the command line read an older watchdog that has not been restarted yet.
+ * Returns a copy of `value` in which each renamed field appears under both its current and its former name. `source` is
+ * a key of `FORMER_FIELDS`. This keeps scripts that use the former names working, and lets the CLI parse responses from
+ * a daemon that still runs an older version.
  */
 export function withBothNames<Value>(source: string, value: Value): Value {
   return Object.entries(FORMER_FIELDS[source] ?? {}).reduce(

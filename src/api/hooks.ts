@@ -38,14 +38,17 @@ export const genericAlertSchema = z
   })
 export type GenericAlert = z.output<typeof genericAlertSchema>
 
-/** The response of an alert hook. It is sent after the alerts have been written to disk. */
+/** The response of the webhooks that receive alerts. It is sent after the alerts have been written to disk. */
 export const hookResponse = z.object({
   accepted: z.int().describe('the number of alerts that were stored'),
   rejected: z.int().describe('the number of alerts that could not be parsed and were forwarded as text'),
   reasons: z.array(z.string()).describe('validation errors, including those found in accepted alerts'),
 })
 
-/** The body of a heartbeat. Unknown fields are ignored, because another version of the program may send more. */
+/**
+ * The request body of a heartbeat. Unknown fields are ignored, because the sender may run another version of the
+ * watchdog that includes additional fields.
+ */
 export const heartbeatBody = z.object({
   status: z
     .enum(['ok', 'well', 'ill'])

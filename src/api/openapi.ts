@@ -270,7 +270,10 @@ function toInputSchema(schema: z.ZodType): Schema {
   )
 }
 
-/** Converts all response schemas together, so that zod writes a reference wherever one contains a named schema. */
+/**
+ * Converts all response schemas to JSON Schema in a single call, so that zod emits a `$ref` wherever a response
+ * contains one of the `COMPONENT_SCHEMAS`.
+ */
 function buildResponseSchemas(responses: readonly z.ZodType[]) {
   const registry = z.registry<{ id: string }>()
   for (const [id, schema] of Object.entries(COMPONENT_SCHEMAS)) registry.add(schema, { id })
@@ -289,8 +292,8 @@ function buildResponseSchemas(responses: readonly z.ZodType[]) {
     components: Object.fromEntries(
       Object.keys(COMPONENT_SCHEMAS).map((name) => [name, withoutSchemaId(schemas[name] as Schema)]),
     ),
-    // Each response schema was wrapped in an array, so that zod emits a reference for a named schema and inlines any
-    // other.
+    // Each response schema was wrapped in an array above, so that zod emits a `$ref` if the response itself is a
+    // component schema. `items` removes the wrapper again.
     ofAnswer: (response: z.ZodType) => schemas[responses.indexOf(response)]?.items as Schema,
   }
 }
@@ -300,7 +303,8 @@ function withoutSchemaId({ $schema, $id, ...schema }: Schema): Schema {
 }
 
 /**
- * Removes the redundant constraints that zod adds: the safe range of every integer, and the pattern of every date-time.
+ * Removes the redundant constraints that zod adds: the safe-integer bounds on integers, and the regular expression on
+ * date-time strings.
  */
 function removeRedundantConstraints(schema: Schema): void {
   if (schema.minimum === Number.MIN_SAFE_INTEGER) delete schema.minimum

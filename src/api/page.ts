@@ -23,11 +23,11 @@ export const PAGE_PATHS = {
    * accepts `?after=VERSION`.
    */
   stream: '/api/v1/page/stream',
-  /** Returns the measurements of a host as a `HostHistory`. `?range=` is a key of `GRAPH_RANGES`. */
+  /** Returns the measurements of a host as a `HostHistory`. The `range` query parameter is a key of `GRAPH_RANGES`. */
   history: '/api/v1/page/hosts/:host/history',
   /** Returns the guests of all clusters as a `GuestList`. */
   guests: '/api/v1/page/guests',
-  /** Returns the `GuestDetails` of the guest `?id=CLUSTER/qemu/100`. */
+  /** Returns the `GuestDetails` of one guest, which is selected by a query parameter such as `?id=CLUSTER/qemu/100`. */
   guest: '/api/v1/page/guest',
   /** Returns the power failure forecast as a `PowerPlan`. This may take seconds on a large site. */
   plan: '/api/v1/page/plan',
@@ -52,7 +52,7 @@ export type Tone = 'ok' | 'info' | 'unknown' | 'warning' | 'critical'
 
 const TONES_BY_SEVERITY: readonly Tone[] = ['critical', 'warning', 'info', 'unknown', 'ok']
 
-/** Sorts the most severe tone first. */
+/** Compares tones by severity, so that the most severe tone sorts first. */
 export const compareTones = (a: Tone, b: Tone) => TONES_BY_SEVERITY.indexOf(a) - TONES_BY_SEVERITY.indexOf(b)
 
 /** A sentence for display. If `due` is set, the page appends a countdown to that time. */
@@ -68,14 +68,14 @@ export type OverviewSections = {
   readonly pair: { readonly instances: readonly StatusMessage[]; readonly leaderUrl?: string } | null
   /** The summary at the top of the page. `problem` is the ID of the problem that the summary describes, if any. */
   readonly headline: StatusMessage & { readonly problem?: string }
-  /** The steps of the setup that are still missing. */
+  /** The setup steps that the user has not completed yet, each with the command to run. */
   readonly unprotected: readonly { readonly sentence: string; readonly command: string }[]
   /** The reasons why notifications are not being delivered, if any. The page shows them above everything else. */
   readonly undelivered: readonly StatusMessage[]
   readonly mode: {
     readonly state: 'armed' | 'paused' | 'dry-run'
     readonly sentence: string
-    /** True if resuming all hosts would end a pause or a forced dry-run. */
+    /** True if the user has paused all hosts or dry-run mode is forced. Resuming all hosts clears both. */
     readonly resumable: boolean
   }
   readonly watchdog: {
@@ -83,7 +83,7 @@ export type OverviewSections = {
     readonly started: ServerTimeMs
     readonly intervalMs: number
     readonly lastRound?: ServerTimeMs
-    /** True if probe rounds have stopped, so that the host data is old even though the connection works. */
+    /** True if probe rounds have stopped. The host data is then outdated even though the page is connected. */
     readonly stale: boolean
     /** The names of the notification channels through which a test alert can be sent. */
     readonly channels: readonly string[]
@@ -91,7 +91,8 @@ export type OverviewSections = {
   /** The running power failure plan, or null. `next` describes the stage that is due first. */
   readonly powerFailure: { readonly next?: CountdownMessage } | null
   /**
-   * The UPS status, or null if no UPS is configured. `plan` describes each stage of the power failure plan in one sentence.
+   * The UPS status, or null if no UPS is configured. `plan` describes each stage of the power failure plan in one
+   * sentence.
    */
   readonly ups: { readonly units: readonly UpsUnitRow[]; readonly plan: readonly string[] } | null
   /** The state of host updates, or null if they are not configured. `hosts` lists the hosts that can be updated. */
@@ -102,7 +103,10 @@ export type OverviewSections = {
     readonly windowClosed: boolean
     readonly run?: UpdateRunRow
   } | null
-  /** The nodes whose pending updates are known. `packages` is missing if the token may not list them. */
+  /**
+   * The pending package updates of each node. `packages` is undefined if the list of updates could not be read, which
+   * requires the Sys.Modify privilege.
+   */
   readonly pendingUpdates: readonly {
     readonly node: string
     readonly packages?: number
@@ -115,12 +119,12 @@ export type OverviewSections = {
     readonly sentences: readonly string[]
   } | null
   /**
-   * The disarmed node watchdogs, and the operator requests that are not already listed as problems. `end` is the action
-   * that ends each entry.
+   * The active operator requests (such as pauses) that are not already listed as problems, and the disarmed node
+   * watchdogs. `end` is the action that cancels the request or re-arms the node watchdog.
    */
   readonly requests: readonly { readonly id: string; readonly sentence: string; readonly end?: Action }[]
   readonly silences: readonly SilenceRow[]
-  /** The number of firing alerts. The `alerts` table may list fewer. */
+  /** The total number of firing alerts, which may exceed the number of rows in the `alerts` table. */
   readonly firing: number
   /** The most recent events, newest first. When they change, the page refetches the details that it is showing. */
   readonly events: readonly Event[]
@@ -138,7 +142,7 @@ export type OverviewTables = {
 
 export type Overview = OverviewSections & OverviewTables
 
-/** A problem or a piece of planned work. */
+/** A row of the problems table. It describes either a problem or planned work, such as maintenance. */
 export type ProblemRow = Pick<
   Problem,
   'id' | 'kind' | 'planned' | 'title' | 'detail' | 'doing' | 'action' | 'acknowledgedBy' | 'silenced' | 'runbook'
@@ -146,20 +150,20 @@ export type ProblemRow = Pick<
   readonly tone: Tone
   readonly due?: { readonly what: string; readonly at: ServerTimeMs }
   readonly since: ServerTimeMs
-  /** The consequences, most severe first. */
+  /** The consequences of the problem, most severe first. */
   readonly consequences: readonly (StatusMessage & { readonly alert?: number })[]
   /** The screen that shows the details of the problem. */
   readonly link?: { readonly screen: string; readonly id?: string }
-  /** The alert through which the problem is acknowledged or silenced. */
+  /** The alert to acknowledge or silence when the user acknowledges or silences the problem. */
   readonly alert?: Pick<AlertRow, 'id' | 'matchers'>
   /** The action that may resolve the problem. */
   readonly remedy?: Action
 }
 
-/** The characters that encode the result of each round in `HostRow.answers`. */
+/** The characters that encode the result of each probe round in `HostRow.answers`. */
 export const ROUND_SYMBOLS = { all: '+', some: '~', none: '-', unknown: '?' } as const
 export const HISTORY_BAR_ROUNDS = 30
-/** The characters that encode each day in `HostRow.availability`. A `brief` outage lasted less than an hour. */
+/** The characters that encode each day in `HostRow.availability`. `brief` means an outage of less than an hour. */
 export const DAY_SYMBOLS = { up: '+', planned: 'p', brief: '~', down: '-', unknown: '?' } as const
 export const AVAILABILITY_DAYS = 30
 
@@ -170,40 +174,49 @@ export type GraphRange = keyof typeof GRAPH_RANGES
 export type HostRow = Pick<Host, 'address' | 'cluster' | 'verdict' | 'watchedOnly'> & {
   /** The name of the host. */
   readonly id: string
-  /** The text of the status badge. Unlike the verdict, it also distinguishes a missed round and planned downtime. */
+  /**
+   * The text of the status badge. It is more detailed than `verdict`, because it also shows a missed probe round or
+   * planned downtime.
+   */
   readonly state: string
   readonly tone: Tone
   /** The start of the host's uptime if the host is up. Otherwise, the time at which it entered its current state. */
   readonly since?: ServerTimeMs
   /**
-   * The probe results of the last `HISTORY_BAR_ROUNDS` probe rounds at most, oldest first, with one character per
-   * round.
+   * The results of the most recent probe rounds (at most `HISTORY_BAR_ROUNDS`), oldest first. Each round is encoded as
+   * one character from `ROUND_SYMBOLS`.
    */
   readonly answers: string
-  /** The last 30 days in UTC, with one character per day. `ratio` is missing if nothing has been recorded. */
+  /**
+   * The host's availability over the last 30 UTC days. `days` has one character from `DAY_SYMBOLS` per day. `ratio` is
+   * undefined if nothing has been recorded.
+   */
   readonly availability: { readonly ratio?: number; readonly downMs: number; readonly days: string }
   readonly watts?: number
-  /** The time at which a test or a real recovery last proved that the host can be recovered. */
+  /** The time of the host's last successful recovery test or real recovery. */
   readonly proved?: ServerTimeMs
   readonly lockedOut: boolean
-  /** True if this host is paused individually. A pause of all hosts does not count. */
+  /** True if this host is paused individually, regardless of whether all hosts are paused. */
   readonly paused: boolean
   readonly inMaintenance: boolean
   /** The warnings about this host's setup, such as an outlet that may be assigned incorrectly. */
   readonly remarks: readonly string[]
-  /** The watchdog's next step for this host. It is missing if the host is healthy. */
+  /** The watchdog's next step for this host, or undefined if the host is healthy. */
   readonly next?: CountdownMessage
   readonly node?: NodeSummary
 }
 
-/** The Proxmox node of a host. Values that are not currently known are missing. */
+/** A summary of the Proxmox node that runs on a host. Optional fields are undefined while their values are unknown. */
 export type NodeSummary = {
   readonly name: string
   readonly cpuRatio?: number
   readonly memoryRatio?: number
   /** The number of running guests. */
   readonly guests?: number
-  /** The state of the node's own watchdog. It is `idle` if HA is armed but does not use it on this node. */
+  /**
+   * The state of the node's own watchdog, which HA uses for fencing. `idle` means that HA has not been disarmed but is
+   * not using the watchdog on this node.
+   */
   readonly fencing: 'armed' | 'idle' | 'disarmed' | 'unknown'
 }
 
@@ -234,9 +247,11 @@ export type ClusterRow = Pick<Cluster, 'trusted'> & {
   /** The name of the cluster. */
   readonly id: string
   readonly tone: Tone
-  /** The quorum status, including its margin, such as `survives 1 more failure`. */
+  /**
+   * The quorum status, including how many node failures the cluster can tolerate, such as `survives 1 more failure`.
+   */
   readonly quorum: StatusMessage
-  /** A host with a guest that HA could not restart elsewhere. */
+  /** The name of a host that runs a guest which HA could not restart on another node if the host failed. */
   readonly weakHost?: string
   readonly qdevice?: StatusMessage
   readonly ha?: StatusMessage
@@ -244,8 +259,8 @@ export type ClusterRow = Pick<Cluster, 'trusted'> & {
   readonly guests: string
   readonly nodes: readonly { readonly name: string; readonly online: boolean | null; readonly tone: Tone }[]
   /**
-   * The storages of the cluster. A shared storage is listed once, and `sentence` gives the usage, such as `2.1 of 7.5
-   * GiB`.
+   * The storages of the cluster. A shared storage is listed only once. `sentence` gives the usage, such as
+   * `2.1 of 7.5 GiB`.
    */
   readonly storages: readonly (StatusMessage & { readonly name: string; readonly usedRatio?: number })[]
 }
@@ -255,7 +270,7 @@ export type GuestAction = {
   readonly cluster: string
   /** An ID such as `qemu/100`. */
   readonly guest: string
-  /** The guest's name, for the title of the dialog. */
+  /** The guest's name, which is shown in the title of the confirmation dialog. */
   readonly name: string
 }
 
@@ -271,23 +286,25 @@ export type GuestRow = {
   readonly tone: Tone
   readonly cpuRatio?: number
   readonly memoryRatio?: number
-  /** The guest's HA state. It is missing if HA does not manage the guest. */
+  /** The guest's HA state, or undefined if HA does not manage the guest. */
   readonly ha?: string
   readonly lastBackup?: ServerTimeMs
   readonly action?: GuestAction
 }
 
-/** `outdated` lists the clusters for which only the last known state is available. */
+/** The guests of all clusters. `outdated` names the clusters for which only the last known state is available. */
 export type GuestList = { readonly guests: readonly GuestRow[]; readonly outdated: readonly string[] }
 
 export type GuestDetails = GuestRow & {
   readonly facts: readonly (readonly [name: string, value: string])[]
-  /** The watchdog's events and Proxmox's tasks that concern the guest, newest first. */
+  /** The watchdog events and Proxmox tasks for this guest, newest first. */
   readonly events: readonly (StatusMessage & { readonly at: string })[]
 }
 
 export type UpdateRunRow = {
-  /** True if the run is a test of one host's recovery, which uses the steps of an update. */
+  /**
+   * True if this run is a recovery test or load test of one host rather than an update. Tests reuse the update steps.
+   */
   readonly isTest: boolean
   readonly state: UpdateRunResponse['state']
   /** The time at which the rolling update started or, if it is over, the time at which it ended. */
@@ -319,13 +336,13 @@ export type AlertRow = Pick<Alert, 'id' | 'severity' | 'name' | 'summary'> & {
   readonly matchers: readonly string[]
 }
 
-/** These limits on the number and length of matchers keep a silence request within its schema. */
+/** The number and length of matchers are limited, so that a silence request built from them passes validation. */
 const MAX_MATCHERS = 32
 const VALID_MATCHER = /^[\w.-]{1,200}="\P{Cc}{0,400}"$/u
 
 /**
- * Returns a matcher for every label of an alert that can be expressed as one, so that a silence with these matchers
- * does not mute other alerts.
+ * Converts an alert's labels to silence matchers. As many labels as possible are used, so that the silence does not
+ * mute other alerts. Labels that cannot be expressed as a valid matcher are skipped.
  */
 export function buildSilenceMatchers(labels: Alert['labels']): string[] {
   return Object.entries(labels)
@@ -344,7 +361,10 @@ export type SilenceRow = {
 
 /** The changes to the overview, which `applyUpdate` merges. A heartbeat has neither `sections` nor `tables`. */
 export type OverviewUpdate = {
-  /** An opaque value for `?after=`. The server responds to a version from before a restart with the full overview. */
+  /**
+   * An opaque version of the overview, which the page sends back as `?after=` to receive only later changes. If the
+   * server has restarted since it issued the version, it responds with the full overview.
+   */
   readonly version: string
   readonly now: ServerTimeMs
   readonly sections?: Partial<OverviewSections>
@@ -386,26 +406,26 @@ export type HostHistory = {
 }
 
 /**
- * The forecast that `ups plan` prints: what would happen if mains failed now, or how the current power failure will
- * continue.
+ * The forecast that `ups plan` prints: what would happen if mains power failed now, or what will happen next in an
+ * ongoing power failure.
  */
 export type PowerPlan = {
   readonly title: string
   readonly risks: readonly StatusMessage[]
   /**
-   * The expected steps. `afterMs` is relative to now, and `supposed` marks an assumed external event rather than an
-   * action of the plan.
+   * The expected steps. `afterMs` is relative to now. `supposed` is true for an external event that the forecast
+   * assumes, such as an empty battery, and false for an action of the power failure plan.
    */
   readonly timeline: readonly { readonly afterMs: number; readonly sentence: string; readonly supposed: boolean }[]
   readonly hosts: readonly {
     readonly host: string
-    /** The stage of the power failure plan that shuts the host down. This field is missing if the host stays up. */
+    /** The stage of the power failure plan that shuts the host down, or undefined if no stage does. */
     readonly stage?: string
     readonly offAfterMs?: number
     readonly lostPowerAfterMs?: number
     readonly backAfterMs?: number
   }[]
-  /** The effects of the plan on quorum and HA. */
+  /** Sentences that describe how the power failure plan affects each cluster's quorum and HA. */
   readonly clusters: readonly string[]
   readonly assumptions: readonly string[]
 }
@@ -458,13 +478,16 @@ export type Preview = {
   readonly against: readonly string[]
   /** The reason why the action would be refused right now. */
   readonly refused?: { readonly code: string; readonly sentence: string }
-  /** The name that the user must type first, because the action cuts power or disables a safety mechanism. */
+  /**
+   * The name that the user must type to confirm the action. It is set if the action cuts power or disables a safety
+   * mechanism.
+   */
   readonly typeToConfirm?: string
   /**
-   * An opaque digest of the action's targets and warnings. The page requests a new preview just before sending the
-   * action. If the digest has changed, it shows the new preview instead of sending.
+   * An opaque digest of the action's targets and warnings. Just before sending the action, the page requests a new
+   * preview. If the digest has changed, the page shows the new preview and does not send the action.
    */
   readonly basis: string
-  /** The POST request that carries out the action. The server adds `by`. */
+  /** The POST request that carries out the action. The server adds the `by` field, which identifies the caller. */
   readonly call: { readonly path: string; readonly body: object }
 }

@@ -53,8 +53,8 @@ export const rebootsQuery = z.strictObject({
 })
 
 /**
- * The routes for reboot causes. Journal lines may contain sensitive data, so these are not part of the public read-only
- * API.
+ * The API routes that report why a node rebooted. Their responses include journal lines, which may contain sensitive
+ * data, so these routes are not part of the public read-only API.
  */
 export const REBOOT_ROUTES = {
   reboots: {

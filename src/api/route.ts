@@ -5,8 +5,8 @@ export type Route = {
   readonly path: string
   /**
    * Where the route is served. `both` means the Unix socket and the HTTP port, and is used for the read-only API.
-   * `socket` means the Unix socket, and also the HTTP port for the roles that access.ts lists. `port` means only the
-   * HTTP port.
+   * `socket` means the Unix socket; `HTTP_ACCESS_RULES` may also allow the route over HTTP for callers with a given
+   * role. `port` means only the HTTP port.
    */
   readonly on: 'both' | 'socket' | 'port'
   readonly description: string
@@ -15,6 +15,9 @@ export type Route = {
   readonly response: z.ZodType
   /** If set, the response is an endless stream of server-sent events, each of which matches the `response` schema. */
   readonly stream?: true
-  /** The HTTP status of a refused request. The body then has the same schema as a successful response. */
+  /**
+   * The HTTP status code that is returned if the request is refused. The body of a refusal has the same schema as a
+   * successful response.
+   */
   readonly refusalStatus?: number
 }

@@ -28,7 +28,8 @@ export const loginRequest = z.strictObject({ name: z.string().max(256), password
 export type LoginRequest = z.infer<typeof loginRequest>
 
 /**
- * The login routes. They are kept out of `ROUTES`, so that these schemas are not built until the page is first opened.
+ * The login routes. They are kept out of `ROUTES`, so that their schemas are not built until the web page is first
+ * opened.
  */
 export const SESSION_ROUTES = {
   session: {

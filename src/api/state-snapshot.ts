@@ -8,8 +8,8 @@ const timestampSchema = z.looseObject({ wallMs: z.number(), bootId: z.string(), 
 const tableRowsSchema = z.record(z.string(), z.looseObject({})).default({})
 
 /**
- * The numeric UPS settings, in milliseconds or percent. They are required unless no host is powered by a UPS, in which
- * case they are not used.
+ * The names of the numeric UPS settings, whose values are in milliseconds or percent. A snapshot must include them only
+ * if at least one host is powered by a UPS, because they are unused otherwise.
  */
 const UPS_NUMERIC_SETTINGS = [
   'debounceMs',
@@ -42,8 +42,9 @@ const upsPolicySchema = z
   })
 
 /**
- * The schema of an exported state snapshot. It checks the overall structure and every number used to compute times, but
- * trusts the rows because the program wrote them. Omitted collections default to empty.
+ * The schema of an exported state snapshot. It validates the overall structure and every number that is used in time
+ * calculations. Table rows are not validated in detail, because the watchdog itself wrote them. Omitted collections
+ * default to empty.
  */
 const stateSnapshotSchema = z.looseObject({
   format: z.literal(SNAPSHOT_FORMAT_NAME),

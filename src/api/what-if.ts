@@ -58,7 +58,10 @@ export const whatIfQuery = z.strictObject({
     ),
 })
 
-/** Like the audit, these routes reveal weak points, so they are not part of the public read-only API. */
+/**
+ * The API routes that predict the effects of a host failure. Their responses reveal weak points of the installation, so
+ * these routes are not part of the public read-only API.
+ */
 export const WHAT_IF_ROUTES = {
   whatIfAll: {
     method: 'GET',

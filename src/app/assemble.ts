@@ -21,7 +21,7 @@ export type DaemonComponents = {
   readonly configuration: Configuration
 }
 
-/** Creates the policy, probes and power devices for a configuration, without using them yet. */
+/** Creates the policy, probes and power devices for a configuration. It does not contact any host or device. */
 export async function createComponents(configuration: Configuration, clock: Clock): Promise<DaemonComponents> {
   const effectiveConfiguration = withGatewayReference(configuration)
   const policy = scaleTimeouts(toPolicy(effectiveConfiguration, listLocalAddresses()), clock)
@@ -56,7 +56,9 @@ async function createProbes(targets: readonly RoundTarget[]): Promise<Record<str
   return Object.fromEntries(probes.map((probe) => [probe.kind, probe]))
 }
 
-/** Scales the device timeouts by the speed of the clock, because drivers work in real time. */
+/**
+ * Converts the device timeouts from real time, in which the drivers work, to the time of `clock`, which may run faster.
+ */
 function scaleTimeouts(policy: Policy, clock: Clock): Policy {
   const devices = policy.devices.map((device) => ({
     ...device,
@@ -83,8 +85,9 @@ const markAsFallbackReference = (reference: ReferencePolicy): ReferencePolicy =>
 
 /**
  * Adds the default gateway as a reference target (an address that is pinged to verify the watchdog's own network) if
- * none is configured. Without one, a watchdog that monitors only one running host could not distinguish a fault in its
- * own network from a dead host. If the gateway ignores pings, that can prevent a power cycle but never cause one.
+ * none is configured. Without a reference target, a watchdog that monitors only one running host could not distinguish
+ * a fault in its own network from a dead host. A gateway that ignores pings can prevent a power cycle but never cause
+ * one.
  */
 export function withGatewayReference(configuration: Configuration, gateway = defaultGateway()): Configuration {
   const icmp = defaultGatewayProbe(configuration, gateway)

@@ -11,14 +11,17 @@ import type { BreadcrumbFolder } from '../store/breadcrumbs.ts'
  */
 const MAX_STARTUP_BREADCRUMBS = 100
 /**
- * Larger numbers of breadcrumb files are processed in batches, so that probe rounds and other work can run in between.
+ * If there are more than `MAX_STARTUP_BREADCRUMBS` breadcrumb files, they are read and restored in batches, so that
+ * probe rounds and other work can run in between.
  */
 const READ_BATCH_SIZE = 50
 const RESTORE_BATCH_SIZE = 20
-/** The next batch is delayed while this many outlets are still being turned back on. */
+/** The next batch of breadcrumb files is delayed while at least this many outlets are still being turned back on. */
 const MAX_IN_FLIGHT = 100
 const BATCH_PAUSE_MS = 250
-/** The next batch starts after this time at the latest, so that unresponsive outlets do not block the others. */
+/**
+ * The maximum time that `MAX_IN_FLIGHT` may delay a batch, so that unresponsive outlets do not keep other outlets off.
+ */
 const MAX_BATCH_WAIT_MS = 30_000
 const MAX_LISTED_NAMES = 8
 
@@ -42,7 +45,10 @@ type PendingBreadcrumb = {
   readonly offAtWallMs: number
 }
 
-/** Turns on every outlet that an earlier process turned off and left off, however many there are. */
+/**
+ * Restores power to every outlet that a previous watchdog process left off. Large numbers of outlets are handled in
+ * batches.
+ */
 export class BreadcrumbRecovery {
   readonly #deps: BreadcrumbRecoveryDeps
   readonly #closing = new AbortController()
@@ -104,7 +110,10 @@ export class BreadcrumbRecovery {
     this.#closing.abort()
   }
 
-  /** Reads and sorts all breadcrumbs. Configured outlets come first, and within each group the oldest comes first. */
+  /**
+   * Reads and sorts all breadcrumb files, so that outlets in the configuration are restored before other outlets.
+   * Within each group, the outlet that has been off the longest is restored first.
+   */
   async #readAll(): Promise<void> {
     const { breadcrumbs, clock, state } = this.#deps
     const { devices } = state().policy

@@ -60,7 +60,7 @@ export type DaemonDeps = {
   readonly nodeAccess?: ClusterClientsDeps['nodeAccess']
   /** The class for multi-instance operation, which is imported only if `pair` is configured. */
   readonly PairService?: typeof PairService
-  /** Reads the configuration again, and returns either the new components or the reason for rejecting it. */
+  /** Reads the configuration again. Returns the new components, or the reason why the configuration was rejected. */
   readonly reloadComponents: (signal: AbortSignal) => Promise<ReloadedComponents>
   /** Called when the process must exit so that its supervisor restarts it. */
   readonly onFatal: (sentence: string) => void
@@ -77,14 +77,18 @@ type PreparedReload = Result<{
 }>
 
 /**
- * At startup, loading the other services is delayed by up to this long, so that pending power commands are sent first.
+ * The maximum time to wait at startup for pending power commands to be sent before the alerting and optional services
+ * are loaded.
  */
 const STARTUP_COMMAND_WAIT_MS = 1_000
 const PRUNE_INTERVAL_MS = 60_000
 const MAX_EVENTS = 10_000
 const MAX_FIRING_ALERTS = 10_000
 
-/** The running watchdog. It runs the engine, the probe rounds and the device checks on one store, and backs the API. */
+/**
+ * The running watchdog daemon. It runs the engine, the probe rounds and the device checks, and implements the `Daemon`
+ * interface that the API uses.
+ */
 export class RunningDaemon implements Daemon {
   readonly info: DaemonInfo
   readonly histories = new HostHistories()
@@ -104,7 +108,8 @@ export class RunningDaemon implements Daemon {
   #configuration: Configuration
   #needsRestart: readonly string[] = []
   /**
-   * The power devices from a reloaded configuration. Each replaces its predecessor once no power operation is using it.
+   * The power devices from a reloaded configuration that are not active yet. Each one replaces the old device of the
+   * same name once no power operation is using that device.
    */
   #pendingDevices: PowerDevice[] = []
   #pruneTimer: NodeJS.Timeout | undefined
@@ -212,8 +217,8 @@ export class RunningDaemon implements Daemon {
     const { breadcrumbs, unreadBreadcrumbs } =
       this.pair === undefined ? this.#breadcrumbRecovery.begin() : { breadcrumbs: [] }
     this.#engine.start(breadcrumbs, storeLost, unreadBreadcrumbs)
-    // Starting the engine creates a power operation for each outlet that was left off. This input makes the engine send
-    // the first command of each operation before anything else runs.
+    // Starting the engine creates a power operation for each outlet that was left off. The `wake` input makes the
+    // engine send the first command of each operation before anything else runs.
     this.#engine.dispatch({ kind: 'wake' })
     // Reloading and stopping both wait on this promise, so neither can run before the services have started.
     this.#currentReload = this.#startServices(storeLost)
@@ -225,8 +230,8 @@ export class RunningDaemon implements Daemon {
   }
 
   /**
-   * Starts the probe rounds. Call it after all modules are imported, because importing blocks the event loop and would
-   * make the first round time out.
+   * Starts the probe rounds and device checks. Call it after all modules are imported, because importing blocks the
+   * event loop and would make the first probe round time out.
    */
   watch(): void {
     this.#backgroundLoops = Promise.all([this.#backgroundLoops, this.#probeRounds.run(), this.#deviceChecks.run()])
@@ -279,7 +284,10 @@ export class RunningDaemon implements Daemon {
     return this.#alertService
   }
 
-  /** Stops gracefully. Outlets that the watchdog turned off are turned on first, unless `signal` aborts. */
+  /**
+   * Stops the daemon gracefully. It first restores power to the outlets that the watchdog turned off, unless `signal`
+   * is aborted.
+   */
   async stop(signal: AbortSignal): Promise<void> {
     clearInterval(this.#pruneTimer)
     this.#stopping.abort()
@@ -306,7 +314,7 @@ export class RunningDaemon implements Daemon {
     return this.#alerts.getWebhookAuth()
   }
 
-  /** Returns the current HTTP settings, which control who may read and who may act. */
+  /** Returns the current HTTP settings, which control read and write access. */
   httpSettings(): Configuration['http'] {
     return this.#configuration.http
   }
@@ -441,7 +449,7 @@ export class RunningDaemon implements Daemon {
     return this.#probing.stats()
   }
 
-  /** Reloads the configuration. All requests that arrive during a reload are coalesced into one further reload. */
+  /** Reloads the configuration. Calls made while a reload is running are coalesced into a single follow-up reload. */
   reload(): Promise<ReloadResult> {
     this.#nextReload ??= this.#currentReload.then(() => {
       this.#nextReload = undefined
@@ -518,8 +526,8 @@ export class RunningDaemon implements Daemon {
   }
 
   /**
-   * Replaces the power devices that are not in use. A running power operation keeps its original device, so that a
-   * reload cannot redirect its power-on command to another one.
+   * Replaces each power device that is not in use with its reloaded version. A running power operation keeps its
+   * original device, so that a reload cannot redirect the operation's power-on command to a different device.
    */
   async #replaceIdleDevices(): Promise<void> {
     const busyDevices = new Set(

@@ -1,14 +1,16 @@
 import type { Log } from './log.ts'
 
 /**
- * EX_SOFTWARE from sysexits(3). The CLI uses it for internal errors too, and a supervisor restarts the daemon after it.
+ * The exit code for internal errors in the daemon and the CLI (EX_SOFTWARE from sysexits(3)). A supervisor restarts the
+ * daemon when it exits with this code.
  */
 export const EXIT_SOFTWARE = 70
 
 /**
- * Exits immediately on an uncaught exception, because the state in memory can no longer be trusted. Outlets that are
- * off are recorded on disk, and the next process turns them on. Only the stack trace is logged, because other
- * properties of an error may contain secrets. Returns a function that removes the handler.
+ * Installs a handler that exits immediately on an uncaught exception, because the state in memory can no longer be
+ * trusted. Outlets that the watchdog turned off are recorded on disk, so the next process turns them on. Only the stack
+ * trace is logged, because other properties of an error may contain secrets. Returns a function that removes the
+ * handler.
  */
 export function exitOnInternalError(log: Pick<Log, 'fatal'>): () => void {
   const onInternalError = (error: unknown) => {

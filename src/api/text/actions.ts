@@ -37,7 +37,8 @@ function outletLabelSuffix({ label, alias }: Outlet): string {
 }
 
 /**
- * Describes what will happen to the outlet. `release` explains how the user ends a power-off that has no time limit.
+ * Describes what will happen to the outlet. `releaseHint` tells the user how to restore power after a power-off that
+ * has no time limit.
  */
 export function describeSwitchAction(
   goal: SwitchGoal,

@@ -37,7 +37,10 @@ export function describeAlertStatus(alert: Alert): string {
   return [severity, state, `raised by ${sourceLabel}`, ...describePendingNotification(alert)].join(', ')
 }
 
-/** Describes the pending notification. A muted or acknowledged alert has none, and a separate sentence explains why. */
+/**
+ * Describes the next notification for an alert. Returns an empty list for a muted or acknowledged alert, because
+ * `describeAlertDetails` explains why such an alert sends no notifications.
+ */
 function describePendingNotification({ notified, reminder, muted, acknowledged }: Alert): string[] {
   if (muted !== undefined || acknowledged !== undefined) return []
   if (!notified) return ['no notification sent yet']

@@ -52,8 +52,8 @@ export function isHaUnused({ armed, services }: HaStatusResponse): boolean {
 }
 
 /**
- * Describes the HA state of a cluster. Failed services are omitted if the list of problems already shows them. Older
- * watchdog versions do not send that list.
+ * Describes the HA state of a cluster. If `problemsListed` is true, failed services are omitted, because the caller
+ * already shows them in the cluster's list of problems. Older watchdog versions do not send that list.
  */
 export function describeHa(
   { armed, master, services }: HaStatusResponse,
@@ -82,8 +82,8 @@ export function describeCeph({ health }: NonNullable<Cluster['ceph']>, colorize:
 }
 
 /**
- * Summarizes the guests, such as `4 running, 1 stopped, 1 template`. Guests that are down are reported in the list of
- * problems.
+ * Summarizes the guests, such as `4 running, 1 stopped, 1 template`. Guests that are down are not highlighted here,
+ * because they are reported in the cluster's list of problems.
  */
 export function formatGuestCounts(guests: GuestCountSummary, colorize: Colorizer): string {
   const { running, frozen, stopped, unknown, templates, locked, notBackedUp } = guests

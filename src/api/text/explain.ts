@@ -19,7 +19,7 @@ export function describeFailedRounds({ failures, failureThreshold, lastLife }: H
   return [`${lastSeenText}; no reply for ${formatCount(failures, 'check')} (down after ${failureThreshold})`]
 }
 
-/** Describes the outlets, power cycles and lockout of a host. `separator` separates the facts about one outlet. */
+/** Describes the outlets, power cycles and lockout of a host. `separator` joins the fields of each outlet's line. */
 export function describeHostPower({ host }: HostReport, separator = '  '): string[] {
   if (host.watchedOnly) return ['This host has no power device, so it is only monitored.']
   const lines = host.outlets.map((outlet) => {
@@ -56,7 +56,8 @@ export function isHostHealthy({ verdict, failures }: HostReport['host']): boolea
 }
 
 /**
- * Returns the guards that block a power cycle. Unless `all` is set, it omits those that apply to every healthy host.
+ * Returns the safety guards that currently block a power cycle. For a healthy host, `HEALTHY_HOST_GUARDS` are omitted
+ * unless `includeAll` is set.
  */
 export function listBlockingGuards({ host, guards }: HostReport, includeAll = false): HostReport['guards'] {
   return guards.filter(

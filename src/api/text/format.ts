@@ -2,7 +2,7 @@ import { formatDurationText } from '../../core/format.ts'
 
 export { formatCount, formatDurationText } from '../../core/format.ts'
 
-/** Formats the time until a deadline, or the time by which it is overdue. */
+/** Formats the time until a deadline as `in 5 min`, or as `overdue by 5 min` if the deadline has passed. */
 export function formatTimeUntil(inMs: number): string {
   return inMs < -1000 ? `overdue by ${formatDurationText(-inMs)}` : `in ${formatDurationText(inMs)}`
 }
@@ -46,7 +46,7 @@ export function formatPercentage(ratio: number): string {
   return `${value !== 0 && Math.abs(value) < 9.95 ? value.toFixed(1) : Math.round(value)} %`
 }
 
-/** Formats a part of a size in the unit of the total, such as `2.1 of 7.5 GiB`. */
+/** Formats a used and a total size in the same unit, such as `2.1 of 7.5 GiB`. */
 export function formatUsage(used: number, total: number): string {
   const totalText = formatByteSize(total)
   const unit = totalText.split(' ')[1] ?? 'B'

@@ -61,7 +61,10 @@ export function describeOperationStep(operation: Operation): string {
   return 'turning on'
 }
 
-/** Describes the power requests, except those of automatic recovery. Hosts with the same request share one line. */
+/**
+ * Describes the given power requests, except those made by automatic recovery. Hosts with the same request share one
+ * line.
+ */
 export function describePowerRequests(requests: readonly PowerRequest[]): string[] {
   const visibleRequests = requests.filter(({ purpose }) => purpose !== 'recovery')
   return [...Map.groupBy(visibleRequests, describePowerRequest)].map(([description, group]) => {
@@ -88,7 +91,8 @@ function describePowerRequest({ goal, purpose, by, ends, reason }: PowerRequest)
   if (purpose === 'update' && goal === 'hands-off' && reason.endsWith(' test'))
     return `out of service for ${reason} (requested by ${by})`
   const label = goal === 'hands-off' ? (PAUSE_LABELS_BY_PURPOSE[purpose] ?? purpose) : goal
-  // An update also keeps renewing its request, so the lease's expiry does not indicate how much time is left.
+  // A rolling update keeps renewing its request, so the expiry time is omitted: it does not indicate when the update
+  // will finish.
   if (purpose === 'update') return `${label} (requested by ${by}${reasonSuffix})`
   const duration = ends === undefined ? 'until further notice' : `for another ${formatDurationText(ends.inMs)}`
   return `${label} ${duration} (requested by ${by}${reasonSuffix})`

@@ -1,7 +1,10 @@
 import type { Host } from '../status.ts'
 import { formatDurationText } from './format.ts'
 
-/** Describes the last proof of a host's recovery, such as `verified 12 d 3 h ago by a test (booted in 2 min)`. */
+/**
+ * Describes when and how a host's recovery was last verified, such as
+ * `verified 12 d 3 h ago by a test (booted in 2 min)`.
+ */
 export function describeRecoveryProof({ proved, by, bootMs, readyMs }: NonNullable<Host['recoveryProof']>): string {
   const times = [
     ...(bootMs === undefined ? [] : [`booted in ${formatDurationText(bootMs)}`]),

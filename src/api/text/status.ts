@@ -28,7 +28,7 @@ export function formatIsolationNotice({ selfIsolated }: Status): string[] {
       ]
 }
 
-/** Lists the conditions that prevent the watchdog from assessing hosts individually. */
+/** Describes the problems that make probe results unreliable: mass outages and broken probes. */
 export function listMonitoringProblems(status: Status): string[] {
   return [
     ...status.storms.map(

@@ -60,7 +60,10 @@ export function isBeingUpdated({ step }: HostUpdateResponse, { ended }: UpdateRu
   return ended === undefined && step !== 'pending' && step !== 'finished'
 }
 
-/** Returns the current step of a host while a rolling update is running, and the host's result afterwards. */
+/**
+ * Returns the status text and tone for a host in a rolling update: its current step while it is waiting or being
+ * updated, and its result afterwards.
+ */
 export function describeHostUpdateState(
   host: HostUpdateResponse,
   run: UpdateRunResponse,
@@ -149,8 +152,8 @@ export function describePlannedHost({
 }
 
 /**
- * Describes what the update does with each guest of a host. Guests that a blocking problem already mentions are
- * skipped.
+ * Describes what the update will do with each guest of a host. A description is omitted if it already appears in one of
+ * the problems that block the update (`objections`).
  */
 export function describePlannedGuests({ guests, objections }: PlannedHost): string[] {
   return guests

@@ -11,7 +11,7 @@ export function formatForecastTitle(forecast: Forecast): string {
   return `${title}${dryRunSuffix}`
 }
 
-/** Describes a stage, such as `Stage first, after 5 min or below 50 % charge: pve2 and pve3 shut down.` */
+/** Describes a shutdown stage, such as `Stage first, after 5 min or below 50 % charge: pve2 and pve3 shut down.` */
 export function describeShutdownStage(stage: StagePolicy): string {
   const { name, afterMs, chargeBelowPercent, runtimeBelowMs } = stage
   const conditions = [
@@ -38,8 +38,8 @@ const HA_DESCRIPTIONS: Record<Exclude<ForecastCluster['ha'], 'nothing-managed'>,
 }
 
 /**
- * Describes after which shutdown stage the cluster loses quorum, and how HA is handled. The result is empty if neither
- * applies.
+ * Describes the shutdown stage after which the cluster loses quorum, and how HA is handled. Returns an empty list if no
+ * stage leaves the running nodes without quorum and HA manages no guests.
  */
 export function describeClusterForecast({ ha, why, stages }: ForecastCluster): string[] {
   const quorumLossStage = stages.find(({ leftVotes, neededVotes }) => leftVotes > 0 && leftVotes < neededVotes)
@@ -65,7 +65,7 @@ export const ROUTINE_EVENT_CODES: ReadonlySet<ForecastTimelineEntry['code']> = n
   'power-node-starting',
 ])
 
-/** Formats the time since mains failed like a stopwatch, such as `5:00` or `1:02:30`. */
+/** Formats the time since mains power failed as `m:ss` or `h:mm:ss`, such as `5:00` or `1:02:30`. */
 export function formatElapsed(ms: number): string {
   const seconds = Math.round(ms / 1_000)
   const pad = (value: number) => String(value).padStart(2, '0')

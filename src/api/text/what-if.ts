@@ -2,8 +2,8 @@ import { sanitizeLine } from '../../core/escape.ts'
 import type { Quorum } from '../cluster.ts'
 
 /**
- * Returns a note to show next to the quorum margin if HA could not restart a guest. The margin only counts votes, so it
- * does not reveal this.
+ * Returns a warning if there are guests that HA could not restart after a node failure. It is shown next to the number
+ * of failures that the cluster can survive, because that number is based only on quorum votes.
  */
 export function describeUnrecoverableGuests({ unrecoverableGuests: names = [] }: Quorum): string | undefined {
   const [first] = names

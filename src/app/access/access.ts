@@ -10,8 +10,8 @@ type AccessDeps = Pick<LoginServiceDeps, 'clock' | 'log'> & {
 }
 
 /**
- * The timeout for the database lock. It is long enough for a `users` command to commit, but too short to delay a round
- * of host probes.
+ * How long to wait for the database lock. This is long enough for a concurrent `users` command to commit, and short
+ * enough not to delay a probe round.
  */
 const STORE_LOCK_TIMEOUT_MS = 50
 

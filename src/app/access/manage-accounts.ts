@@ -9,7 +9,8 @@ import { type StoreResult, toStoreFailure } from '../../store/failure.ts'
 export const MIN_PASSWORD_LENGTH = 8
 export const MAX_PASSWORD_LENGTH = 1024
 /**
- * An account name must be short enough to fit, with its prefix, into the `by` field that records who issued a command.
+ * The pattern for account names. The length is limited so that a name with a prefix such as `web:` fits into the `by`
+ * field, which records who issued a command.
  */
 const ACCOUNT_NAME_PATTERN = /^[A-Za-z0-9][\w.@-]{0,47}$/
 const STORE_LOCK_TIMEOUT_MS = 5_000
@@ -64,7 +65,7 @@ function noSuchAccount(kind: AccountKind, name: string) {
   return failure('missing', `There is no ${kind} called ${name}; \`${kind}s list\` shows the names.`)
 }
 
-/** Returns the reason why a user cannot have this name or password, if there is one. */
+/** Returns an error if the user name or password is invalid, and undefined otherwise. */
 export function validateCredentials(name: string, password: string) {
   return checkName(name) ?? checkPassword(password)
 }
@@ -89,9 +90,9 @@ function checkPassword(password: string) {
 }
 
 /**
- * Runs `use` on the account store. If the process runs as root, it first switches to the user that owns the directory.
- * This lets the service open any new files, and prevents the service user from redirecting root's writes with a
- * symlink.
+ * Calls `use` with the account store. If the process runs as root, it first switches to the user that owns the
+ * directory. This ensures that the service can open any files that are created, and prevents the service user from
+ * redirecting root's writes with a symlink.
  */
 function withAccountStore<Value>(
   directory: string,

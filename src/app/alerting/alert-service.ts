@@ -54,8 +54,8 @@ export async function loadSenders(configuration: AlertingConfiguration, pace: nu
 }
 
 /**
- * The interval at which undeliverable notifications are counted, so that the alert about them resolves once they are
- * gone.
+ * How often to check for undeliverable notifications (dead letters), so that the WatchdogDeadLetters alert is resolved
+ * once a channel has none left.
  */
 const DEAD_LETTER_CHECK_MS = 60_000
 
@@ -135,8 +135,8 @@ export class AlertService {
   }
 
   /**
-   * Handles the alerts that the core state machine raised. If they could not be saved to the database, they are sent
-   * directly.
+   * Delivers the alerts that the core state machine raised. If they could not be saved to the database (`committed` is
+   * false), they bypass the delivery queue and are sent directly.
    */
   handleCoreAlerts(incoming: readonly InboxItem[], committed: boolean): void {
     if (committed) this.path.wake()
@@ -172,8 +172,8 @@ export class AlertService {
   }
 
   /**
-   * Resolves the alert about undeliverable notifications for each channel that no longer has any. Notifications left
-   * over from before a restart are tracked too, but do not raise the alert again.
+   * Resolves the WatchdogDeadLetters alert for each channel that no longer has undeliverable notifications. Channels
+   * with such notifications from before a restart are tracked too, but the alert is not raised again for them.
    */
   #checkDeadLetters(): void {
     for (const { channel, dead } of this.path.status().channels) {
@@ -204,7 +204,7 @@ function getSenderName({ alerts }: AlertingConfiguration): string {
   return alerts.sender ?? hostname()
 }
 
-/** Returns the drill settings, or undefined if drills are disabled or no channel is configured. */
+/** Returns the settings for alert delivery drills, or undefined if drills are disabled or no channel is configured. */
 function getDrillSettings({ alerts, channels }: AlertingConfiguration): DrillSettings | undefined {
   return alerts.drill.everyMs === 0 || channels.length === 0 ? undefined : alerts.drill
 }

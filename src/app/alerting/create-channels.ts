@@ -8,10 +8,16 @@ import { findUrlDriver, UrlNotifier } from './url-notifier.ts'
 
 export type Channels = { readonly notifiers: readonly Notifier[]; readonly policies: readonly ChannelPolicy[] }
 
-/** This rate limit is low enough for any service. It applies to a channel whose URL cannot be read yet. */
+/**
+ * The rate limit for a channel whose URL cannot be read yet. The service behind it is unknown, so the limit is low
+ * enough for any service.
+ */
 const CONSERVATIVE_RATE: RateLimit = { burst: 1, refillMs: 5_000 }
 
-/** Creates the configured channels without sending anything. `pace` is the speed of the clock relative to real time. */
+/**
+ * Creates the configured notification channels without sending anything. `pace` is the speed of the watchdog's clock
+ * relative to real time.
+ */
 export async function createChannels(channels: readonly ChannelConfiguration[], pace: number): Promise<Channels> {
   const created = await Promise.all(channels.map(createConfiguredChannel))
   return {
@@ -50,7 +56,10 @@ function buildChannelPolicy(channel: ChannelConfiguration, defaults: DriverDefau
   }
 }
 
-/** Scales the retry delays of a notifier by `pace`, because remote services measure them in real time. */
+/**
+ * Wraps a notifier so that its retry delays are multiplied by `pace`. Remote services specify these delays in real
+ * time, but the watchdog's clock runs `pace` times as fast.
+ */
 export function withScaledRetryDelays(notifier: Notifier, pace: number): Notifier {
   return pace === 1 ? notifier : new ScaledRetryNotifier(notifier, pace)
 }

@@ -2,7 +2,7 @@ import { parseWeekday } from '../../core/updates/windows.ts'
 
 /** Returns the time zone of this machine, or undefined if it is UTC. */
 export function localTimeZone(): string | undefined {
-  // The first use of Intl loads 8 MB of ICU data, so a machine on UTC avoids it.
+  // The first use of Intl loads 8 MB of ICU data, so skip it if the UTC offset is zero in both January and July.
   const year = new Date().getUTCFullYear()
   if ([0, 6].every((month) => new Date(year, month).getTimezoneOffset() === 0)) return undefined
   return new Intl.DateTimeFormat().resolvedOptions().timeZone

@@ -26,7 +26,7 @@ export function observationToInput({ code, sentence, channel }: AlertObservation
   return { kind: 'observed', ...change, subject: channel ?? '', sentence }
 }
 
-/** Returns the input that resolves the dead-letter alert of a channel. */
+/** Returns the state machine input that resolves the WatchdogDeadLetters alert for a channel. */
 export function deadLettersClearedInput(channel: string): Input {
   const sentence = `${channel} has no undelivered messages left.`
   return { kind: 'observed', name: 'WatchdogDeadLetters', subject: channel, holds: false, sentence }

@@ -26,7 +26,7 @@ export function findUrlDriver(secret: Revealable): Result<{ driver: ChannelDrive
   return { ok: true, driver, url }
 }
 
-/** Returns the problem with a channel URL for `config check`, or undefined if the URL is usable. */
+/** Returns an error message if a channel URL is unusable, and undefined otherwise. It is used by `config check`. */
 export function validateChannelUrl(secret: Revealable): string | undefined {
   const parsed = parseChannelUrl(secret)
   return parsed.ok ? undefined : parsed.sentence
@@ -39,8 +39,8 @@ export function parseUrlSettings(secret: Revealable): unknown {
 }
 
 /**
- * A channel that is configured as a single URL. The URL is a secret and is read on demand. If it is missing or invalid
- * at startup, messages stay queued until it is fixed.
+ * A notification channel that is configured as a single URL. The URL is a secret and is read on demand. If it is
+ * missing or invalid at startup, messages stay queued until the URL is fixed.
  */
 export class UrlNotifier implements Notifier {
   readonly name: string

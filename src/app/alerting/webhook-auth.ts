@@ -6,8 +6,9 @@ import type { WebhookAuth } from '../../ports/alerting.ts'
 const DEFAULT_MAX_BODY_BYTES = 4 * 1024 * 1024
 
 /**
- * Returns the authentication checks for incoming alerts. Secrets are read on each request, so that a rotated file takes
- * effect, and an unreadable secret rejects every request. All comparisons run in constant time.
+ * Returns the authentication checks for incoming alerts. Secrets are read on each request, so that a rotated secret
+ * file takes effect immediately. If a secret cannot be read, requests that need it are rejected. All comparisons run in
+ * constant time.
  */
 export function createWebhookAuth({ hooks, relay, expectations }: AlertingConfiguration): WebhookAuth {
   const heartbeatTokens = new Map(
@@ -61,7 +62,10 @@ function matchesSecret(actual: string | undefined, secret: Revealable): boolean 
   }
 }
 
-/** Compares the digests of two strings, because `timingSafeEqual` requires inputs of equal length. */
+/**
+ * Compares two strings in constant time. They are hashed first, because `timingSafeEqual` requires inputs of equal
+ * length.
+ */
 function constantTimeEqual(actual: string, expected: string): boolean {
   return timingSafeEqual(digest(actual), digest(expected))
 }

@@ -20,8 +20,8 @@ export class ConfigurationChanges {
   }
 
   /**
-   * Returns the configuration to run after a reload. The HTTP listener and `pair` keep their old settings until a
-   * restart, so that the audit checks the settings that are in effect.
+   * Returns the configuration that is in effect after a reload. Changes to the HTTP listener and to `pair` require a
+   * restart, so their startup values are kept. This way, the audit checks the settings that are actually in use.
    */
   effectiveConfiguration(newConfiguration: Configuration): Configuration {
     const { listen, port, tls } = this.#startupConfiguration.http
@@ -32,7 +32,10 @@ export class ConfigurationChanges {
     }
   }
 
-  /** Records that `loaded` has been applied, and returns the result of the reload. */
+  /**
+   * Records that `newConfiguration` has been applied. The result lists the settings that changed and those that require
+   * a restart.
+   */
   record(newConfiguration: Configuration): ReloadResult {
     const reloadable = hashReloadableSettings(newConfiguration)
     const applied = changedKeys(this.#reloadableDigests, reloadable)
@@ -47,7 +50,7 @@ export class ConfigurationChanges {
   }
 }
 
-/** Returns the settings that are read only at startup. */
+/** Returns a hash of each setting that is only read at startup. */
 function hashStartupOnlySettings({ file, stateDirectory, history, log, pair, http }: Configuration): Digests {
   return hashSections({
     stateDirectory,
@@ -61,7 +64,7 @@ function hashStartupOnlySettings({ file, stateDirectory, history, log, pair, htt
   })
 }
 
-/** Returns the settings that a reload applies, keyed by their names in the configuration file. */
+/** Returns a hash of each setting that a reload applies, keyed by its name in the configuration file. */
 function hashReloadableSettings(configuration: Configuration): Digests {
   const { file, stateDirectory, history, log, pair, http, alerting, ...sections } = configuration
   const { listen, port, tls, ...access } = http

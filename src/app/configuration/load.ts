@@ -9,7 +9,7 @@ import { addServiceEnvironment } from './systemd-service.ts'
 export type LoadOptions = {
   /** The value of `--config`. It defaults to PROXMOX_WATCHDOG_CONFIG, then to the first standard path that exists. */
   readonly file?: string
-  /** If set, this text is parsed instead of the file, and `file` is used only as its name. */
+  /** If set, this text is parsed instead of reading the file, and `file` is used only as a display name. */
   readonly text?: string
   readonly env: Environment
 }

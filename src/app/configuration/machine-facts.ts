@@ -5,7 +5,7 @@ import { parseUrlSettings, validateChannelUrl } from '../alerting/url-notifier.t
 import { defaultGateway } from '../default-gateway.ts'
 import { checkEnvironmentFile, serviceUserCanRead } from './systemd-service.ts'
 
-/** The addresses of this machine's interfaces, without loopback. */
+/** Returns the IP addresses of this machine's network interfaces, excluding loopback. */
 export function listLocalAddresses(): string[] {
   return Object.values(networkInterfaces()).flatMap((addresses) =>
     (addresses ?? []).filter(({ internal }) => !internal).map(({ address }) => address),
@@ -46,7 +46,8 @@ function isMissing(file: string): boolean {
 }
 
 /**
- * Detects whether this machine is a Proxmox guest. systemd reports the container type, and QEMU appears as the vendor.
+ * Detects whether this machine looks like a Proxmox guest: an LXC container, according to systemd, or a virtual machine
+ * whose DMI system vendor is QEMU.
  */
 function detectGuestType(): MachineFacts['guest'] {
   if (fileEquals('/run/systemd/container', 'lxc')) return 'container'

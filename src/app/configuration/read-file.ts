@@ -15,7 +15,7 @@ const READ_ERROR_MESSAGES: Readonly<Record<string, string>> = {
   ETIMEDOUT: `it is a pipe, and reading from it timed out after ${formatDurationText(PIPE_READ_TIMEOUT_MS)}`,
 }
 
-/** Reads a configuration file, up to the maximum size. It never throws. */
+/** Reads a configuration file of at most `MAX_FILE_BYTES`. Errors are returned rather than thrown. */
 export function readConfigurationFile(file: string): DecodedText {
   try {
     return decodeConfigurationFile(readFileBounded(file, MAX_FILE_BYTES, PIPE_READ_TIMEOUT_MS))

@@ -72,8 +72,8 @@ export function readInChildProcess(
 }
 
 /**
- * Builds the reply of the child process. Only plain data can cross the IPC channel, so secrets are sent as references
- * together with their paths.
+ * Builds the reply that the child process sends to the daemon. Only plain data can cross the IPC channel, so the reply
+ * lists the path of each `Secret` in the configuration, from which the daemon recreates the objects.
  */
 export function encodeReply(
   loaded: LoadResult,
@@ -92,7 +92,9 @@ export function decodeReply(reply: ReaderReply): ReloadedConfiguration {
   return { ok: true, configuration: restoreSecrets(reply.configuration, reply.secrets) }
 }
 
-/** Shortens a list of problems to fit one log message, because a badly broken file has a problem on every line. */
+/**
+ * Formats a list of problems, truncated to fit one log message. A badly broken file can have a problem on every line.
+ */
 export function summarizeProblems(problems: readonly Problem[]): string {
   const messages = problems.slice(0, MAX_PROBLEMS).map((problem) => {
     const message = formatProblem(problem)
@@ -110,7 +112,7 @@ function findSecretPaths(value: unknown, path: Path): Path[] {
   return Object.entries(value).flatMap(([key, child]) => findSecretPaths(child, [...path, key]))
 }
 
-/** Restores the Secret objects that arrived as plain data. */
+/** Recreates the `Secret` instances at `paths`, which became plain objects when they were sent over IPC. */
 function restoreSecrets(configuration: Configuration, paths: readonly Path[]): Configuration {
   for (const path of paths) {
     let parent = configuration as unknown as Record<string, unknown>

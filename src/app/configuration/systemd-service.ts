@@ -24,8 +24,9 @@ export function addServiceEnvironment(file: string, env: NodeJS.ProcessEnv): voi
 }
 
 /**
- * Returns a value that changes whenever the service's environment file does, or undefined if `file` is not the
- * service's configuration. The service may not be able to read that file, so the modification time is used.
+ * Returns the modification time of the service's environment file, or undefined if `file` is not the service's
+ * configuration. The time is used to detect changes, because the service may not have permission to read the
+ * environment file.
  */
 export function environmentFileVersion(file: string | undefined): number | undefined {
   if (file === undefined || resolve(file) !== SERVICE_CONFIG_FILE) return undefined
@@ -43,8 +44,8 @@ export function checkEnvironmentFile(): { readonly file: string; readonly messag
 }
 
 /**
- * Describes what systemd ignores in an environment file. According to its src/basic/env-file.c, one NUL byte or one
- * invalid UTF-8 character makes it ignore the whole file.
+ * Describes what systemd would ignore in an environment file. According to systemd's src/basic/env-file.c, a single NUL
+ * byte or invalid UTF-8 character causes the whole file to be ignored.
  */
 export function describeIgnoredContent(bytes: Uint8Array): string | undefined {
   if (bytes.includes(0)) return 'the whole file because it is encoded in UTF-16'

@@ -18,10 +18,13 @@ type ImageServiceDeps = {
   readonly dispatch: (input: Input) => void
 }
 type ImageCheckSettings = NonNullable<Configuration['images']>
-/** The stored result of a check. `settings` holds the JSON of the settings that were used. */
+/** The stored result of an image check. `settings` holds the settings that the check used, serialized as JSON. */
 type StoredCheck = ImageCheck & { readonly settings: string; readonly memory: ImageCheckHistory }
 
-/** The wall clock can jump, so the service polls it instead of sleeping until the next check is due. */
+/**
+ * How often to test whether an image check is due. The service polls instead of sleeping until the due time, because
+ * the wall clock can jump.
+ */
 const DUE_CHECK_INTERVAL_MS = 10 * 60_000
 
 /** Checks the configured images periodically, keeps the schedule across restarts, and reports each finding once. */
@@ -40,7 +43,9 @@ export class ImageService {
     return this.#checkLoop && this.#lastCheck
   }
 
-  /** Applies new settings and checks immediately if they changed. Passing undefined stops the service. */
+  /**
+   * Applies new settings. If they have changed, an image check runs immediately. Passing undefined stops the service.
+   */
   async configure(settings: ImageCheckSettings | undefined): Promise<void> {
     if (JSON.stringify(settings) === this.#checkLoop?.settings) return
     this.#checkLoop?.stop.abort()

@@ -14,7 +14,10 @@ const CHILD_SCRIPT = new URL('./check-process.ts', import.meta.url)
 export const IMAGE_CHECK_TIMEOUT_MS = 30 * 60_000
 const MAX_HEAP_MIB = 512
 
-/** Clones the repositories, then checks them and the local paths. Failures are included in the report. */
+/**
+ * Clones the configured Git repositories, then runs the image check on the clones and on the configured local paths.
+ * Failures are included in the report.
+ */
 export async function runImageCheck(
   settings: ImageSettings,
   options: Pick<CheckRequest, 'updates' | 'pausedUntilMs'> & Partial<Pick<CheckRequest, 'registries'>>,

@@ -13,10 +13,13 @@ export const CHANNEL_COMMANDS = {
 } as const
 export type ChannelCommand = keyof typeof CHANNEL_COMMANDS
 
-/** A message that was newly posted to the channel, or edited there. */
+/** A message that was posted or edited in the lab's Discord channel. */
 export type ChannelUpdate = { readonly kind: 'posted' | 'changed'; readonly text: string }
 
-/** The lab's only notification channel: a Discord emulator on loopback that is as strict as the real service. */
+/**
+ * The lab's only notification channel: a Discord emulator on loopback that validates requests as strictly as the real
+ * service.
+ */
 export class LabChannel {
   readonly #discord: DiscordEmulator
   readonly #server: ChannelServer
@@ -53,7 +56,7 @@ export class LabChannel {
       for (const { id, content, embeds } of this.#discord.messages) {
         const previousText = this.#headlines.get(id)
         const text = content === '' ? embeds.map(({ title = '' }) => title).join(' / ') : content.replaceAll('**', '')
-        // Edits that leave the headline unchanged are not worth reporting.
+        // Skip messages whose headline has not changed, even if other parts were edited.
         if (text === previousText) continue
         this.#headlines.set(id, text)
         report({ kind: previousText === undefined ? 'posted' : 'changed', text })

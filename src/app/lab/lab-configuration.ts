@@ -116,7 +116,7 @@ function proxmoxSection(lab: Lab, tokenFile: string): string[] {
     ? []
     : [
         'guests: { watchdogPrivileges: manage }',
-        // The default of two hours would take minutes of real time.
+        // The default threshold of two simulated hours would take minutes of real time to reach.
         'thresholds: { backupOverdue: 5m }',
         'proxmox:',
         ...clusters.flatMap(({ nodes }) => {
@@ -124,11 +124,11 @@ function proxmoxSection(lab: Lab, tokenFile: string): string[] {
           return [
             `  - cluster: ${nodeHosts[0]?.cluster}`,
             `    token: { id: "${LAB_API_TOKEN.id}", secret: { file: ${tokenFile} } }`,
-            // The timeout is in simulated time. It equals one real second at full speed, and more if the lab runs
-            // slower.
+            // The timeout is in simulated time. It equals one real second when the lab runs at full speed, and more
+            // when it runs slower.
             '    timeout: 30s',
-            // The watchdog never runs ssh in the lab. If a CLI command uses these settings, it has no key and can reach
-            // only the lab's addresses.
+            // The watchdog never runs ssh in the lab. If a CLI command runs ssh with these settings, ssh has no key and
+            // can reach only the lab's addresses.
             `    ssh: { keyFile: /dev/null, port: ${nodeHosts[0]?.bannerPort} }`,
             '    endpoints:',
             ...nodeHosts.map(({ name, address, httpsPort }) => {
@@ -152,8 +152,9 @@ function pbsSection(lab: Lab, tokenFile: string | undefined): string[] {
 }
 
 /**
- * Returns the `updates` section of the lab's configuration. It allows copying local disks, because two guests have
- * them. The reboot deadline is five minutes, because a simulated node boots in under two.
+ * Returns the `updates` section of the lab's configuration. It allows copying local disks, because two of the simulated
+ * guests have local disks. The reboot deadline is five minutes, because a simulated node boots in less than two
+ * minutes.
  */
 function updatesSection(lab: Lab): string[] {
   return lab.world.clusters.length === 0

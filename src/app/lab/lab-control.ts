@@ -53,7 +53,10 @@ const RESULT_SCHEMA = z.strictObject({ ok: z.boolean(), sentence: z.string() })
 
 const MAX_COMMAND_BYTES = 4096
 
-/** A lab command changes the simulated world or the notification channel, or releases new updates. */
+/**
+ * A command that changes the lab's simulated environment or notification channel, publishes new package updates, or
+ * injects a Backup Server fault.
+ */
 export type LabControlCommand =
   | Action
   | { readonly kind: ChannelCommand }

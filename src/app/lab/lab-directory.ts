@@ -83,7 +83,9 @@ export function labPaths(directory: string): LabPaths {
   }
 }
 
-/** Whether a lab's socket exists. If it cannot be trusted, `foreign` is a sentence that explains why. */
+/**
+ * The result of checking a lab's socket. If the socket exists but cannot be trusted, `untrustedReason` explains why.
+ */
 export type LabSocketCheck = { readonly exists: false } | { readonly exists: true; readonly untrustedReason?: string }
 
 const GROUP_OR_OTHER_WRITE = 0o022
@@ -160,7 +162,8 @@ export function prepareLabDirectory(paths: LabPaths, password: string): string |
     return `any user can write to ${parentDirectory}. Set XDG_RUNTIME_DIR to a folder that you own.`
   try {
     mkdirSync(parentDirectory, { recursive: true, mode: 0o700 })
-    // A recursive mkdir would accept a directory that another user has created since the check.
+    // This mkdir is not recursive, so that it fails if another user has created the directory since the ownership check
+    // above.
     mkdirSync(paths.directory, { mode: 0o700 })
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException

@@ -6,10 +6,16 @@ import type { ChannelUpdate } from './lab-channel.ts'
 export type LabelledRow = readonly [name: string, words: string]
 
 type Style = 'bold' | 'dim' | 'red' | 'green' | 'yellow' | 'magenta' | 'cyan'
-/** A function that colours text. The CLI provides it, because the CLI escapes all control sequences except its own. */
+/**
+ * A function that colours text. It must come from the CLI, because the CLI escapes any terminal control sequences that
+ * it did not generate itself.
+ */
 export type ColourFunction = (style: Style | undefined, text: string) => string
 
-/** If fewer columns than this are left for a description, it is printed below its name. */
+/**
+ * The minimum width of the description column. If the terminal is too narrow, each description is printed below its
+ * name instead.
+ */
 const MIN_DESCRIPTION_COLUMNS = 30
 
 /** These events are not printed. They still appear in the event history. */
@@ -35,7 +41,10 @@ const SUCCESS_EVENTS = new Set([
   'power-mains-back',
 ])
 
-/** Reports whether the event only says that a booting host will not be power-cycled again, which is expected. */
+/**
+ * Reports whether the event records that a power cycle was refused because the host is still booting or is already
+ * being power-cycled. Such refusals are expected.
+ */
 function isExpectedRefusal({ code, guards }: Event): boolean {
   return code === 'refused' && guards?.some((guard) => guard === 'boot-grace' || guard === 'cycle-in-flight') === true
 }
@@ -97,7 +106,7 @@ export class Narrator {
     this.#printLine(event.at.monoMs, this.#paint(style, mark), undefined, stripProbeDetails(event.sentence))
   }
 
-  /** Shows a message that arrived in the lab's channel. */
+  /** Prints a message that was posted or edited in the lab's Discord channel. */
   printChannelMessage(atMs: number, { kind, text }: ChannelUpdate): void {
     if (kind === 'changed' && !this.showEdits) return
     this.#printLine(atMs, this.#paint('magenta', kind === 'posted' ? '✉' : '✎'), 'magenta', `discord: ${text}`)
