@@ -71,7 +71,7 @@ export class FakeCluster implements ClusterWatch {
     return REFUSED
   }
 
-  async act(): Promise<ApiOutcome<TaskOutcome>> {
+  async runAction(): Promise<ApiOutcome<TaskOutcome>> {
     return REFUSED
   }
 

@@ -135,11 +135,11 @@ describe('journal tails', () => {
     const outcomes: unknown[] = []
     for (let each = 0; each < 5; each += 1) outcomes.push(tails.flush())
     expect(outcomes).toEqual([
-      { ok: true, more: true },
-      { ok: true, more: true },
-      { ok: true, more: true },
-      { ok: true, more: false },
-      { ok: true, more: false },
+      { ok: true, hasMore: true },
+      { ok: true, hasMore: true },
+      { ok: true, hasMore: true },
+      { ok: true, hasMore: false },
+      { ok: true, hasMore: false },
     ])
     expect(store.commit([putHost('pve1')], [])).toEqual({ ok: true })
   })
