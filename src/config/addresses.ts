@@ -38,5 +38,5 @@ export function defaultGatewayProbe(
   if (references.length > 0 || gateway === undefined || hosts.some(({ address }) => address === gateway))
     return undefined
   if (hosts.every(({ address }) => isLoopback(address))) return undefined
-  return hosts.flatMap(({ channels }) => channels).find(({ kind: candidateFamily }) => candidateFamily === 'icmp')
+  return hosts.flatMap(({ channels }) => channels).find(({ kind }) => kind === 'icmp')
 }

@@ -1,6 +1,6 @@
 /** A type that equals `Value` only if every field of `Value`, at any depth, also exists in `Type`. */
 type Exact<Value, Type> = Value extends readonly (infer Item)[]
-  ? readonly Exact<Item, Type extends readonly (infer Wanted)[] ? Wanted : never>[]
+  ? readonly Exact<Item, Type extends readonly (infer ExpectedItem)[] ? ExpectedItem : never>[]
   : Value extends object
     ? {
         [Field in keyof Value]: Field extends keyof Type

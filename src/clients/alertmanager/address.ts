@@ -72,7 +72,7 @@ const createIncompatibleService = (description: string, remedy: string): Incompa
  * webhook (notify/webhook/webhook.go) and does not retry after a 4xx. A path such as /api/v1/alerts is too generic to
  * identify a service.
  */
-const INCOMPATIBLE_SERVICES: readonly (readonly [address: RegExp, deaf: IncompatibleService])[] = [
+const INCOMPATIBLE_SERVICES: readonly (readonly [address: RegExp, service: IncompatibleService])[] = [
   [/^[^/]*\/(?:.*\/)?api\/v2\/(?:alerts(?:\/groups)?|silences?|status|receivers)\/*$/, ALERTMANAGER_API],
   [
     /^(?:[^/]*:9093|[^/]*alertmanager[^/]*|[^/]*\/(?:.*\/)?alertmanager)\/(?:.*\/)?api\/v1\/alerts\/*$/i,

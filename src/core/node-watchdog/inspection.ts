@@ -61,8 +61,8 @@ export function parseInspection(text: string): NodeWatchdogFacts | undefined {
     devices: parseWatchdogDevices(allValues('device')),
     modules: parseWatchdogModules(allValues('module'), allValues('parameter')),
     units: Object.fromEntries(
-      allValues('unit').flatMap(([name = '', enabled = '', active = '', pid = '0']) =>
-        isWatchdogUnit(name) ? [[name, { enabled, active, pid: Number(pid) || 0 }]] : [],
+      allValues('unit').flatMap(([name = '', enabled = '', activeState = '', pid = '0']) =>
+        isWatchdogUnit(name) ? [[name, { enabled, activeState, pid: Number(pid) || 0 }]] : [],
       ),
     ),
     ...optionalField('configuredModule', firstValue('configured')),

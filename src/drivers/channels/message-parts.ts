@@ -117,7 +117,7 @@ export function* packIntoGroups<Item>(
 }
 
 /** Maps items lazily, so that only the alerts that are sent in this attempt are rendered. */
-export function* mapLazily<Item, Form>(items: readonly Item[], transform: (item: Item) => Form): Generator<Form> {
+export function* mapLazily<Item, Output>(items: readonly Item[], transform: (item: Item) => Output): Generator<Output> {
   for (const item of items) yield transform(item)
 }
 

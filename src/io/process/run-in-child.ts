@@ -11,12 +11,12 @@ export type SubprocessLimits = { readonly timeoutMs: number; readonly heapMib: n
  * memory is freed afterwards. Error messages omit the subject, as in "took longer than 1 min", so that the caller can
  * prepend it.
  */
-export function runInSubprocess<Answer>(
+export function runInSubprocess<Reply>(
   program: URL,
   request: object,
   limits: SubprocessLimits,
-): Promise<Result<{ response: Answer }>> {
-  const { promise, resolve } = Promise.withResolvers<Result<{ response: Answer }>>()
+): Promise<Result<{ response: Reply }>> {
+  const { promise, resolve } = Promise.withResolvers<Result<{ response: Reply }>>()
   const fail = (sentence: string) => resolve({ ok: false, sentence })
   const child = fork(program, {
     execArgv: ['--disable-warning=ExperimentalWarning', `--max-old-space-size=${limits.heapMib}`],
@@ -26,7 +26,7 @@ export function runInSubprocess<Answer>(
     killSignal: 'SIGKILL',
   })
   const timer = setTimeout(() => fail(`took longer than ${formatDurationText(limits.timeoutMs)}`), limits.timeoutMs)
-  child.on('message', (answer) => resolve({ ok: true, response: answer as Answer }))
+  child.on('message', (answer) => resolve({ ok: true, response: answer as Reply }))
   child.on('error', ({ message }) => fail(`could not be run (${message})`))
   child.on('close', () => fail(`failed or used more than ${limits.heapMib} MiB of memory`))
   child.on('spawn', () => child.send(request))
@@ -37,7 +37,7 @@ export function runInSubprocess<Answer>(
 }
 
 /** Runs in the subprocess and handles the request from the parent process. */
-export function serveParentRequest<Question>(handler: (request: Question) => unknown): void {
+export function serveParentRequest<Input>(handler: (request: Input) => unknown): void {
   try {
     setPriority(constants.priority.PRIORITY_BELOW_NORMAL)
     writeFileSync('/proc/self/oom_score_adj', '900')
@@ -45,5 +45,5 @@ export function serveParentRequest<Question>(handler: (request: Question) => unk
     // Lowering the CPU priority and raising the OOM score are best effort, because not every system allows them.
   }
   process.on('disconnect', () => process.exit())
-  process.on('message', async (request: Question) => process.send?.(await handler(request)))
+  process.on('message', async (request: Input) => process.send?.(await handler(request)))
 }

@@ -35,13 +35,13 @@ export class AlertmanagerNotifier implements Notifier {
   readonly edits = false
   readonly servers: readonly AlertmanagerServer[]
   readonly #settings: AlertmanagerSettings
-  readonly #dependencies: AlertmanagerDeps
+  readonly #deps: AlertmanagerDeps
   readonly #closeController = new AbortController()
 
   constructor(name: string, settings: AlertmanagerSettings, deps: AlertmanagerDeps = DEFAULT_DEPS) {
     this.name = name
     this.#settings = settings
-    this.#dependencies = deps
+    this.#deps = deps
     this.servers = settings.servers.map(
       (url) => new AlertmanagerServer(url, settings, deps, this.#closeController.signal),
     )
@@ -51,7 +51,7 @@ export class AlertmanagerNotifier implements Notifier {
   async send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     const { message, isPlainText } = request
     const [first] = toPostableAlerts(message, {
-      nowMs: this.#dependencies.nowMs(),
+      nowMs: this.#deps.nowMs(),
       firingTtlMs: this.#settings.firingFor,
       isMinimal: isPlainText,
     })
@@ -69,9 +69,7 @@ export class AlertmanagerNotifier implements Notifier {
     const pendingCalls = Promise.all(calls.filter((_, index) => isDrillOrTest || readyBefore[index]))
     const sleepController = new AbortController()
     await Promise.race(
-      isDrillOrTest
-        ? [pendingCalls]
-        : [pendingCalls, this.#dependencies.sleep(OTHER_SERVERS_WAIT_MS, sleepController.signal)],
+      isDrillOrTest ? [pendingCalls] : [pendingCalls, this.#deps.sleep(OTHER_SERVERS_WAIT_MS, sleepController.signal)],
     )
     sleepController.abort()
     return this.#combineOutcomes(outcomes, JSON.stringify(toAlertIdentity(first)))

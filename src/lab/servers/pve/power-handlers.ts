@@ -33,7 +33,7 @@ export const startGuest = (type: 'qemu' | 'lxc'): RouteHandler => {
     const taskType = type === 'qemu' ? 'qmstart' : 'vzstart'
     if (isHaManaged(cluster, guest)) {
       const service = cluster.ha.services.find((candidate) => candidate.guest === guest.id)
-      if (service?.state === 'stopped') Object.assign(service, { requested: 'started', state: 'started' })
+      if (service?.state === 'stopped') Object.assign(service, { requestedState: 'started', state: 'started' })
       return startTask(call, 'hastart', `${guest.vmid}`, 0)
     }
     if (guest.running) return startTask(call, taskType, `${guest.vmid}`, 0, `VM ${guest.vmid} already running`)

@@ -81,7 +81,7 @@ export function stepGuestSystems(world: World, cluster: Cluster): void {
       runWatchdogAction(world, cluster, guest)
     } else if (isDue(frozen.rebootsAtMs)) resetGuest(world, cluster, guest)
     else if (isDue(frozen.upMs))
-      Object.assign(system, { frozen: undefined, boots: system.bootCount + 1, bootedMs: world.nowMs })
+      Object.assign(system, { frozen: undefined, bootCount: system.bootCount + 1, bootedMs: world.nowMs })
   }
 }
 
