@@ -19,7 +19,10 @@ export type Position = { readonly line: number; readonly column: number }
 export type SourceDocument = {
   readonly file: string
   readonly data: unknown
-  /** Returns the 1-based position of the key or value at `path`, or of its nearest ancestor if it is absent. */
+  /**
+   * Returns the 1-based position of the key or value at `path`. If `path` does not exist, returns the position of its
+   * nearest existing ancestor.
+   */
   position(path: Path, at?: 'key' | 'value'): Position | undefined
 }
 
@@ -65,7 +68,7 @@ export function readDocument(text: string, file: string, convertScalar?: ScalarC
   return { document: { file, data: converted.data, position }, problems }
 }
 
-/** Returns the error message for a file that exceeds the size limit. It includes the size if that is known. */
+/** Returns the error message for a file that exceeds the size limit. The message includes the file size, if known. */
 export function tooLargeMessage(bytes?: number): string {
   const size = bytes === undefined ? '' : ` (${(bytes / MEBIBYTE).toFixed(1)} MiB)`
   return `the file is too large${size}: the limit is ${MAX_FILE_BYTES / MEBIBYTE} MiB`

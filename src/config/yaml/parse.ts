@@ -28,8 +28,8 @@ type ErrorPosition = number | readonly number[] | { readonly offset: number }
 type ErrorReporter = (source: ErrorPosition, code: string) => void
 
 /**
- * Parses the first YAML document in linear time and memory. The library's own entry point is avoided because it
- * recurses until the stack overflows, and compares each key of a map with all earlier keys.
+ * Parses the first YAML document in linear time and memory. The `yaml` package's own parse function is not used,
+ * because it overflows the stack on deeply nested input and takes quadratic time to find duplicate keys.
  */
 export function parseYaml(text: string, lineCounter: LineCounter): ParsedYaml {
   const syntaxErrors: YamlError[] = []
@@ -52,7 +52,7 @@ export function parseYaml(text: string, lineCounter: LineCounter): ParsedYaml {
       document = found
     }
     const { exceededLimit } = tokens
-    // Errors at or after the point where parsing stopped are only a consequence of stopping.
+    // Discard errors at or after the offset where the limit was exceeded, because cutting the input short caused them.
     if (exceededLimit !== undefined)
       return { syntaxErrors: syntaxErrors.filter(({ offset }) => offset < exceededLimit.offset), exceededLimit }
     if (document === undefined) return { syntaxErrors }
@@ -109,7 +109,10 @@ class LimitedTokenizer {
   }
 }
 
-/** Reports duplicate keys. It compares keys by value as the library does, but uses a set to stay linear. */
+/**
+ * Reports duplicate map keys. Keys are compared by value, as in the `yaml` package, but a set keeps the running time
+ * linear.
+ */
 function reportDuplicateKeys(node: unknown, reportError: ErrorReporter): void {
   if (isSeq(node)) for (const item of node.items) reportDuplicateKeys(item, reportError)
   if (!isMap(node)) return

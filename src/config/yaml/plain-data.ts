@@ -26,8 +26,8 @@ export type PlainData = {
 }
 
 /**
- * A function that converts a YAML scalar to a value. It is needed for the files of other programs, which interpret some
- * words and numbers differently.
+ * Converts a YAML scalar to a value. A custom converter is needed to read files such as alertmanager.yml, because other
+ * programs parse some unquoted strings and numbers differently.
  */
 export type ScalarConverter = (scalar: Scalar) => unknown
 
@@ -37,8 +37,9 @@ type NodeOffsets = { readonly key?: number; readonly value: number }
 const pathKey = (path: Path) => path.map((step) => (typeof step === 'number' ? `#${step}` : `.${step}`)).join('\u0000')
 
 /**
- * Converts the document to plain maps and lists, and records the position of each value. The library's conversion is
- * avoided because it throws on undefined aliases, builds circular data from recursive anchors and drops positions.
+ * Converts the document to plain maps and lists, and records the position of each value. The `yaml` package's own
+ * conversion is not used, because it throws on undefined aliases, builds circular data from recursive anchors and drops
+ * positions.
  */
 export function toPlainData(
   document: Document.Parsed,

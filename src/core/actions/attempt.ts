@@ -3,15 +3,21 @@ import type { ActionAttempt, ActionResult, PowerPlanClusterAction } from '../sta
 import type { Effect } from '../state/types.ts'
 import { addMs } from '../time.ts'
 
-/** Returns how long to wait after a result before the action may be repeated. */
+/** Returns the delay in milliseconds between receiving an action's result and retrying the action. */
 export type Backoff = (outcome: ActionResult['outcome'], attempts: number) => number
 
 export const INITIAL_ATTEMPT: ActionAttempt = { attempts: 0 }
 
-/** Every action is cancelled when it reaches its time limit, so no result can arrive this long after the limit. */
+/**
+ * How long to keep waiting for a result after an action's time limit has passed. Actions are cancelled at their time
+ * limit, so a result that has not arrived by the end of this grace period is considered lost.
+ */
 const RESULT_GRACE_MS = 30_000
 
-/** Sends the action that `buildEffect` builds from a new ID, and returns the record that the caller has to store. */
+/**
+ * Allocates an action ID and queues the effect that `buildEffect` creates for that ID. Returns the updated attempt
+ * record, which the caller must store.
+ */
 export function sendAttempt(
   draft: Draft,
   previous: ActionAttempt,
@@ -25,7 +31,7 @@ export function sendAttempt(
   return { attempts: previous.attempts + 1, actionId: id, askedAt: draft.now, lostAt }
 }
 
-/** Sends an action of the power failure plan. */
+/** Sends a cluster action on behalf of the power failure plan, and returns the updated attempt record. */
 export function sendPlanAction(
   draft: Draft,
   previous: ActionAttempt,
@@ -48,7 +54,10 @@ export function endAttempt(
   return { attempts, askedAt, nextAt, lastError: result.sentence }
 }
 
-/** Reports whether the action may be sent now: none is in flight, or it was lost, and the backoff has passed. */
+/**
+ * Reports whether the action may be sent now. If an attempt is still awaiting its result, this is true once the result
+ * is considered lost (`lostAt`). Otherwise it is true once the backoff has elapsed (`nextAt`).
+ */
 export function mayRetry(draft: Draft, { actionId, lostAt, nextAt }: ActionAttempt): boolean {
   if (actionId !== undefined) return lostAt !== undefined && draft.hasReached(lostAt)
   return nextAt === undefined || draft.hasReached(nextAt)

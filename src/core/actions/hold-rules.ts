@@ -14,7 +14,7 @@ import { getClusterFeeds, getEffectiveMode, getMeta, getRoundState } from '../st
 import type { State } from '../state/types.ts'
 import { elapsedMs, type Instant } from '../time.ts'
 
-/** The target of an action, with the facts about it that are not in the state. */
+/** The target of an action, plus any context that the hold rules need but cannot read from `State`. */
 export type HoldTarget = {
   readonly cluster?: string
   /** The Proxmox node on which the action runs. */
@@ -23,9 +23,12 @@ export type HoldTarget = {
   readonly host?: string
   /** The guest's name in the configuration, if the guest is also monitored as a host. */
   readonly guestHost?: string
-  /** Whether a patch run may be working on the target. */
+  /** Whether guest patching is in progress and may involve the target. */
   readonly patching?: boolean
-  /** Whether the action has already been committed, so that a later failure of the state store does not block it. */
+  /**
+   * Whether the decision to run the action has already been saved. If so, the action is not blocked when the state
+   * store becomes unavailable.
+   */
   readonly isCommitted?: boolean
 }
 
@@ -65,8 +68,8 @@ export const dryRunRule = (sentence: string): HoldRule<'dry-run'> => ({
 })
 
 /**
- * A power failure plan that has shut hosts down must also start them again, so the plan keeps the mode that applied
- * when the power failure began.
+ * Blocks the action if the watchdog was in dry-run mode when the power failure began. Later mode changes are ignored,
+ * because a power failure plan that has shut hosts down must also start them again.
  */
 export const dryRunAtOutageStartRule: HoldRule = {
   code: 'dry-run',
@@ -78,8 +81,8 @@ export const dryRunAtOutageStartRule: HoldRule = {
 }
 
 /**
- * Only the configured mode counts here. Honouring a dry-run that was forced after a loss of state would leave nodes
- * running on a dying battery.
+ * Blocks the action if the configured mode is dry-run. A dry-run mode that was forced because the watchdog lost its
+ * state is ignored, since honouring it would leave nodes running until the UPS battery is empty.
  */
 export const dryRunConfiguredRule: HoldRule = {
   code: 'dry-run',
@@ -97,8 +100,8 @@ const REQUEST_DESCRIPTIONS = {
 type RequestOwner = keyof typeof REQUEST_DESCRIPTIONS
 
 /**
- * Returns a rule that applies while a pause, maintenance or update forbids cutting the host's power for the purpose
- * `blocked`.
+ * Returns a rule that applies while the host has a power request from `owner` (a pause, maintenance or an update) that
+ * forbids cutting its power for `blockedPurpose`.
  */
 export const hostRequestRule = <Code extends string>(
   code: Code,
@@ -126,8 +129,8 @@ export const hostRequestRule = <Code extends string>(
 })
 
 /**
- * Returns a rule that applies while a power request blocks the purpose `blocked` on any host that the action may
- * affect.
+ * Returns a rule that applies while a power request from `owner` blocks `blockedPurpose` on any host that the action
+ * may affect.
  */
 export const blockingRequestRule = (
   code: string,
@@ -151,7 +154,10 @@ function getRequestOwner({ purpose, goal }: PowerRequest): RequestOwner {
   return goal === 'hands-off' && (purpose === 'operator' || purpose === 'maintenance') ? purpose : 'other'
 }
 
-/** Returns the hosts that the target may involve. A node without a matched host may be any of the unmatched hosts. */
+/**
+ * Returns the hosts that an action on the target may affect. If the target node is not matched to a configured host,
+ * all unmatched hosts are included, because the node could be any of them.
+ */
 function listAffectedHosts(state: State, { node, host, guestHost }: HoldTarget): readonly string[] {
   const guestHosts = guestHost === undefined ? [] : [guestHost]
   if (host !== undefined || node === undefined) return [host ?? '*', ...guestHosts]
@@ -164,8 +170,8 @@ function listAffectedHosts(state: State, { node, host, guestHost }: HoldTarget):
 
 /**
  * Returns a rule that applies while the host installs packages. The rule ignores the update's lease on the host,
- * because the lease may have expired while the watchdog was down. An operator can override the rule by pausing the
- * update.
+ * because the lease may have expired while the watchdog was down. If `scope` is `unless-paused`, an operator can
+ * override the rule by pausing the update.
  */
 export const installingPackagesRule = (scope: 'always' | 'unless-paused'): HoldRule<'updating'> => ({
   code: 'updating',
@@ -198,8 +204,9 @@ export const guestPatchingRule = (conditionText: string): HoldRule => ({
 })
 
 /**
- * A power failure lasts from the first second on battery until all hosts and guests are running again. In dry-run mode
- * nothing was shut down, so the power failure ends as soon as mains power returns.
+ * Reports whether a power failure is in progress. A power failure lasts from the moment a UPS switches to battery until
+ * all hosts and guests are running again. In dry-run mode nothing is shut down, so the power failure ends as soon as
+ * mains power returns.
  */
 function isPowerFailure(state: State, now: Instant): boolean {
   return state.policy.ups !== undefined && (isAnyUpsOnBattery(state, now) || activePowerOutage(state)?.dryRun === false)

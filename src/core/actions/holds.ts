@@ -29,8 +29,8 @@ export const HOLD_REASONS = ['leadership', 'store', 'pause', 'maintenance', 'wor
 export type HoldReason = (typeof HOLD_REASONS)[number]
 
 /**
- * The rules that can block one kind of action. Every reason must be listed, so that none is forgotten when an action is
- * added. An empty list never blocks.
+ * The rules that can block one kind of action. Every `HoldReason` is a required key, so that none is forgotten when an
+ * action is added. An empty list means that the reason never blocks the action.
  */
 type HoldRuleSet<Code extends string = string> = { readonly description: string } & Readonly<
   Record<HoldReason, readonly HoldRule<Code>[]>
@@ -58,8 +58,8 @@ const SWITCH_HOLD_RULES = {
 } as const
 
 /**
- * These rules are checked before power is cut, so they report the same codes as the guards in codes.ts. Turning an
- * outlet on is never blocked.
+ * The rules that can block cutting the power to an outlet, by purpose. They report the same codes as the safety guards
+ * (`GuardCode` in codes.ts). Turning an outlet on is never blocked.
  */
 const SWITCH_RULES_BY_PURPOSE = {
   'switch-recovery': {
@@ -179,8 +179,8 @@ export const HOLD_RULES_BY_PURPOSE = {
   patching: {
     description: 'Take, roll back or remove a snapshot for guest patching',
     ...UPDATE_HOLD_RULES,
-    // Patching needs neither leadership nor the state store: Ansible calls its local instance, and the snapshots
-    // themselves record unfinished work.
+    // Guest patching does not require leadership, because Ansible calls its local watchdog instance. Nor does it
+    // require the state store, because the snapshots themselves record which work is unfinished.
     leadership: [],
     store: [],
     work: [anyHostUpdateRule, ...UPDATE_HOLD_RULES.work],
@@ -209,8 +209,8 @@ export type SwitchPurpose = keyof typeof SWITCH_RULES_BY_PURPOSE
 type PurposeHoldCode<Purpose> = Purpose extends SwitchPurpose ? GuardCode : string
 
 /**
- * Returns everything that currently blocks an action of this purpose on this target. An empty list means that the
- * action may run. Pass `reasons` to check only some of the reasons.
+ * Returns the holds (reasons not to act) that currently block an action with the given purpose and target. An empty
+ * list means that the action may run. Pass `reasons` to check only a subset of `HOLD_REASONS`.
  */
 export function listActiveHolds<Purpose extends ActionPurpose>(
   state: State,

@@ -5,7 +5,7 @@ import { getRunDisplayName } from '../queries/proofs.ts'
 import { activePowerOutage } from '../queries/supply.ts'
 import type { State } from '../state/types.ts'
 
-/** A setting of a whole cluster that several features, and people, may rely on at the same time. */
+/** A cluster-wide setting that several watchdog features, as well as operators, may rely on at the same time. */
 export type SharedSetting = 'ha-disarmed' | 'ha-maintenance' | 'noout'
 
 /**
@@ -21,7 +21,7 @@ export type SettingOwner = {
   readonly needsSetting: boolean
   /**
    * Whether this owner has to undo the setting, because the owner either applied the setting or shares it with an owner
-   * that did. A setting without such an owner was made by hand.
+   * that did. If no owner has to undo a setting, it was applied manually.
    */
   readonly mustUndo: boolean
   /** Whether the action that undoes the setting has been sent, so that the setting may be reverted at any moment. */
@@ -30,7 +30,7 @@ export type SettingOwner = {
   readonly mode?: 'freeze' | 'ignore'
 }
 
-/** Returns the owners of a setting, except for the one with the ID `except`. */
+/** Returns the owners of a setting, omitting the owner whose ID is `excludedId`. */
 export function listSettingOwners(
   state: State,
   cluster: string,
@@ -49,8 +49,9 @@ export function listSettingOwners(
 }
 
 /**
- * Decides how an owner releases a shared setting. The last owner undoes the setting. Any other owner leaves that to a
- * remaining owner that will undo it later, or waits if there is none.
+ * Decides what an owner should do when it no longer needs a shared setting, given the other owners. The action is
+ * `undo` if no other owner needs the setting, `leave` if another owner needs the setting and will undo it later, and
+ * `wait` otherwise.
  */
 export function decideSettingRelease(others: readonly SettingOwner[]): {
   readonly action: 'undo' | 'leave' | 'wait'
@@ -76,8 +77,8 @@ function disarmsAsSettingOwners({ disarms }: State, cluster: string): readonly S
 }
 
 /**
- * The power failure plan counts as needing its cluster settings until its nodes are running again, even before it has
- * applied those settings.
+ * Returns the power failure plan as an owner of the setting. The plan is treated as needing the setting until the
+ * cluster's nodes are running again, even if the plan has not applied the setting yet.
  */
 function powerPlanAsSettingOwner(state: State, cluster: string, setting: SharedSetting): SettingOwner | undefined {
   const outage = activePowerOutage(state)

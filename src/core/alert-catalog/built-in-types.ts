@@ -32,10 +32,10 @@ export type AlertDefinition = {
   readonly severity: AlertSeverity
   readonly about: AlertSubjectKind
   /**
-   * How the alert starts and ends.
-   * - `condition`: it is derived from the state.
-   * - `raised`: an event starts it, and the state ends it.
-   * - `observed`: another component reports when it starts and ends.
+   * How the alert fires and resolves.
+   * - `condition`: it fires and resolves according to a condition on the watchdog's state.
+   * - `raised`: an event fires it, and a condition on the watchdog's state resolves it.
+   * - `observed`: another component reports when it fires and resolves.
    * - `notice`: it describes a one-time event and is reported once.
    */
   readonly kind: 'condition' | 'raised' | 'observed' | 'notice'
@@ -50,7 +50,10 @@ export type AlertDefinition = {
    * between repeats.
    */
   readonly keepFiringMs: number
-  /** Disables flap damping, so that every occurrence is reported. This is set for the watchdog's own actions. */
+  /**
+   * Disables flap damping, so that every occurrence is reported. This is set, for example, on alerts that report the
+   * watchdog's own actions.
+   */
   readonly everyTime?: boolean
 }
 
@@ -89,7 +92,10 @@ export type AlertRecord = {
 }
 
 /**
- * The result of evaluating an alert's condition. `unsure` leaves the alert unchanged, for example while the verdict on
- * a host is not known yet. `ended` resolves it immediately, without the usual delay, because it no longer applies.
+ * The result of evaluating an alert's condition.
+ * - `holds`: the condition is true.
+ * - `over`: the condition is false.
+ * - `ended`: the alert no longer applies, so it resolves immediately, without waiting for `keepFiringMs`.
+ * - `unsure`: the alert is left unchanged, for example because a host's health is not known yet.
  */
 export type ConditionResult = 'holds' | 'over' | 'ended' | 'unsure'

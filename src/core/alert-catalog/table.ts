@@ -561,7 +561,7 @@ export const WATCHDOG_ALERTS = {
     kind: 'observed',
     means:
       'A notification channel is not accepting messages. They stay queued while the watchdog tries the next channel.',
-    // There is no delay, because a channel is reported only after it has been failing for 15 minutes.
+    // The alert fires immediately, because a channel is only reported as failing after 15 minutes of failures.
     forMs: 0,
     keepFiringMs: 0,
   },

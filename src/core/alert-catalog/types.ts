@@ -4,13 +4,16 @@ export type AlertSeverity = (typeof ALERT_SEVERITIES)[number]
 
 export type Labels = Readonly<Record<string, string>>
 
-/** The origins of an alert. `own` alerts are built in; others arrive through a webhook or the dead man's switch. */
+/**
+ * The sources of alerts. `own` is for built-in alerts and `deadman` for heartbeat monitoring. `alertmanager`, `proxmox`
+ * and `generic` alerts arrive by webhook.
+ */
 export const ALERT_SOURCES = ['own', 'alertmanager', 'proxmox', 'generic', 'deadman', 'drill', 'test'] as const
 export type AlertSource = (typeof ALERT_SOURCES)[number]
 
 /**
- * An update about one alert, in a format common to all sources. It is written to the inbox before it is acknowledged.
- * Times are wall-clock milliseconds, because they are exchanged with other machines.
+ * An update about one alert, in a format common to all sources. The update is written to the inbox before its receipt
+ * is confirmed to the sender. Times are wall-clock milliseconds, because they are exchanged with other machines.
  */
 export type AlertUpdate = {
   readonly kind: 'alert'
@@ -67,7 +70,9 @@ export type Incident = {
   readonly acknowledged?: { readonly by: string; readonly atMs: number; readonly comment: string }
   /** The ID of the silence or of the inhibiting incident that currently suppresses notifications. */
   readonly muted?: { readonly by: 'silence' | 'inhibition'; readonly id: number; readonly sinceMs: number }
-  /** Whether a notification was ever queued for the incident. If none was, no resolved notification is needed. */
+  /**
+   * Whether a notification was ever queued for the incident. If not, its resolution does not need to be sent either.
+   */
   readonly told: boolean
   /** The time of the next reminder, which is sent if the incident is still firing. */
   readonly remindAtMs?: number
@@ -91,7 +96,7 @@ export type TimelineEntry = {
   readonly sentence: string
 }
 
-/** Suppresses notifications for alerts with matching labels until it expires. The alerts are still recorded. */
+/** A silence suppresses notifications for alerts with matching labels until `endsMs`. The alerts are still recorded. */
 export type Silence = {
   readonly id: number
   /** An alert is silenced only if all matchers match. */
@@ -113,7 +118,7 @@ export type AlertEvent = {
   readonly atMs: number
   /**
    * The deduplication key, made of the fingerprint, kind and start time. A channel never receives the same key twice,
-   * and two relays that receive the same webhook compute the same key.
+   * and two watchdog instances (relays) that receive the same webhook compute the same key.
    */
   readonly key: string
 }
@@ -152,10 +157,10 @@ export type Notification = {
 export const DELIVERY_STATES = ['queued', 'sending', 'delivered', 'merged', 'dropped', 'dead'] as const
 /**
  * The state of a delivery.
- * - `sending`: if this state is found at startup, the message may or may not have arrived.
- * - `merged`: an earlier message on the same channel covered it.
- * - `dropped`: the other relay delivered it, or it was an update that became obsolete.
- * - `dead`: it was rejected permanently or has expired.
+ * - `sending`: an attempt is in progress. If this state is found at startup, the message may or may not have arrived.
+ * - `merged`: another message on the same channel already included the delivery's alerts.
+ * - `dropped`: the peer relay delivered the message, or the message is no longer needed.
+ * - `dead`: the message was rejected permanently or has expired.
  */
 export type DeliveryState = (typeof DELIVERY_STATES)[number]
 

@@ -40,7 +40,10 @@ function codePointOrReplacement(text: string, index: number): number {
   return code >= 0xd800 && code <= 0xdfff ? 0xfffd : code
 }
 
-/** A 64-bit hash stored in two 32-bit words. The product of a word and the prime's low word is exact in a double. */
+/**
+ * A 64-bit FNV-1a hash, stored as two 32-bit words. Multiplying either word by `FNV_PRIME_LOW` gives less than 2^53, so
+ * no precision is lost.
+ */
 class Fnv1aHash {
   #high = FNV_OFFSET_HIGH
   #low = FNV_OFFSET_LOW
@@ -48,13 +51,17 @@ class Fnv1aHash {
   add(byte: number): void {
     const low = (this.#low ^ byte) >>> 0
     const product = low * FNV_PRIME_LOW
-    // Multiplying by 2^40 shifts the low word up by one word and eight bits, and the high word overflows.
+    // The prime's 2^40 term adds `low << 8` to the high word. The product of that term and the high word exceeds 64
+    // bits and is discarded.
     const high = this.#high * FNV_PRIME_LOW + Math.floor(product / UINT32_RANGE) + (low << 8)
     this.#low = product >>> 0
     this.#high = high >>> 0
   }
 
-  /** Adds the text as UTF-8. It is encoded by hand because the core cannot use TextEncoder. */
+  /**
+   * Adds the UTF-8 bytes of `text` to the hash. The text is encoded manually, because code in src/core cannot use
+   * TextEncoder.
+   */
   addText(text: string): void {
     for (let index = 0; index < text.length; index += 1) {
       const code = text.charCodeAt(index)

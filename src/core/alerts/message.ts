@@ -22,10 +22,11 @@ export type MessageAlert = {
   readonly acknowledgedBy?: string
   /** The most recent timeline entries, oldest first. */
   readonly timeline: readonly { readonly atMs: number; readonly sentence: string }[]
-  /** The number of alerts that this one inhibits, such as those for the guests and services of a dead host. */
+  /** The number of alerts that this alert inhibits, such as the alerts about the guests and services on a dead host. */
   readonly folded: number
   /**
-   * Set if this alert is presented as a problem. `lines` replaces the description, and reflects the state at `asOfMs`.
+   * Set if this entry represents a problem (a group of related alerts). `lines` is shown instead of the description,
+   * and describes the problem as of `asOfMs`.
    */
   readonly problem?: { readonly lines: readonly string[]; readonly asOfMs: number }
   /** True for planned work, which is shown as in progress instead of with a severity. */
@@ -41,7 +42,8 @@ export type MessageAlert = {
 /** A message in a channel-independent form. Each integration renders it for its own channel. */
 export type Message = {
   /**
-   * An idempotency key, such as for a Message-ID, that is the same for all attempts. It has letters, digits and dashes.
+   * An idempotency key that stays the same across delivery attempts, for use as an email Message-ID, for example. It
+   * contains only letters, digits and dashes.
    */
   readonly key: string
   /** The thread ID, which stays the same for all messages about the same subject. */

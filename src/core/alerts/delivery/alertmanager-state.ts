@@ -27,17 +27,17 @@ const OCCURRENCE_LABEL = 'watchdog_occurrence'
 const STARTING_EVENT_KINDS: readonly AlertEvent['kind'][] = ['firing', 'escalated']
 
 /**
- * Reports whether an incident is resent periodically. Alerts that came from Alertmanager are not, because they may go
- * back to the same instance. Resending would keep them firing there after Prometheus resolved them, and the watchdog
- * would never receive the resolution.
+ * Reports whether an incident is resent to Alertmanager periodically. Alerts that came from Alertmanager are not
+ * resent, because they may be forwarded to the same Alertmanager. Resending would keep them firing there after
+ * Prometheus resolved them, and the watchdog would never receive the resolution.
  */
 export function isResentPeriodically({ source }: Pick<Incident, 'source'>): boolean {
   return source !== 'alertmanager'
 }
 
 /**
- * Returns how long Alertmanager should treat an incident as firing, or undefined if the incident's start and end times
- * apply.
+ * Returns how long Alertmanager should treat an incident as firing. Returns undefined if the incident can be sent with
+ * its actual start and end times.
  */
 export function computeAlertmanagerState(
   incident: Pick<Incident, 'id' | 'status' | 'source'>,
@@ -60,7 +60,10 @@ export function withOccurrenceLabel(labels: Labels, occurrence: string): Labels 
   return { ...labels, [OCCURRENCE_LABEL]: occurrence }
 }
 
-/** Removes the occurrence label from an alert that came back from Alertmanager. Returns undefined if it has none. */
+/**
+ * Removes the occurrence label from an alert that came back from Alertmanager. Returns undefined if the alert has no
+ * such label.
+ */
 export function withoutOccurrenceLabel(update: AlertUpdate): AlertUpdate | undefined {
   const { [OCCURRENCE_LABEL]: occurrence, ...labels } = update.labels
   return occurrence === undefined ? undefined : { ...update, labels, fingerprint: computeFingerprint(labels) }

@@ -26,7 +26,10 @@ export type SenderInfo = {
   readonly pageUrl?: string
 }
 
-/** The kinds of timeline entry that a message shows. Entries about deliveries are of no use to the reader. */
+/**
+ * The kinds of timeline entry that are shown in a message. Entries about message delivery are omitted, because they are
+ * of no use to the recipient.
+ */
 const SHOWN_TIMELINE_KINDS: readonly TimelineKind[] = ['changed', 'escalated', 'note', 'acknowledged']
 const MAX_TIMELINE_LINES = 5
 const MAX_ALERTS_IN_TITLE = 2
@@ -59,7 +62,7 @@ export function composeAlertMessage(
   }
 }
 
-/** The content of a message about a problem. */
+/** The content of a message about a problem, which groups a root cause with the alerts that result from it. */
 export type ProblemContent = Pick<MessageAlert, 'status' | 'severity' | 'startsMs' | 'endsMs' | 'acknowledgedBy'> &
   Pick<Message, 'title' | 'thread' | 'late'> & {
     readonly lines: readonly string[]
@@ -69,8 +72,8 @@ export type ProblemContent = Pick<MessageAlert, 'status' | 'severity' | 'startsM
   }
 
 /**
- * Builds the message about a problem. The message is structured like a single alert, and links to the page and the
- * runbook of the incident `leadIncident`.
+ * Builds the message about a problem (a group of related alerts). The message is structured like a single alert, and
+ * links to the detail page and the runbook of `leadIncident`.
  */
 export function composeProblemMessage(
   delivery: Pick<Delivery, 'id' | 'createdMs'>,
@@ -101,7 +104,10 @@ export function buildThreadId({ fingerprint, startsMs }: Pick<Incident, 'fingerp
   return `i-${fingerprint.replace(/[^0-9a-zA-Z]/g, '-')}-${Math.abs(Math.round(startsMs)).toString(36)}`
 }
 
-/** An alert that could not be stored has no ID and no detail page, so its link points to the overview. */
+/**
+ * Returns the URL of the alert in the web interface. An alert that could not be stored has no ID and no detail page, so
+ * the URL of the overview page is returned instead.
+ */
 function alertPageUrl({ id }: Incident, baseUrl: string | undefined): string | undefined {
   if (baseUrl === undefined) return undefined
   return id > 0 ? `${baseUrl}/#/alerts/${id}` : `${baseUrl}/`

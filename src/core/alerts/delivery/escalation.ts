@@ -5,8 +5,8 @@ import type { ReceiverPolicy } from '../policy.ts'
 export type EscalationTarget = { readonly channel: string; readonly step: number }
 
 /**
- * Returns the channels of the steps `from` to `to`. Each channel appears once, with its earliest step. Channels that
- * are not configured are skipped.
+ * Returns the channels in the escalation steps `from` through `to`. Each channel appears once, with its earliest step.
+ * Channels that are not configured are skipped.
  */
 export function listEscalationTargets(
   receiver: ReceiverPolicy,
@@ -60,17 +60,18 @@ export type EscalationContext = {
   /** The next escalation step, if there is one. */
   readonly nextStep: number | undefined
   /**
-   * Reports whether a channel only forwards to Alertmanager, in which case a delivery does not mean that a person was
-   * notified.
+   * Reports whether a channel only forwards to Alertmanager, in which case a successful delivery does not mean that a
+   * user was notified.
    */
   readonly loopsBack: (channel: string) => boolean
-  /** True if a channel of the chain already received these events through another receiver's notification. */
+  /** True if a channel in the escalation chain already received the same events through another receiver. */
   readonly isDeliveredElsewhere: boolean
   /**
-   * True if escalation continues until a person acknowledges the alerts, and a firing alert is still unacknowledged.
+   * True if the receiver is configured to escalate until its alerts are acknowledged, and a firing alert is still
+   * unacknowledged.
    */
   readonly awaitsAcknowledgement: boolean
-  /** True if every alert in the notification has been acknowledged. */
+  /** True if the notification has firing alerts and all of them have been acknowledged. */
   readonly isAcknowledged: boolean
   readonly nowMs: number
 }
@@ -94,8 +95,8 @@ export function nextEscalationAction(context: EscalationContext): EscalationActi
 }
 
 /**
- * Reports whether a message was delivered. A dropped message counts too, because the other relay delivered it or it is
- * no longer needed.
+ * Reports whether a message is treated as delivered. This includes dropped messages, because they were either delivered
+ * by the peer relay or are no longer needed.
  */
 export function countsAsDelivered({ state }: Delivery): boolean {
   return state === 'delivered' || state === 'merged' || state === 'dropped'

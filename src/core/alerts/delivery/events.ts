@@ -64,7 +64,7 @@ export function chunkEventsByIncident(
 
 /**
  * The delivery priority of firing alerts, by severity. Lower values are sent first. Resolutions, digests and updates
- * follow, in that order.
+ * are sent after all firing alerts, in that order.
  */
 const FIRING_PRIORITY: Readonly<Record<AlertSeverity, number>> = { emergency: 0, critical: 10, warning: 20, info: 30 }
 const REMINDER_PENALTY = 5
@@ -89,7 +89,10 @@ function eventPriority(kind: AlertEventKind, severity: AlertSeverity): number {
   return FIRING_PRIORITY[severity] + (kind === 'reminder' ? REMINDER_PENALTY : 0)
 }
 
-/** Reports whether the events can be delivered by editing an existing message. New and escalated alerts cannot. */
+/**
+ * Reports whether the events can be delivered by editing an existing message. This is true only for resolutions and
+ * updates.
+ */
 export function canDeliverAsEdit(events: readonly AlertEvent[]): boolean {
   return events.every(({ kind }) => kind === 'resolved' || kind === 'update')
 }

@@ -32,8 +32,8 @@ export type AttemptContext = {
 }
 
 /**
- * After this many failed attempts, a delivery lets other messages go first, in case the channel rejects only this
- * message.
+ * Each time a delivery has failed this many more times, it is delayed so that other messages are sent first. This keeps
+ * the queue moving if the channel rejects only that one message.
  */
 const YIELD_EVERY_ATTEMPTS = 3
 const YIELD_DELAY_MS = 15_000
@@ -64,7 +64,7 @@ export function applyAttempt(delivery: Delivery, result: AttemptResult, context:
   if (retryAdvice === 'plain') {
     return { delivery: { ...queued, plain: true }, failures: 0, pauseMs: 0, isPauseRequested: false }
   }
-  // If more parts of the message were delivered, the channel works, so its failure count starts over.
+  // If this attempt delivered more parts of the message, the channel is working, so restart its failure count.
   const madeProgress = result.progress !== undefined && result.progress !== delivery.progress
   const failures = madeProgress ? 1 : context.failures + 1
   if (retryAdvice === 'anew')
@@ -97,7 +97,10 @@ function retryRemainingRecipients(
   return { delivery: { ...delivery, state: 'queued', progress, dueMs }, pauseMs: 0, isPauseRequested: false }
 }
 
-/** Returns the delay before a message is resent from the start: none the first time, then the usual backoff. */
+/**
+ * Returns the delay before a message is resent from its first part. The first retry is immediate, and later retries use
+ * the regular backoff.
+ */
 function resendDelayMs({ failures, random }: AttemptContext): number {
   return failures === 0 ? 0 : retryBackoffMs(failures, random)
 }
@@ -119,7 +122,7 @@ export function toDeadLetter(delivery: Delivery, code: string, sentence: string)
 
 const FIRST_RETRY_MS = 5_000
 const MAX_RETRY_MS = 600_000
-/** A service may request a longer delay than the regular backoff, up to this limit. */
+/** The longest retry delay that is honoured when a notification service requests one, as with Retry-After. */
 const MAX_RETRY_AFTER_MS = 3_600_000
 const MIN_RETRY_AFTER_MS = 250
 const JITTER = 0.25
@@ -127,7 +130,8 @@ const JITTER = 0.25
 /**
  * Returns the backoff after `failures` consecutive failures. It starts at 5 s and doubles up to 10 min, with 25 %
  * jitter taken from `random` (0 to 1). If the service requested a delay, that delay is used with a little jitter, up to
- * an hour. A growing minimum still applies, in case a service keeps requesting a delay of zero.
+ * an hour. The requested delay has a lower bound that doubles with each failure, in case a service keeps requesting a
+ * delay of zero.
  */
 export function retryBackoffMs(failures: number, random: number, retryAfterMs?: number): number {
   const doublings = Math.min(20, Math.max(0, failures - 1))
@@ -139,5 +143,5 @@ export function retryBackoffMs(failures: number, random: number, retryAfterMs?: 
   return Math.round(baseMs * (1 - JITTER + random * 2 * JITTER))
 }
 
-/** The maximum time by which a delivery can be postponed. */
+/** The longest pause that `retryBackoffMs` can return. */
 export const MAX_DELIVERY_WAIT_MS = MAX_RETRY_AFTER_MS + MIN_RETRY_AFTER_MS

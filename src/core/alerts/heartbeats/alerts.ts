@@ -11,8 +11,8 @@ const MAX_REASON_LENGTH = 300
 const MAX_SENDER_LENGTH = 100
 
 /**
- * Builds the alert for a sender whose heartbeats have stopped. The alert starts at the last heartbeat. `intervalMs` is the
- * sender's interval, if known.
+ * Builds the alert for a sender whose heartbeats have stopped. The alert's start time is the time of the last
+ * heartbeat. `intervalMs` is the sender's heartbeat interval, if known.
  */
 export function buildMissingHeartbeatAlert(
   expectation: ExpectedSender,
@@ -66,7 +66,10 @@ export function toResolvedAlert(update: AlertUpdate, endsMs: number): AlertUpdat
   return { ...update, status: 'resolved', endsMs: Math.max(update.startsMs, endsMs) }
 }
 
-/** Reports whether two alerts differ only in their numbers, so that a growing duration does not count as a change. */
+/**
+ * Reports whether two alerts have the same severity and description. Numbers in the description are ignored, so that a
+ * growing duration is not treated as a change.
+ */
 export function hasSameReasons(a: AlertUpdate, b: AlertUpdate): boolean {
   const normalize = ({ annotations }: AlertUpdate) => annotations.description?.replace(/\d+/g, '0')
   return a.severity === b.severity && normalize(a) === normalize(b)
@@ -83,7 +86,9 @@ function buildHeartbeatAlert(
   return { kind: 'alert', source: 'deadman', status: 'firing', fingerprint, labels, annotations, severity, startsMs }
 }
 
-/** Returns `site`, or `site (pve-watch-1)` if the sender reports a different name. */
+/**
+ * Returns the sender's configured name, followed by its self-reported name if that differs, as in `site (pve-watch-1)`.
+ */
 function senderDisplayName(name: string, { sender }: SenderRecord): string {
   const reportedName = sender === undefined ? '' : toSafeLine(sender, MAX_SENDER_LENGTH)
   return reportedName === '' || reportedName === name ? name : `${name} (${reportedName})`

@@ -1,6 +1,8 @@
 import { formatDurationText, formatList } from '../../format.ts'
 
-/** The checks that make up the watchdog's health. The configuration can exclude some of them. */
+/**
+ * The checks that determine whether the watchdog is healthy. Individual checks can be disabled in the configuration.
+ */
 export const HEALTH_CHECK_NAMES = ['rounds', 'store', 'outbox', 'power-devices', 'drill', 'receivers'] as const
 export type HealthCheckName = (typeof HEALTH_CHECK_NAMES)[number]
 
@@ -11,7 +13,10 @@ export type HealthCheckName = (typeof HEALTH_CHECK_NAMES)[number]
 export type HealthFacts = {
   /** The time when this process started or resumed monitoring. Older observations are ignored. */
   readonly startedMs: number
-  /** `lastFinishedMs` is when the last probe round finished. `skippedRounds` counts consecutive rounds that could not start. */
+  /**
+   * The progress of probe rounds. `lastFinishedMs` is when the last round finished, and `skippedRounds` is the number
+   * of consecutive rounds that could not start.
+   */
   readonly rounds?: { readonly intervalMs: number; readonly lastFinishedMs?: number; readonly skippedRounds: number }
   readonly storeWritable: boolean
   readonly outbox: {
@@ -23,7 +28,9 @@ export type HealthFacts = {
   readonly devices: readonly { readonly name: string; readonly unreachableSinceMs?: number }[]
   readonly drill?: {
     readonly intervalMs: number
-    /** The time when drills were first configured. It is used until the first drill has run. */
+    /**
+     * The time when delivery drills were first configured. It is used in place of `last.atMs` until a drill has run.
+     */
     readonly expectedSinceMs: number
     readonly last?: { readonly atMs: number; readonly ok: boolean; readonly failed: readonly string[] }
   }
@@ -32,8 +39,9 @@ export type HealthFacts = {
 }
 
 /**
- * The result of the health checks. `isHealthy` means that all of them passed. `isStartingUp` means that none failed, but some have
- * not run since startup. `reasons` are sentences for users and contain no secrets.
+ * The result of the health checks. `isHealthy` means that all of them passed. `isStartingUp` means that none failed,
+ * but the first probe round since startup has not finished yet. `reasons` are sentences for users and contain no
+ * secrets.
  */
 export type HealthResult = {
   readonly isHealthy: boolean
@@ -48,10 +56,10 @@ const MAX_ROUND_AGE_INTERVALS = 3
 const MAX_CRITICAL_DELIVERY_DELAY_MS = 600_000
 const MAX_INBOX_DELAY_MS = 120_000
 const DEVICE_UNREACHABLE_MS = 600_000
-/** The last delivery drill may be this many drill intervals old, so one late drill is tolerated. */
+/** The maximum age of the last delivery drill, in drill intervals. This allows for one late drill. */
 const MAX_DRILL_AGE_INTERVALS = 2
 
-/** Decides whether the watchdog may report itself as healthy. `counts` lists the checks to run. */
+/** Runs the checks in `enabledChecks` and returns whether the watchdog is healthy. */
 export function evaluateHealth(
   facts: HealthFacts,
   nowMs: number,

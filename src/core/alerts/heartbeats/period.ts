@@ -7,13 +7,13 @@ export const BURST_WINDOW_MS = 5_000
 export const MAX_STORED_INTERVALS = 20
 
 /**
- * Each Alertmanager replica waits 15 s longer than the previous one, so the heartbeats of three replicas arrive over 30
- * s.
+ * The longest delay between replicas' copies of the same heartbeat. Each Alertmanager replica waits 15 s longer than
+ * the previous replica, so the heartbeats of three replicas are spread over 30 s.
  */
 const MAX_REPLICA_DELAY_MS = 45_000
 /**
- * A heartbeat is attributed to a replica only if it follows the previous one within this fraction of the typical
- * interval.
+ * A heartbeat is treated as a replica's duplicate only if the time since the previous heartbeat is less than this
+ * fraction of the typical interval.
  */
 const MAX_REPLICA_DELAY_FRACTION = 0.4
 /**
@@ -22,18 +22,19 @@ const MAX_REPLICA_DELAY_FRACTION = 0.4
  */
 const MIN_LEARNING_SPAN_MS = 90_000
 /**
- * The period is learned after three heartbeats if their two intervals differ by at most this factor, and otherwise
- * after four.
+ * Three heartbeats are enough to estimate a sender's period if the two intervals between them differ by at most this
+ * factor. Otherwise a fourth heartbeat is required.
  */
 const MAX_INTERVAL_RATIO = 2
 
 /**
  * Estimates a sender's period in milliseconds from the intervals between its heartbeats, oldest first. Returns
- * undefined until there are three heartbeats that span a minute and a half.
+ * undefined until there are at least three heartbeats that span 90 s.
  *
- * Unusually short intervals come from replicas and are added to the next interval. The result is the lower median,
- * because lost heartbeats and outages lengthen some intervals. Note that Alertmanager repeats at multiples of
- * `group_interval`: if `repeat_interval` equals it, the period is twice as long.
+ * Unusually short intervals are caused by duplicates from replicas, so each is merged into the next interval. The
+ * result is the lower median, because lost heartbeats and outages lengthen some intervals. Note that Alertmanager
+ * repeats a notification only at multiples of `group_interval`. If `repeat_interval` equals `group_interval`, the
+ * actual period is twice that value.
  */
 export function estimatePeriodMs(intervalsMs: readonly number[]): number | undefined {
   const sorted = intervalsMs.toSorted((a, b) => a - b)
@@ -63,15 +64,15 @@ function mergeReplicaIntervals(intervalsMs: readonly number[], thresholdMs: numb
   return merged
 }
 
-/** Appends an interval and drops the oldest ones. */
+/** Appends an interval, keeping only the newest `MAX_STORED_INTERVALS` intervals. */
 export function withInterval(intervalsMs: readonly number[], ms: number): readonly number[] {
   return [...intervalsMs, ms].slice(-MAX_STORED_INTERVALS)
 }
 
 /**
- * Updates the intervals after a heartbeat that ended a gap of `ms`. The gap was either an outage or a new, longer
- * period. Much shorter intervals are dropped, so that a longer period is learned quickly instead of being repeatedly
- * reported as an outage.
+ * Returns the updated intervals when a missing sender sends a heartbeat again after `ms`. Either the sender had an
+ * outage, or its period has become longer. Intervals shorter than half of `ms` are dropped, so that a longer period is
+ * learned quickly instead of being repeatedly reported as an outage.
  */
 export function intervalsAfterGap(intervalsMs: readonly number[], ms: number): readonly number[] {
   return withInterval(

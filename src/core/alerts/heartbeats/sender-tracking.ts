@@ -6,7 +6,7 @@ import type { ExpectedSender, ReceivedHeartbeat, SenderRecord } from './types.ts
 
 /** The timeout that applies until the sender's interval is known. */
 export const UNKNOWN_PERIOD_TIMEOUT_MS = 900_000
-/** A sender that sends no first heartbeat within this time was probably never configured. */
+/** How long to wait for a sender's first heartbeat. A sender that takes longer was probably never set up. */
 export const FIRST_HEARTBEAT_TIMEOUT_MS = 1_800_000
 const DEFAULT_GRACE_PERIODS = 2
 const MIN_DEFAULT_GRACE_MS = 90_000
@@ -24,8 +24,8 @@ export function getSenderPeriodMs({ intervalMs }: ExpectedSender, { intervalsMs 
 }
 
 /**
- * Returns the timeout after which a sender counts as missing. It runs from the last heartbeat or, if there was none,
- * from when the sender was first expected.
+ * Returns the timeout after which a sender is considered missing. The timeout is measured from the last heartbeat or,
+ * if there was none, from when the watchdog started expecting heartbeats from the sender.
  */
 export function heartbeatTimeoutMs(expectation: ExpectedSender, record: SenderRecord): number {
   const period = getSenderPeriodMs(expectation, record)
@@ -38,9 +38,9 @@ export function heartbeatTimeoutMs(expectation: ExpectedSender, record: SenderRe
 }
 
 /**
- * Returns the milliseconds until a sender counts as missing, or a value of 0 or less if it already does. `listeningSince` is
- * when the watchdog started or resumed listening. Heartbeats may have been lost before then, so every sender gets one
- * more interval from that time, and at least two minutes.
+ * Returns the milliseconds until a sender is considered missing, or a value of 0 or less if it is already overdue.
+ * `listeningSince` is when the watchdog started or resumed listening. Heartbeats may have been lost before then, so
+ * every sender has at least one more interval from that time, and no less than two minutes, to send a heartbeat.
  */
 export function msUntilHeartbeatTimeout(
   expectation: ExpectedSender,
@@ -104,8 +104,9 @@ function updateIntervals(record: SenderRecord, at: Instant): Pick<SenderRecord, 
 }
 
 /**
- * Adjusts a record after the watchdog starts or resumes. Its times move to the monotonic clock of this boot, because
- * the wall clock may be changed. The interval that spans the downtime is discarded, since the sender did not cause it.
+ * Adjusts a sender's record after the watchdog starts or resumes. The record's timestamps are converted to the
+ * monotonic clock of the current boot, so that changes to the wall clock do not affect them. The heartbeat interval
+ * that spans the watchdog's downtime is not recorded, because it does not reflect the sender's period.
  */
 export function adjustRecordAfterResume(record: SenderRecord, now: Instant): SenderRecord {
   const { burst: _, last, ...rest } = record

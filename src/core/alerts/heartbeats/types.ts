@@ -9,7 +9,7 @@ export type ExpectedSender = {
   /** How late a heartbeat may be. The default is twice the interval, and at least 90 s. */
   readonly graceMs?: number
   /**
-   * An incoming alert that satisfies all these matchers counts as a heartbeat. This is meant for Alertmanager's
+   * An incoming alert that satisfies all these matchers is treated as a heartbeat. This is meant for Alertmanager's
    * `Watchdog` alert.
    */
   readonly alertMatchers?: readonly string[]
@@ -31,14 +31,14 @@ export type SenderRecord = {
   readonly since: Instant
   readonly last?: Instant
   /**
-   * The time of the first heartbeat in the latest burst, from which the next interval is measured. It is cleared when
-   * the watchdog resumes.
+   * The time of the first heartbeat in the latest burst (heartbeats within `BURST_WINDOW_MS`). The next interval is
+   * measured from this time. It is cleared when the watchdog starts or resumes.
    */
   readonly burst?: Instant
   readonly intervalsMs: readonly number[]
   /** The name that the sender last reported. */
   readonly sender?: string
-  /** The firing alerts about the sender, as they were sent. */
+  /** `missing` and `ill` hold the firing alerts for missing heartbeats and for an unhealthy sender, respectively. */
   readonly missing?: AlertUpdate
   readonly ill?: AlertUpdate
   /** The alert updates that have not been submitted yet, oldest first. */

@@ -13,13 +13,16 @@ export type StoredIncidents = {
   readonly firing: Incident | undefined
   readonly last: Incident | undefined
   /**
-   * Reports whether a notification was already sent or queued for the incoming notice. This function is called when the
-   * store already holds a newer notice.
+   * Reports whether a notification was already sent or queued for the incoming notice (a one-time event). It is called
+   * only if the store holds a newer notice with the same fingerprint.
    */
   readonly wasNotified: () => boolean
   /** True if alerts are forwarded to an Alertmanager, which may send them back. */
   readonly canLoopBack?: boolean
-  /** Loads the latest timeline entries of an incident. It is called only when they are needed. */
+  /**
+   * Loads the latest timeline entries of an incident. This is a function so that the entries are loaded only when
+   * needed.
+   */
   readonly loadTimeline: (incident: number) => readonly TimelineEntry[]
 }
 
@@ -53,14 +56,18 @@ export function applyAlertUpdate(
   }
 }
 
-/** Detects a retry of a notice, which may arrive after a newer notice with the same fingerprint. */
+/**
+ * Reports whether the update is a retry of a notice (a one-time event) that was already received. A retry may arrive
+ * after a newer notice with the same fingerprint.
+ */
 function isSameNotice({ startsMs }: AlertUpdate, last: Incident, { wasNotified }: StoredIncidents): boolean {
   return startsMs === last.startsMs || (startsMs < last.startsMs && wasNotified())
 }
 
 /**
- * The sources for which a later start time means a new incident, because their resolutions can get lost. Local alerts
- * arrive complete and in order, and other sources only repeat what they sent before.
+ * The sources whose resolutions can get lost. If such a source reports a firing alert with a later start time, the
+ * alert has resolved and fired again, so a new incident is opened. This does not apply to local alerts, which are never
+ * lost or reordered, or to other sources, which only repeat the same alert.
  */
 const SOURCES_WITH_LOSSY_RESOLUTIONS: readonly AlertSource[] = ['alertmanager']
 
@@ -88,7 +95,10 @@ function applyFiringUpdate(
   ]
 }
 
-/** Handles the resolution of an unknown alert. Both its start and its end are sent, so that nothing is lost. */
+/**
+ * Handles a resolution for an alert that has no firing incident. Both a firing and a resolved event are emitted, so
+ * that the alert does not go unreported.
+ */
 function openAndResolveIncident(update: AlertUpdate, endsMs: number, nowMs: number): IncidentChange {
   const { incident, lines, events } = openIncident(update, nowMs)
   return {
@@ -108,7 +118,8 @@ function openIncident(update: AlertUpdate, nowMs: number): IncidentChange {
 
 /**
  * Returns the start time for a new incident. An Alertmanager that briefly lost an alert resends it with its old start
- * time. The start is then moved after the previous end, so that the new incident is not dropped as a duplicate.
+ * time. In that case the start time is moved to just after the end of the previous incident, so that the new incident
+ * is not dropped as a duplicate.
  */
 function startTimeAfterPreviousIncident(last: Incident | undefined, startsMs: number): number {
   const endedMs = last?.status === 'resolved' ? last.endsMs : undefined
@@ -177,8 +188,8 @@ function applyResolvedUpdate(
 }
 
 /**
- * Detects a delayed resolution that belongs to an earlier incident. Local alerts always arrive in order, even if the
- * clock was changed.
+ * Reports whether a resolution arrived late and belongs to an earlier incident than `firing`. This is never true for
+ * local alerts, because they arrive in order even if a clock change makes their timestamps suggest otherwise.
  */
 function belongsToEarlierIncident({ source, startsMs }: AlertUpdate, endsMs: number, firing: Incident): boolean {
   if (source === 'own' || source === 'deadman') return false
@@ -186,8 +197,9 @@ function belongsToEarlierIncident({ source, startsMs }: AlertUpdate, endsMs: num
 }
 
 /**
- * Detects a duplicate resolution, or one that has no start time of its own. Sources that report success periodically
- * keep sending such resolutions.
+ * Reports whether a resolution can be ignored because the last incident is already resolved. That is the case if the
+ * resolution repeats an earlier one or has no start time of its own. Sources that report success periodically keep
+ * sending such resolutions.
  */
 function isDuplicateResolution(update: AlertUpdate, endsMs: number, last: Incident | undefined): boolean {
   if (last?.status !== 'resolved') return false
@@ -195,13 +207,13 @@ function isDuplicateResolution(update: AlertUpdate, endsMs: number, last: Incide
 }
 
 const LOOPED_BACK_NOTE = 'Alertmanager has received it and sent it back.'
-/** The wording of the note as earlier versions stored it. */
+/** The text of `LOOPED_BACK_NOTE` in earlier versions, which stored timelines may still contain. */
 const FORMER_LOOPED_BACK_NOTE = 'It came back by Alertmanager.'
 
 /**
- * Handles an alert that was forwarded to Alertmanager and came back through its webhook. This neither creates nor
- * changes an incident, because the watchdog is the authority on its state. The event is offered to the receivers again,
- * and is deduplicated for those that already have it.
+ * Handles an alert that was forwarded to Alertmanager and came back through the Alertmanager webhook. No incident is
+ * created or changed, because the watchdog is the source of truth for the alert's state. If the update matches the
+ * incident, its event is routed again, and deduplication skips the receivers that were already notified.
  */
 export function applyLoopedBackAlert(
   update: AlertUpdate,
@@ -220,9 +232,9 @@ export function applyLoopedBackAlert(
 }
 
 /**
- * Reports whether an update is an alert that the watchdog forwarded and has now received back. If `mayReturn` is set,
- * alerts from scripts and Proxmox come back too. If such an alert comes back as resolved, it has merely expired in
- * Alertmanager.
+ * Reports whether an update is an alert that the watchdog forwarded and has now received back. Built-in alerts are
+ * always recognized, and alerts from scripts and Proxmox are recognized if `mayReturn` is set. If such an alert comes
+ * back as resolved, it has merely expired in Alertmanager.
  */
 function isLoopedBackAlert(
   update: AlertUpdate,

@@ -58,8 +58,8 @@ export function acknowledgeIncident(incident: Incident, by: string, comment: str
 }
 
 /**
- * Returns the time of the next reminder, or undefined if none is needed. It is a multiple of the period after the
- * start, so that two relays agree on it, and is at least half a period from now.
+ * Returns the time of the next reminder, or undefined if none is needed. Reminders are due at multiples of `everyMs`
+ * after the incident's start, so that two relays compute the same time. The result is at least `everyMs / 2` from now.
  */
 export function nextReminderMs(
   { startsMs, status, acknowledged }: Pick<Incident, 'startsMs' | 'status' | 'acknowledged'>,
@@ -80,7 +80,10 @@ export function markNotified(incident: Incident, everyMs: number, nowMs: number)
 
 type EventKeyFields = Pick<Incident, 'id' | 'fingerprint' | 'source' | 'severity' | 'startsMs'>
 
-/** The alert sources that arrive by webhook. A second relay receives the same alerts. */
+/**
+ * The alert sources that arrive by webhook. If a peer relay is configured, it receives the same alerts from these
+ * sources.
+ */
 const WEBHOOK_SOURCES: readonly AlertSource[] = ['alertmanager', 'proxmox', 'generic']
 
 export function isFromWebhook({ source }: Pick<Incident, 'source'>): boolean {
@@ -105,7 +108,7 @@ export function newAlertEvent(incident: EventKeyFields, kind: AlertEventKind, at
 
 type LabelsAndAnnotations = { readonly labels: Labels; readonly annotations: Labels }
 
-/** The labels that identify the subject of an alert without a summary, in order of preference. */
+/** The labels used to name an alert's subject if the alert has no summary, in order of preference. */
 const SUBJECT_LABELS = ['host', 'node', 'instance', 'device', 'guest', 'job']
 
 /** Returns the alert's one-line summary, or its name and subject if the source provided none. */

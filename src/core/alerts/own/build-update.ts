@@ -75,8 +75,8 @@ export function buildFiringUpdate(
 }
 
 /**
- * Builds the resolution of an alert, with the labels and start time that it fired with. The end is never before the
- * start, even if the clock was set back.
+ * Builds the update that resolves an alert, using the labels and start time that the alert fired with. The end time is
+ * never before the start time, even if the clock was set back.
  */
 export function buildResolvedUpdate(fired: FiredAlert, description: string, endsMs: number): AlertUpdate {
   return {

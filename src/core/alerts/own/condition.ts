@@ -29,8 +29,8 @@ export type Condition = {
 }
 
 /**
- * Always returns false. Alerts that are raised and cleared explicitly use it, because other state changes do not affect
- * them.
+ * A `hasInputChanged` implementation that always returns false. It is for alerts that are raised and cleared
+ * explicitly, which other state changes do not affect.
  */
 export const ignoreStateChanges = (): boolean => false
 
@@ -51,7 +51,7 @@ export function getRaisedDescription(record: AlertRecord): string {
 /** Maps each unhealthy host state to the alert that reports it. */
 const ALERT_NAME_BY_VERDICT = { down: 'ProxmoxHostDown', wedged: 'ProxmoxHostWedged', unknown: 'ProxmoxHostUnknown' }
 
-/** The context in which alerts are evaluated: the state before and after a decision. */
+/** The context in which alerts are evaluated. It holds the state before and after the core processed an input. */
 export class AlertContext {
   readonly draft: Draft
   readonly previousState: State
@@ -93,7 +93,10 @@ export class AlertContext {
     return isManagedElsewhere(this.state, host)
   }
 
-  /** Reports whether the watchdog caused the host to be down: a power operation has cut its power, or it is booting. */
+  /**
+   * Reports whether the watchdog caused the host to be down: a power operation has cut the host's power, or the host is
+   * still within its boot grace period.
+   */
   isDownDueToPowerOperation(host: HostPolicy): boolean {
     return this.#isBooting(host) || this.#hasActivePowerOperation(host)
   }
@@ -108,8 +111,8 @@ export class AlertContext {
   #isBooting(host: HostPolicy): boolean {
     const until = this.state.hosts[host.name]?.bootGraceUntil
     if (until === undefined || isReached(until, this.now)) return false
-    // The deadline may have been set before the watchdog's machine rebooted, and the clock may have been set back
-    // since. In that case the time since startup limits the grace period.
+    // If the deadline was set before the watchdog's machine rebooted, the wall clock may have been set back since then.
+    // In that case, also end the boot grace period once this process has been running for `bootGraceMs`.
     return until.bootId === this.now.bootId || processUptimeMs(this.state, this.now) < host.bootGraceMs
   }
 

@@ -131,7 +131,7 @@ function createDeviceEvaluator(evaluate: (liveState: LiveDeviceState) => Conditi
   }
 }
 
-/** Builds a condition that is true while the last check of an outlet found one of these faults. */
+/** Builds a condition that is true while the last check of an outlet found a fault listed in `codes`. */
 function outletFaultCondition(codes: readonly OutletFault['code'][], summary: string, resolvedText: string): Condition {
   const listFaults = ({ state }: AlertContext, key: string) => {
     const { device, outlet } = splitOutletKey(key)
@@ -143,8 +143,8 @@ function outletFaultCondition(codes: readonly OutletFault['code'][], summary: st
       const ref = splitOutletKey(key)
       if (hostsOnOutlet(context.state, ref).length === 0) return 'ended'
       if (listFaults(context, key).length > 0) return 'holds'
-      // After a restart, the first failed reading of an outlet does not record a fault yet. An unknown outlet state
-      // must therefore not resolve the alert.
+      // After the watchdog restarts, no fault is recorded for the first failed read of an outlet. Keep the alert
+      // unchanged while the outlet's state is unknown, so that the missing fault does not resolve it.
       const state = context.state.devicesNow[ref.device]?.readings[ref.outlet]?.state ?? 'unknown'
       return state === 'unknown' ? 'unsure' : 'over'
     },

@@ -21,8 +21,8 @@ const DEAD_HOST_CONDITIONS = getConditions([
   'ProxmoxRecoveryHeld',
   'ProxmoxWouldPowerCycle',
 ])
-/** The alerts that depend on the stored record of a host, whether or not the host responds. */
 const OUTLET_NAME_CONDITIONS = getConditions(['OutletNameMismatch', 'OutletMissing'])
+/** The alerts that depend on the stored record of a host, whether or not the host responds. */
 const HOST_RECORD_CONDITIONS = [
   ...getConditions(['ProxmoxMaxPowerCycles', 'OutletMappingSuspect']),
   ...OUTLET_NAME_CONDITIONS,
@@ -54,8 +54,8 @@ const UPDATE_CONDITIONS = getConditions(['UpdateStopped', 'UpdateLeftPaused'])
 const OUTAGE_CONDITIONS = getConditions(['PowerNodeNotOff', 'PowerHostNotBack'])
 
 /**
- * Finds the alerts whose conditions became true in this decision. For speed, only changed rows are examined, and hosts
- * that are up or already known to be dead are skipped early.
+ * Opens the alerts whose conditions became true through the state changes in the current draft. For speed, only changed
+ * rows are examined, and hosts that are up or already known to be dead are skipped early.
  */
 export function openNewAlerts(context: AlertContext): void {
   const { changes } = context.draft
@@ -128,7 +128,7 @@ function openOutageAlerts(context: AlertContext): void {
   openMatchingAlerts(context, POWER_RETURN_CONDITIONS, '')
 }
 
-/** Checks the power failure plan against the latest reports from its clusters. */
+/** Opens alerts if the power failure plan cannot be carried out, or if a UPS has too little runtime for the plan. */
 function openPowerPlanAlerts(context: AlertContext): void {
   const { ups } = context.state.policy
   if (ups === undefined) return
@@ -137,8 +137,8 @@ function openPowerPlanAlerts(context: AlertContext): void {
 }
 
 /**
- * Evaluates the alerts of all power operations on every call. There are few operations, and one can become overdue
- * without any change to the state.
+ * Opens alerts about power operations. Every operation is examined, not just those that changed, because an operation
+ * can become overdue without a state change. This is cheap, as there are few operations.
  */
 function openPowerOperationAlerts(context: AlertContext): void {
   for (const operation of listOperations(context.state.operations)) {
@@ -156,7 +156,7 @@ function openDeadHostAlerts(context: AlertContext, host: string): void {
   openMatchingAlerts(context, DEAD_HOST_CONDITIONS, host)
 }
 
-/** Reports whether the host's health is unchanged and an alert for it is already pending or firing. */
+/** Reports whether the host's health is unchanged and the corresponding alert is already pending or firing. */
 function hasActiveAlertForVerdict(context: AlertContext, host: string, current: LiveHostState): boolean {
   const previous = context.previousState.hostsNow[host]
   if (
