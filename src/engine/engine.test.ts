@@ -55,7 +55,7 @@ function setUp(policy = POLICY) {
     events,
     isBodySent,
     engine,
-    showCodes: codes,
+    codes,
   }
 }
 
@@ -129,7 +129,7 @@ describe('switching off', () => {
       return asked(number, deadlineMs, signal, hosts)
     }
     await dies(bench)
-    expect(bench.showCodes()).toContain('cycle-abandoned')
+    expect(bench.codes()).toContain('cycle-abandoned')
     expect(bench.diary).not.toContain('off')
   })
 
@@ -144,12 +144,12 @@ describe('switching off', () => {
       if (op === 'arm') expect(bench.diary).not.toContain('arm')
       expect(bench.breadcrumbs.files.size).toBe(0)
       expect(bench.device.state).toBe('on')
-      expect(bench.showCodes()).toContain('store-unavailable')
+      expect(bench.codes()).toContain('store-unavailable')
       expect(bench.engine.storeOk).toBe(false)
       bench.journal.shouldReject = () => false
       await pass(bench, 120_000)
       expect(bench.engine.storeOk).toBe(true)
-      expect(bench.showCodes()).toContain('store-recovered')
+      expect(bench.codes()).toContain('store-recovered')
     },
   )
 
@@ -173,7 +173,7 @@ describe('switching off', () => {
     await pass(bench, 60_000)
     expect(bench.diary.slice(bench.diary.indexOf('off'))).toContain('read')
     expect(bench.device.state).toBe('on')
-    expect(bench.showCodes()).toContain('cycle-failed')
+    expect(bench.codes()).toContain('cycle-failed')
     expect(bench.breadcrumbs.files.size).toBe(0)
   })
 })
@@ -225,7 +225,7 @@ describe('switching on', () => {
     await watching(bench, [breadcrumb])
     await pass(bench, 60_000)
     expect(bench.device.state).toBe('on')
-    expect(bench.showCodes()).toContain('breadcrumb-honoured')
+    expect(bench.codes()).toContain('breadcrumb-honoured')
   })
 })
 

@@ -10,9 +10,9 @@ import {
 } from './stored-names.ts'
 
 /** For each collection, a stored row and the same row in the code. Every renamed field has a distinct value. */
-const ROWS: Record<keyof typeof STORED_FIELD_NAMES, { isCommitted: object; code: object }> = {
+const ROWS: Record<keyof typeof STORED_FIELD_NAMES, { stored: object; code: object }> = {
   hosts: {
-    isCommitted: { host: 'pve1', outage: { limitTold: 1 }, verifying: { intent: 2, sawSilence: 3, outlets: [] } },
+    stored: { host: 'pve1', outage: { limitTold: 1 }, verifying: { intent: 2, sawSilence: 3, outlets: [] } },
     code: {
       host: 'pve1',
       outage: { limitReported: 1 },
@@ -20,7 +20,7 @@ const ROWS: Record<keyof typeof STORED_FIELD_NAMES, { isCommitted: object; code:
     },
   },
   operations: {
-    isCommitted: { claim: 1, legs: 2, basis: 3, barrier: 4, sawSilence: 5, othersSilent: 6, onFailedTold: 7 },
+    stored: { claim: 1, legs: 2, basis: 3, barrier: 4, sawSilence: 5, othersSilent: 6, onFailedTold: 7 },
     code: {
       request: 1,
       outlets: 2,
@@ -31,14 +31,14 @@ const ROWS: Record<keyof typeof STORED_FIELD_NAMES, { isCommitted: object; code:
       onFailureReported: 7,
     },
   },
-  commands: { isCommitted: { intent: 1, leg: 2, attempt: 3 }, code: { operation: 1, outletIndex: 2, attempt: 3 } },
+  commands: { stored: { intent: 1, leg: 2, attempt: 3 }, code: { operation: 1, outletIndex: 2, attempt: 3 } },
   outlets: {
-    isCommitted: { personOffSince: 1, offOnPurpose: { claim: 2 } },
+    stored: { personOffSince: 1, offOnPurpose: { claim: 2 } },
     code: { manuallyOffSince: 1, offOnPurpose: { request: 2 } },
   },
-  upsUnits: { isCommitted: { lastSeenAt: 1 }, code: { lastReplyAt: 1 } },
+  upsUnits: { stored: { heardAt: 1 }, code: { lastReplyAt: 1 } },
   powerOutages: {
-    isCommitted: {
+    stored: {
       phase: 'over',
       story: 1,
       toldNotBack: 2,
@@ -78,15 +78,15 @@ const ROWS: Record<keyof typeof STORED_FIELD_NAMES, { isCommitted: object; code:
     },
   },
   updateRuns: {
-    isCommitted: { lastAction: { errand: 1 }, hosts: [{ guests: [{ way: 2 }], haRelease: { way: 3 } }] },
+    stored: { lastAction: { errand: 1 }, hosts: [{ guests: [{ way: 2 }], haRelease: { way: 3 } }] },
     code: { lastAction: { actionId: 1 }, hosts: [{ guests: [{ handling: 2 }], haRelease: { method: 3 } }] },
   },
   disarms: {
-    isCommitted: { forGood: 1, haAsked: 2, muxTouched: 3 },
+    stored: { forGood: 1, haAsked: 2, muxTouched: 3 },
     code: { permanent: 1, mustRearmHa: 2, muxModified: 3 },
   },
   meta: {
-    isCommitted: { notesProofs: 1, inheritedDebts: { 'strip/0': { operation: 'plan-1' } } },
+    stored: { notesProofs: 1, inheritedDebts: { 'strip/0': { operation: 'plan-1' } } },
     code: { recordsProvenOutlets: 1, inheritedPowerOns: { 'strip/0': { operation: 'plan-1' } } },
   },
 }
@@ -100,8 +100,8 @@ function valuesAt(value: unknown, [key, ...rest]: readonly string[]): unknown[] 
 
 test.each(Object.entries(ROWS))('a row of %s is translated both ways, in order and without mutation', (name, row) => {
   const before = structuredClone(row)
-  expect(JSON.stringify(toStoredRow(name, row.code))).toBe(JSON.stringify(row.isCommitted))
-  expect(JSON.stringify(fromStoredRow(name, row.isCommitted))).toBe(JSON.stringify(row.code))
+  expect(JSON.stringify(toStoredRow(name, row.code))).toBe(JSON.stringify(row.stored))
+  expect(JSON.stringify(fromStoredRow(name, row.stored))).toBe(JSON.stringify(row.code))
   expect(row).toEqual(before)
 })
 
@@ -147,7 +147,7 @@ test.each([[undefined], [null], ['text'], [[1]], [{ hosts: null, stages: 3, gues
 
 test('only the durable collections of a state are translated', () => {
   const rest = { policy: { operations: 1 }, hostsNow: { pve1: { phase: 2 } } }
-  const stored = { claims: {}, intents: { 'plan-1': ROWS.operations.isCommitted }, ...rest }
+  const stored = { claims: {}, intents: { 'plan-1': ROWS.operations.stored }, ...rest }
   const state = { requests: {}, operations: { 'plan-1': ROWS.operations.code }, ...rest }
   expect([toStoredState(state), fromStoredState(stored)]).toEqual([stored, state])
 })

@@ -34,10 +34,10 @@ class Bench extends FakeCluster {
     if (this.next !== undefined) this.known = this.next
   }
 
-  override act = (async (action: ClusterAction) => {
+  override runAction = (async (action: ClusterAction) => {
     this.acts.push(action)
     return this.answer(action)
-  }) as unknown as FakeCluster['act']
+  }) as unknown as FakeCluster['runAction']
 }
 
 class Shell implements NodeShell {
@@ -329,8 +329,9 @@ describe('the gate', () => {
       cluster: 'home',
       refresh: async () => {},
       views: healthyViews,
-      reaches: () => true,
-      act: write,
+      hasAccess: () => true,
+      runAction: write,
+      runCommand: write,
       vms: () => ({ reset: write, setWatchdog: write }),
       restorePoints: () => ({ remove: write }),
     }

@@ -4,8 +4,8 @@ import type { State } from '../../core/state/types.ts'
 import type { ProbeDriver, ProbeTarget } from '../../ports/probe.ts'
 import { GuestProbes } from './probes.ts'
 
-const SAYS: Record<string, ProbeOutcome> = { old: 'silence', new: 'life', docker: 'life', v6: 'probe-broken' }
-const round = async (targets: ProbeTarget[]) => targets.map(({ id, address }) => ({ id, says: SAYS[address] }))
+const OUTCOMES: Record<string, ProbeOutcome> = { old: 'silence', new: 'life', docker: 'life', v6: 'probe-broken' }
+const round = async (targets: ProbeTarget[]) => targets.map(({ id, address }) => ({ id, outcome: OUTCOMES[address] }))
 const icmp = { schema: { parse: () => ({}) }, create: async () => ({ round }) } as unknown as ProbeDriver
 
 function probe(name: string, addresses: string[], known: string[], verdict = 'unknown') {

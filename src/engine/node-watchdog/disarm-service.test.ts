@@ -164,7 +164,7 @@ describe('a temporary disarm', () => {
     await pass(clock, 20_000)
     expect(reported.map((each) => each.split(':')[0])).toEqual(['begun', 'disarmed'])
     const old = site()
-    Object.assign(old.ha, { services: [], armed: 'unknown' })
+    Object.assign(old.ha, { services: [], armedState: 'unknown' })
     expect(await old.open().disarm(TWO_HOURS)).toMatchObject({
       ok: false,
       code: 'not-released',
@@ -187,7 +187,7 @@ describe('a temporary disarm', () => {
 
   test('HA that was disarmed by hand stays disarmed past the deadline, until an operator arms it', async () => {
     const { clock, ha, open, store, reported } = site()
-    Object.assign(ha, { armed: 'disarmed', holding: [] })
+    Object.assign(ha, { armedState: 'disarmed', nodesHoldingWatchdog: [] })
     const service = open()
     await service.disarm(TWO_HOURS)
     await pass(clock, 3 * HOUR, 600_000)

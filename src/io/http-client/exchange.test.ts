@@ -49,6 +49,6 @@ test('a request that is reported as not sent is not written to a kept-alive conn
     }),
   )
   await get('/last')
-  expect(end).toMatchObject({ cause: 'aborted', sent: false })
+  expect(end).toMatchObject({ cause: 'aborted', wasSent: false })
   expect([asked, seen.paths]).toEqual([false, ['/first', '/last']])
 })

@@ -20,7 +20,7 @@ const FULL = { is: 'OL', chargePercent: 100 }
 /** Simulates pve1 on two UPSes, and feeds their readings to the real decision code every second. */
 class Site {
   readonly events: Event[] = []
-  readonly units: Record<string, Words> = { left: FULL, alignRight: FULL }
+  readonly units: Record<string, Words> = { left: FULL, right: FULL }
   state: State
   #nowS = 0
 
@@ -56,7 +56,7 @@ class Site {
     return this
   }
 
-  get showCodes(): readonly string[] {
+  get codes(): readonly string[] {
     return this.events.map(({ code }) => code)
   }
 
@@ -65,7 +65,7 @@ class Site {
   }
 }
 
-const both = (words: Words) => ({ left: words, alignRight: words })
+const both = (words: Words) => ({ left: words, right: words })
 const OUT = { is: 'OB DISCHRG', chargePercent: 60 }
 const LOW = { is: 'OB DISCHRG LB', chargePercent: 8 }
 
@@ -77,9 +77,9 @@ describe('a host with two redundant UPSes', () => {
     ['says nothing of use', { is: 'CHRG' }],
   ])('a host with two UPSes shuts down when one %s and the other is low', (_how, left) => {
     const site = new Site().says({}, 10).says(both(OUT), 40).says({ left }, 20)
-    expect(site.showCodes).not.toContain('power-stage-would-begin')
-    expect(site.showCodes).not.toContain('power-mains-back')
-    expect(site.says({ alignRight: LOW }, 5).showCodes).toContain('power-stage-would-begin')
+    expect(site.codes).not.toContain('power-stage-would-begin')
+    expect(site.codes).not.toContain('power-mains-back')
+    expect(site.says({ right: LOW }, 5).codes).toContain('power-stage-would-begin')
   })
 
   test.each<[string, Words]>([
@@ -89,27 +89,27 @@ describe('a host with two redundant UPSes', () => {
   ])('a host with two UPSes does not count on one that %s', (_how, left) => {
     const site = new Site().says({ left }, 10)
     if (left === FULL) site.says({ left: undefined }, 20)
-    expect(site.says({ alignRight: LOW }, 30).showCodes).toContain('power-stage-would-begin')
+    expect(site.says({ right: LOW }, 30).codes).toContain('power-stage-would-begin')
   })
 
   test.each(['OL', 'OL CHRG', 'ALARM OL RB', 'BYPASS', 'OL BYPASS'])(
     'a host with two UPSes stays up while one reports %s',
     (is) => {
-      const site = new Site().says({ left: { is } }, 10).says({ alignRight: LOW }, 60)
-      expect(site.showCodes).not.toContain('power-outage-begun')
+      const site = new Site().says({ left: { is } }, 10).says({ right: LOW }, 60)
+      expect(site.codes).not.toContain('power-outage-begun')
     },
   )
 
   test('a host with two UPSes is not shut down on the first reading after the watchdog starts', () => {
-    const site = new Site().says({ left: undefined, alignRight: LOW }, 10).says({ left: FULL }, 60)
-    expect(site.showCodes).not.toContain('power-outage-begun')
+    const site = new Site().says({ left: undefined, right: LOW }, 10).says({ left: FULL }, 60)
+    expect(site.codes).not.toContain('power-outage-begun')
   })
 
   test('a host with two UPSes obeys the forced shutdown of one once the other is unreachable', () => {
     const site = new Site().says({}, 10).says({ left: undefined }, 20)
-    expect(site.says({ alignRight: { is: 'OL FSD' } }, 5).showCodes).toContain('power-stage-would-begin')
-    const other = new Site().says({}, 10).says({ alignRight: { is: 'OL FSD' } }, 5)
-    expect(other.showCodes).not.toContain('power-stage-would-begin')
+    expect(site.says({ right: { is: 'OL FSD' } }, 5).codes).toContain('power-stage-would-begin')
+    const other = new Site().says({}, 10).says({ right: { is: 'OL FSD' } }, 5)
+    expect(other.codes).not.toContain('power-stage-would-begin')
   })
 })
 
@@ -118,17 +118,17 @@ describe('the return of mains', () => {
 
   test.each(['BYPASS', 'OFF', 'CAL', 'CHRG', 'TRIM'])('the status %s does not count as the return of mains', (is) => {
     const site = failed().says(both({ is }), 5 * MINUTE)
-    expect(site.showCodes).toContain('power-outage-begun')
-    expect(site.showCodes).not.toContain('power-mains-back')
-    expect(site.showCodes).not.toContain('ups-on-mains')
-    expect(site.says(both(FULL), 1).showCodes).toContain('power-mains-back')
+    expect(site.codes).toContain('power-outage-begun')
+    expect(site.codes).not.toContain('power-mains-back')
+    expect(site.codes).not.toContain('ups-on-mains')
+    expect(site.says(both(FULL), 1).codes).toContain('power-mains-back')
   })
 
   test('if a UPS stays on bypass, the restart is eventually tried without a report that mains is back', () => {
     const site = failed().says(both({ is: 'BYPASS' }), 20 * MINUTE)
-    expect(site.showCodes).not.toContain('power-mains-back')
-    expect(site.showCodes).toContain('power-mains-unsaid')
-    expect(site.showCodes).toContain('power-returning')
+    expect(site.codes).not.toContain('power-mains-back')
+    expect(site.codes).toContain('power-mains-unsaid')
+    expect(site.codes).toContain('power-returning')
   })
 })
 
@@ -141,13 +141,13 @@ describe('implausible UPS values', () => {
     ['nothing in both', { chargePercent: 0, runtimeMs: 0 }],
   ])('an implausible value begins no stage: %s', (_what, numbers) => {
     const site = new Site('any').says(both({ is: 'OL', ...numbers }), 10)
-    expect(site.says(both({ is: 'OB', ...numbers }), 2 * MINUTE).showCodes).not.toContain('power-stage-would-begin')
-    expect(site.showCodes).toContain('power-outage-begun')
+    expect(site.says(both({ is: 'OB', ...numbers }), 2 * MINUTE).codes).not.toContain('power-stage-would-begin')
+    expect(site.codes).toContain('power-outage-begun')
   })
 
   test('a charge and runtime of 0 are trusted together with LB', () => {
     const site = new Site('any').says({}, 10).says(both({ is: 'OB LB', chargePercent: 0, runtimeMs: 0 }), 1)
-    expect(site.showCodes).toContain('power-stage-would-begin')
+    expect(site.codes).toContain('power-stage-would-begin')
     expect(site.state.upsNow.left?.heard).toMatchObject({ chargePercent: 0, runtimeMs: 0 })
   })
 
@@ -216,9 +216,7 @@ describe('UPS states that block recovery', () => {
   describe('a UPS that stopped responding on battery because its upsd runs on the dead host', () => {
     const RUNTIME_MS = 15 * MINUTE * SECOND
     const unresponsive = (right: Words, seconds: number) =>
-      new Site()
-        .says({ left: { ...OUT, runtimeMs: RUNTIME_MS }, alignRight: right }, 10)
-        .says({ left: undefined, alignRight: right }, seconds)
+      new Site().says({ left: { ...OUT, runtimeMs: RUNTIME_MS }, right }, 10).says({ left: undefined, right }, seconds)
     const waitedFor = ({ state, now }: Site) => upsesInUnknownState(state, now)
 
     test('an unreachable UPS stops blocking recovery once its battery must be empty, if another UPS is on mains', () => {

@@ -162,7 +162,7 @@ describe('delivery', () => {
     answer = () => [550, '5.1.1 who?']
     const refused = await send(server.port, 'none', { progress: remainingRecipients })
     expect(refused).toMatchObject({ ok: true, note: expect.stringContaining('ben@example.org') })
-    expect(refused).not.toHaveProperty('rest')
+    expect(refused).not.toHaveProperty('remainingRecipients')
     expect(await send(server.port, 'none', { progress: remainingRecipients, to: ['anna@example.org'] })).toEqual({
       ok: true,
     })

@@ -47,7 +47,7 @@ describe('a short URL', () => {
     ['ntfy://h/topic?disabletlsverification=1', { server: 'https://h', topic: 'topic', tls: { verify: false } }],
     [
       'ntfy://h/topic?cache=no&firebase=No&email=a@b.c',
-      { server: 'https://h', topic: 'topic', also: { cache: 'no', firebase: 'no', email: 'a@b.c' } },
+      { server: 'https://h', topic: 'topic', extraFields: { cache: 'no', firebase: 'no', email: 'a@b.c' } },
     ],
     ['ntfy://h/topic?cache=yes&firebase=yes', { server: 'https://h', topic: 'topic' }],
   ])('the ntfy short URL %s is parsed', (text, expected) => {

@@ -25,7 +25,7 @@ it.each([0.1, 1, 10])('inbox rows are read about as often as they are processed 
   }
   const slice = new InboxProcessor(clock)
   while (
-    slice.processBatch({ rows, nowMs: 0, after: (effect: () => void) => effect() } as unknown as AlertTransaction)
+    slice.processBatch({ rows, nowMs: 0, afterCommit: (effect: () => void) => effect() } as unknown as AlertTransaction)
   ) {}
   expect(waiting).toEqual([])
   expect(read).toBeLessThanOrEqual(2_000)

@@ -31,7 +31,7 @@ export function useDeviceFixture(): DeviceFixture {
     Object.assign(fixture, {
       device: await ScriptedDevice.start(),
       clients: [],
-      slept: [],
+      sleepDurationsMs: [],
       monoMs: 1000,
       onSleep: () => {},
     })
