@@ -115,7 +115,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'flap damping never ends',
-    edits: edit(`${OWN}lifecycle.ts`, 'context.sinceMs(at) < FLAP_WINDOW_MS', 'at !== undefined'),
+    edits: edit(`${OWN}lifecycle.ts`, 'context.elapsedMs(at) < FLAP_WINDOW_MS', 'at !== undefined'),
     first: 'alerts: a flapping alert keeps',
   },
   {
@@ -173,7 +173,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     name: 'a steady alert is never evaluated again',
     edits: edit(
       `${OWN}lifecycle.ts`,
-      'return isUnchanged && !condition.hasInputChanged(before, state, record.subject)',
+      'return isUnchanged && !condition.hasInputChanged(previousState, state, record.subject)',
       'return isUnchanged && condition !== undefined',
     ),
     first: 'alerts: an outage',
