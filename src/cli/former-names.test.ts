@@ -26,9 +26,9 @@ beforeAll(async () => {
   daemon.report('cycle-done', 'An earlier power cycle.', { operation: 'plan-1' })
   daemon.report('cycle-begun', 'This power cycle.', { operation: 'plan-9' })
   const row = { goal: 'disarmed', permanent: true, by: 'cli:anna', since: NOON, note: '' }
-  const work = { row, working: false, steps: [] }
-  const status = { ...work, cluster: 'home', armed: 'disarmed', facts: { node: 'pve1' }, findings: [] }
-  daemon.watchdogs = { work: () => work, status: async () => status } as never
+  const progress = { row, isInProgress: false, steps: [] }
+  const status = { ...progress, cluster: 'home', armed: 'disarmed', facts: { node: 'pve1' }, findings: [] }
+  daemon.watchdogs = { getProgress: () => progress, status: async () => status } as never
 })
 afterAll(() => served.close())
 

@@ -161,7 +161,7 @@ const way = (receiver: string) => ({ receiver, tellsSomebody: true, everyMs: 4 *
 const trap = {
   ...{ code: 'dead-man-slow', severity: 'warning', path: ['route'], line: 12, column: 5 },
   sentence: 'The dead man is repeated only every 4 hours.',
-  why: 'Whoever waits for it hears of a dead Prometheus after four hours at the earliest.',
+  impact: 'Whoever waits for it hears of a dead Prometheus after four hours at the earliest.',
   remedy: 'Give it a route of its own with repeat_interval: 1m.',
 } as const
 

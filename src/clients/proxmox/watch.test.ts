@@ -2,7 +2,7 @@ import { afterEach, describe, expect, test } from 'vitest'
 import { selfSigned } from '../../../test/sockets/certificate.ts'
 import { InMemorySecret } from '../../config/secret.ts'
 import { ManualClock } from '../../engine/testing/manual-clock.ts'
-import type { ClusterWatch } from '../../ports/cluster.ts'
+import type { WritableCluster } from '../../ports/write-access.ts'
 import { buildClusterStatus, pveNodeScript } from './testing/pve-node.ts'
 import { PveServer, type ResponseScript, type ScriptedResponse } from './testing/pve-server.ts'
 import { recordedData, recordedText } from './testing/recorded.ts'
@@ -19,7 +19,7 @@ afterEach(async () => {
   for (const each of open.splice(0).reverse()) await each.close()
 })
 
-type Site = { readonly clock: ManualClock; readonly servers: readonly PveServer[]; readonly watch: ClusterWatch }
+type Site = { readonly clock: ManualClock; readonly servers: readonly PveServer[]; readonly watch: WritableCluster }
 
 async function site(scripts: readonly ResponseScript[], nodes: readonly (string | undefined)[] = []): Promise<Site> {
   const clock = new ManualClock()
@@ -270,7 +270,7 @@ test('HA that reports its fencing state can be disarmed, regardless of the relea
   const each = await site([release])
   await settled(each, ['pve1'])
   await until(each, () => each.watch.views().views.pve1?.version !== undefined)
-  expect(await each.watch.act({ do: 'quiet-ha', method: 'disarm', mode: 'freeze' })).toEqual({
+  expect(await each.watch.runAction({ do: 'quiet-ha', method: 'disarm', mode: 'freeze' })).toEqual({
     ok: true,
     value: undefined,
   })
@@ -289,7 +289,7 @@ test('calls that an older version does not support fail only their own sections'
   const view = each.watch.views().views.pve1
   expect(view?.errors.qdevice?.code).toBe('not-supported')
   expect(view?.ha?.value).toMatchObject({ quorate: true, nodeStates: {} })
-  expect(await each.watch.act({ do: 'quiet-ha', method: 'disarm', mode: 'freeze' })).toMatchObject({
+  expect(await each.watch.runAction({ do: 'quiet-ha', method: 'disarm', mode: 'freeze' })).toMatchObject({
     ok: false,
     code: 'not-supported',
     sentence: expect.stringMatching(/5\.1\.3 or later, which pve1 \(Proxmox VE 7\.4-17\) does not have/),

@@ -5,7 +5,7 @@ import { InMemorySecret } from '../../../config/secret.ts'
 import type { ClusterAction } from '../../../core/state/features/cluster-actions.ts'
 import { LEGACY_CEPH_FLAGS } from '../../../core/ups/ha/ceph-flags.ts'
 import { ManualClock } from '../../../engine/testing/manual-clock.ts'
-import type { ClusterWatch } from '../../../ports/cluster.ts'
+import type { WritableCluster } from '../../../ports/write-access.ts'
 import { pveNodeScript } from '../testing/pve-node.ts'
 import { PveServer, type ReceivedRequest, type ScriptedResponse } from '../testing/pve-server.ts'
 import { watchCluster } from '../watch.ts'
@@ -196,7 +196,7 @@ describe('starting a guest', () => {
   }
   const running = { data: { status: 'running', upid: UPID } }
   const stopped = (exitstatus: string) => ({ data: { status: 'stopped', exitstatus, upid: UPID } })
-  const begin = (watch: ClusterWatch) => watch.act({ do: 'start-guest', guest: 'qemu/100', node: 'pve1' })
+  const begin = (watch: WritableCluster) => watch.runAction({ do: 'start-guest', guest: 'qemu/100', node: 'pve1' })
 
   test.each([
     ['OK', true],

@@ -19,7 +19,7 @@ export function fakeEndpoint(name: string, clock: Clock, script: ResponseScript,
   const fake = {
     name,
     script,
-    asked: [] as ReceivedRequest[],
+    receivedRequests: [] as ReceivedRequest[],
     closed: false,
     setNodeName: () => {},
     stats: () => [],
@@ -31,7 +31,7 @@ export function fakeEndpoint(name: string, clock: Clock, script: ResponseScript,
       const [path = '', query = ''] = encodeRequest(request).target.replace('/api2/json', '').split('?')
       const params = Object.fromEntries(new URLSearchParams(query))
       const received: ReceivedRequest = { method: request.method, path, params, headers: {}, connection: 0 }
-      fake.asked.push(received)
+      fake.receivedRequests.push(received)
       const response = fake.script(received) ?? { status: 501, reason: 'Unknown method' }
       if (response.delayUntil !== undefined) {
         await clock.sleep(timeoutMs, closeController.signal)
