@@ -52,7 +52,7 @@ export class Site {
       nowMs: () => this.time.nowMs,
       catchUp: () => this.#catchUp(),
       onWorldChange: () => this.#changed(),
-      act: async (action: Action) => applyLabAction(world, action),
+      applyAction: async (action: Action) => applyLabAction(world, action),
       onChange: (watcher: () => void) => this.#watchers.push(watcher),
     }
     this.nodes = new SimulatedNodes(lab as unknown as Lab)

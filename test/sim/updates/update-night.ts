@@ -163,7 +163,7 @@ export class UpdateNight {
         host,
         {
           inspection: inside.inspect(unit),
-          checked: packages && inside.check(packages.securityOnly),
+          upgradeCheck: packages && inside.check(packages.securityOnly),
           migrationConstraints,
         },
       ]
