@@ -122,10 +122,10 @@ test.for<[string, string, (site: GuestSite) => unknown]>([
   'the watchdog test runs to its end even if the reply to the hang command is lost: %s, %s',
   async ([state, words, happen]) => {
     const site = await openGuestSite(GUARDED)
-    const { hang } = site.parts.vms
+    const { triggerKernelPanic } = site.parts.vms
     site.parts.clock.sleep = () => site.advance(20_000)
-    vi.spyOn(site.parts.vms, 'hang').mockImplementation(async (...asked) => {
-      await hang(...asked)
+    vi.spyOn(site.parts.vms, 'triggerKernelPanic').mockImplementation(async (...asked) => {
+      await triggerKernelPanic(...asked)
       happen(site)
       expect(await site.commands.test({ ...ORDER, confirm: 'web' })).toMatchObject(saying('already being tested'))
       return failure('timeout', 'No reply.')

@@ -54,7 +54,7 @@ function siteWith(situation: Situation, state = healthySiteState()) {
     return { ok: true, value: { upid: 'UPID:1', exitStatus: 'OK', ok: true } }
   }
   const watch = Object.assign(new FakeCluster(viewsWith(situation)), {
-    act: (action: { do: string }) => send(action.do),
+    runAction: (action: { do: string }) => send(action.do),
     vms: () => ({ resume: () => send('resume'), sample: async () => ({ ok: true, value: vm }) }),
   })
   const watches = () => [watch as unknown as WritableCluster]

@@ -75,7 +75,12 @@ test.for<[string, boolean, (site: GuestSite) => unknown]>([
     'rolled back to a boot that its watchdog once caused',
     true,
     (site) =>
-      Object.assign(site.system(), { processCount: 7, boots: 9, bootedByWatchdog: true, bootedMs: site.lab.nowMs() }),
+      Object.assign(site.system(), {
+        processCount: 7,
+        bootCount: 9,
+        bootedByWatchdog: true,
+        bootedMs: site.lab.nowMs(),
+      }),
   ],
   [
     'rebooted from inside while its device is still pending',

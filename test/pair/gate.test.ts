@@ -72,7 +72,7 @@ test.each([
 })
 
 test('a follower asks neither Proxmox nor a node to act', async () => {
-  const client = { cluster: 'main', reaches: () => true, act: vi.fn() }
+  const client = { cluster: 'main', hasAccess: () => true, runAction: vi.fn(), runCommand: vi.fn() }
   const clients = () => [client as never]
   const runner = createTestRunner({ clock: new ManualClock(), gate: FOLLOWER, watches: clients, shells: clients })
   const refused = { outcome: 'failed', code: 'not-leader', sentence: NO_LONGER_LEADER.sentence }
@@ -80,7 +80,8 @@ test('a follower asks neither Proxmox nor a node to act', async () => {
   expect(await runner.perform({ purpose: 'missed-start', cluster: 'main', request: start })).toEqual(refused)
   const stop = { do: 'on-node', node: 'pve1', act: 'stop-mux' } as const
   expect(await runner.perform({ purpose: 'disarm', cluster: 'main', request: stop })).toEqual(refused)
-  expect(client.act).not.toHaveBeenCalled()
+  expect(client.runAction).not.toHaveBeenCalled()
+  expect(client.runCommand).not.toHaveBeenCalled()
 })
 
 test.each([
