@@ -6,8 +6,8 @@ export type AlertPolicy = {
   readonly channels: readonly ChannelPolicy[]
   readonly receivers: readonly ReceiverPolicy[]
   /**
-   * The routes, in order. The first match applies, and matching continues if it has `goOn` set. The last route matches
-   * everything.
+   * The routes, in order. An alert takes the first matching route, and is also matched against later routes if that
+   * route has `goOn` set. The last route matches every alert.
    */
   readonly routes: readonly RoutePolicy[]
   readonly inhibitions: readonly InhibitionPolicy[]
@@ -20,8 +20,8 @@ export type AlertPolicy = {
   readonly expireAfterMs: number
   readonly quietHours?: QuietHours
   /**
-   * How long this watchdog waits for the primary one to deliver a message, if two watchdogs relay the same alerts. It
-   * is 0 on the primary, and undefined if there is only one.
+   * If two watchdogs relay the same alerts, how long this one waits for the primary to deliver a message. It is 0 on
+   * the primary, and undefined if there is only one watchdog.
    */
   readonly relayWaitMs?: number
   /** The names of the built-in alerts that are disabled. */
@@ -38,7 +38,8 @@ export type ChannelPolicy = {
   /** True if the channel works without the site's uplink. */
   readonly local: boolean
   /**
-   * True if the channel forwards to an Alertmanager that sends the alerts back, and so does not reach a person itself.
+   * True if the channel forwards to an Alertmanager that sends the alerts back to the watchdog. Such a channel does not
+   * notify a user by itself.
    */
   readonly loopsBack: boolean
   readonly rate: RateLimit
@@ -49,12 +50,15 @@ export type RateLimit = { readonly burst: number; readonly refillMs: number }
 
 export type ReceiverPolicy = {
   readonly name: string
-  /** The escalation steps. The channels of a step are notified together, and the next step follows after a timeout. */
+  /**
+   * The escalation steps, each a list of channels that are notified together. The next step follows after
+   * `escalateAfterMs`.
+   */
   readonly chain: readonly (readonly string[])[]
   readonly escalateAfterMs: number
-  /** If true, critical alerts go to all steps at once. */
+  /** If true, a critical alert is sent to the channels of all escalation steps at once. */
   readonly criticalAllAtOnce: boolean
-  /** Whether escalation stops when a channel accepts the message or only when a person acknowledges it. */
+  /** Whether escalation stops when a channel accepts the message or only when a user acknowledges it. */
   readonly until: 'delivered' | 'acknowledged'
 }
 
@@ -69,14 +73,15 @@ export type RoutePolicy = {
 }
 
 /**
- * While an incident that matches `source` is firing, it inhibits those that match `target` and have the same subject.
+ * An inhibition rule. While an incident that matches `source` is firing, it inhibits the incidents that match `target`
+ * and whose labels agree with its own, as specified by `equal`.
  */
 export type InhibitionPolicy = {
   readonly source: readonly string[]
   readonly target: readonly string[]
   /**
-   * The labels to compare, written as `LABEL` or `SOURCE_LABEL=TARGET_LABEL`. The rule applies if any one pair is
-   * equal.
+   * The labels to compare between the source and target alerts, each written as `LABEL` or `SOURCE_LABEL=TARGET_LABEL`.
+   * The rule applies if the values are equal for at least one entry.
    */
   readonly equal: readonly string[]
   /** If set, a silenced source alert does not inhibit other alerts. */

@@ -11,9 +11,7 @@ import type { AuditFinding, AuditInput } from './types.ts'
 
 const SEVERITY_ORDER = ['critical', 'warning', 'info'] as const
 
-/**
- * Finds everything that could reset a node, cost quorum or block notifications. The most severe findings come first.
- */
+/** Returns the problems that could reset a node, cause a loss of quorum or block notifications, most severe first. */
 export function audit(input: AuditInput): readonly AuditFinding[] {
   const { clusters, path } = input
   const found = [

@@ -5,7 +5,10 @@ import type { AuditedCluster, AuditFinding } from './types.ts'
 
 const REARM_OVERDUE_MS = 900_000
 
-/** Reports HA that is disarmed, whether by the watchdog or not, and nodes that are overdue to be armed again. */
+/**
+ * Returns findings for a cluster whose HA is disarmed, regardless of who disarmed it, and for nodes that should already
+ * have been re-armed.
+ */
 export function disarmFindings({ cluster, model, disarmed }: AuditedCluster): readonly AuditFinding[] {
   const scope = { cluster }
   const overdueRows = disarmed.filter(

@@ -1,7 +1,10 @@
 import { parseJournalLine } from '../reboots/journal-line.ts'
 import { type LiveJournalWarnings, scanLiveJournal } from '../reboots/live.ts'
 
-/** The state of a node's watchdog according to its journal since boot. It is `unknown` if the lines do not show it. */
+/**
+ * The state of a node's watchdog according to its journal since boot. A field is `unknown` if the journal does not show
+ * its value.
+ */
 export type WatchdogMuxJournalState = {
   readonly mux: 'running' | 'ended' | 'unknown'
   /** The driver name. `Software Watchdog` is softdog, and any other name is a hardware watchdog. */
@@ -9,8 +12,8 @@ export type WatchdogMuxJournalState = {
   readonly lrm: 'active' | 'closed' | 'unknown'
   readonly crm: 'active' | 'closed' | 'unknown'
   /**
-   * The PIDs of the clients that connected to watchdog-mux, newest last. None is removed, because watchdog-mux does not
-   * log disconnects.
+   * The PIDs of the clients that connected to watchdog-mux, newest last. The list may include clients that have since
+   * disconnected, because watchdog-mux does not log disconnects.
    */
   readonly clients: readonly number[]
   readonly softdog?: { readonly marginS?: number; readonly nowayout?: boolean; readonly noboot?: boolean }
@@ -43,7 +46,8 @@ export function parseWatchdogMuxJournal(node: string, lines: readonly string[]):
       if (message === 'watchdog active') ha[identifier] = 'active'
       if (/^watchdog closed/.test(message)) ha[identifier] = 'closed'
     }
-    // Any program can log as `kernel`, but its lines then carry a PID.
+    // Any program can log with the identifier `kernel`, so accept only lines without a PID, which come from the real
+    // kernel.
     if (identifier === 'kernel' && line.pid === undefined) softdog = parseSoftdogOptions(message) ?? softdog
   }
   const { fence } = scanLiveJournal(node, lines)

@@ -9,7 +9,7 @@ import {
 } from './node-watchdog-state.ts'
 import type { AuditedCluster, AuditFinding, NodeFacts } from './types.ts'
 
-/** Reports what is about to reset a node, and what could reset it by accident. */
+/** Returns findings for an imminent reset of a node, and for conditions that could reset the node by accident. */
 export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFacts): readonly AuditFinding[] {
   const { node, online } = facts
   if (online === false) return []
@@ -50,9 +50,9 @@ export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFact
 type NodeRef = { readonly cluster: string; readonly node: string }
 
 /**
- * Reports a watchdog device that is open although HA is not active on the node. If the cluster has HA services, the
- * device will be used again. Otherwise it is an unnecessary risk, which every new Proxmox installation has. In this
- * situation, the only possible client of watchdog-mux is the HA manager.
+ * Returns the finding for a watchdog device that is open although HA is not active on the node. If the cluster has HA
+ * services, the device will be used again. Otherwise the open device is an unnecessary risk, although it is the default
+ * on a new Proxmox installation. Because HA is not active on the node, `hasClient` can only refer to the HA manager.
  */
 function openDeviceFinding(
   facts: NodeFacts,

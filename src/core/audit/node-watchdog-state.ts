@@ -1,6 +1,9 @@
 import type { NodeFacts } from './types.ts'
 
-/** Reports whether watchdog-mux holds a device open, or undefined if unknown. Facts read over SSH take precedence. */
+/**
+ * Reports whether watchdog-mux has a watchdog device open. Returns undefined if that is unknown. Facts read over SSH
+ * take precedence over the journal.
+ */
 export function isWatchdogDeviceOpen({ inside, journal }: NodeFacts): boolean | undefined {
   if (inside?.root === true) return inside.holders.length > 0
   const unit = inside?.units['watchdog-mux']
@@ -10,8 +13,9 @@ export function isWatchdogDeviceOpen({ inside, journal }: NodeFacts): boolean | 
 }
 
 /**
- * Reports whether the node resets itself when it loses quorum, which happens if its LRM feeds the watchdog. The manager
- * instead closes its watchdog when it loses its lock (pve-ha-manager 5.2.0, src/PVE/HA/CRM.pm, lost_manager_lock).
+ * Reports whether the node resets itself when it loses quorum, which happens if its local resource manager (LRM) feeds
+ * the watchdog. The HA manager alone does not cause a reset, because it closes its watchdog when it loses its lock
+ * (pve-ha-manager 5.2.0, src/PVE/HA/CRM.pm, lost_manager_lock).
  */
 export function isSelfFencingActive(facts: NodeFacts): boolean | undefined {
   const hasClient = hasWatchdogMuxClient(facts)
@@ -25,7 +29,9 @@ export function hasWatchdogMuxClient(facts: NodeFacts): boolean | undefined {
   if (inside !== undefined) return inside.marker && (inside.units['watchdog-mux']?.pid ?? 0) > 0
   if (lrm?.watchdog === 'active' || lrm?.state === 'active') return true
   if (journal !== undefined && (journal.lrm === 'active' || journal.crm === 'active')) return true
-  // The HA manager also connects to watchdog-mux while HA has services, but old versions do not report this.
+  // The HA manager also connects to watchdog-mux while HA has services, but old versions do not report that connection.
+  // On the manager's node, the result is therefore unknown unless the journal shows that the manager closed its
+  // watchdog.
   return hasLrmReleasedWatchdog(facts) && (!master || journal?.crm === 'closed') ? false : undefined
 }
 

@@ -4,7 +4,7 @@ import type { AlertingPath, AuditFinding } from './types.ts'
 
 const WEEK_MS = 7 * 86_400_000
 
-/** Checks that alerts would reach a person, and that a failure of the watchdog itself would be noticed. */
+/** Checks that alerts would reach a user, and that a failure of the watchdog itself would be noticed. */
 export function notificationFindings(path: AlertingPath): readonly AuditFinding[] {
   return [
     ...channelFindings(path),

@@ -4,15 +4,15 @@ import type { AlertingDependency, AlertingPath, AuditedCluster, AuditFinding, Au
 
 type AddressOwner = { readonly cluster: string; readonly label: string; readonly node: string }
 
-/** Finds single points of failure that could prevent a person from being notified when a host goes down. */
+/** Finds single points of failure that could prevent users from being notified when a host goes down. */
 export function alertingPathFindings({ clusters, path }: AuditInput): readonly AuditFinding[] {
   const owners = new Map(clusters.flatMap((cluster) => [...buildAddressOwnerMap(cluster)]))
   return [...runsOnClusterFindings(path, owners), ...dependencyFindings(path, owners)]
 }
 
 /**
- * Maps each normalized address to its guest or node. Guests report their addresses, and those of nodes come from
- * corosync.
+ * Maps each normalized IP address to the guest or node that has it. Guests report their own addresses, and node
+ * addresses come from corosync.
  */
 function buildAddressOwnerMap({ cluster, model }: AuditedCluster): ReadonlyMap<string, AddressOwner> {
   const guests = (model?.guests ?? []).flatMap(({ addresses, vmid, name, node }) =>
@@ -83,7 +83,8 @@ function dependencyFindings(path: AlertingPath, owners: ReadonlyMap<string, Addr
     if (kind === 'power-device') return [createFinding('power-device-on-cluster', sentence, REMEDIES[kind], scope)]
     if (kind === 'gateway') return [createFinding('gateway-on-cluster', sentence, REMEDIES[kind], scope)]
     if (kind !== 'name-server') return [createFinding('channel-on-cluster', sentence, REMEDIES[kind], scope)]
-    // With another name server outside the cluster, names still resolve, only more slowly.
+    // The finding is only informational if another name server is outside the cluster, because names then still
+    // resolve, although more slowly.
     const hasExternalNameServer =
       nameServerCount > hostedDependencies.filter((candidate) => candidate.relied.kind === 'name-server').length
     return [

@@ -6,7 +6,7 @@ import type { AuditedCluster, AuditFinding, NodeFacts, UpsStage } from './types.
 
 const QUORUM_LOST_REMEDY = 'Bring the missing nodes or the QDevice back online, and check the network between them.'
 
-/** Checks whether one more failure would cost quorum, and whether the remaining nodes would then reset. */
+/** Checks whether one more failure would cause a loss of quorum, and whether the remaining nodes would then reset. */
 export function quorumFindings(auditedCluster: AuditedCluster): readonly AuditFinding[] {
   const { cluster, model, endpoints } = auditedCluster
   const scope = { cluster }

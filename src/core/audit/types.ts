@@ -40,7 +40,10 @@ export type AuditedEndpoint = {
   readonly trust: 'fingerprint' | 'ca' | 'system' | 'nothing'
 }
 
-/** The nodes that are off by the end of a stage of the power failure plan, and whether HA can be disarmed first. */
+/**
+ * A shutdown stage of the power failure plan, with the nodes that are off by the end of the stage and whether HA can be
+ * disarmed first.
+ */
 export type UpsStage = {
   readonly name: string
   readonly stoppedNodes: readonly string[]
@@ -75,7 +78,8 @@ export type AlertingDependency = {
 }
 
 /**
- * The dependencies of the watchdog's own alerting. Fields that only the daemon knows are omitted if it is not running.
+ * Everything that the watchdog depends on to deliver alerts. Fields that only the daemon can provide are omitted if the
+ * daemon is not running.
  */
 export type AlertingPath = {
   readonly nowMs: number

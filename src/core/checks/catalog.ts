@@ -22,7 +22,7 @@ export const CHECKS = {
 
 export const ALL_CHECKS: readonly AnyCheck[] = Object.values(CHECKS).flat()
 
-/** Returns the items that the checks declare, without duplicates. */
+/** Calls `getItems` for each check and returns the combined results without duplicates. */
 export function collectDeclarations<T>(
   checks: readonly AnyCheck[],
   getItems: (check: AnyCheck) => readonly T[] | undefined,

@@ -33,8 +33,8 @@ const hostRecordChanged: ChangeDetector = (before, after, host) => before.hosts[
 const healthChanged: ChangeDetector = (before, after, host) =>
   before.hostsNow[host] !== after.hostsNow[host] || powerControlChanged(before, after, host)
 /**
- * Detects changes to a host's health or power requests, but ignores probe rounds after which the host still has the
- * given verdict.
+ * Returns a change detector like `healthChanged`, except that it ignores changes to the host's health while the host
+ * has the given verdict.
  */
 const healthChangedFrom =
   (verdict: LiveHostState['verdict']): ChangeDetector =>
@@ -120,8 +120,8 @@ export const hostConditions: Record<HostAlertName, Condition> = {
   ProxmoxMaxPowerCycles: {
     hasInputChanged: (before, after, host) =>
       hostRecordChanged(before, after, host) || powerControlChanged(before, after, host),
-    // A single reply does not prove that the host is healthy, so the alert keeps firing until power cycles are allowed
-    // for the host again.
+    // The alert keeps firing until the host's lockout is cleared and power cycles are allowed again, because a single
+    // probe reply does not prove that the host is healthy.
     evaluate: inServiceHostCheck((context, host) =>
       context.state.hosts[host.name]?.lockout === undefined ? 'over' : 'holds',
     ),
@@ -220,7 +220,10 @@ function outletMismatchCondition(
   }
 }
 
-/** Wraps a check so that the alert ends if the host is taken out of service on purpose or is no longer configured. */
+/**
+ * Wraps `evaluate` so that the alert resolves immediately if the host is taken out of service on purpose or is removed
+ * from the configuration.
+ */
 function inServiceHostCheck(
   evaluate: (context: AlertContext, host: HostPolicy, record: AlertRecord | undefined) => ConditionResult,
 ) {
@@ -231,10 +234,7 @@ function inServiceHostCheck(
   }
 }
 
-/**
- * Wraps a check so that the condition is false if the host is up, and the alert ends if the host is taken out of
- * service.
- */
+/** Wraps `evaluate` like `inServiceHostCheck`, and also treats the alert's condition as false while the host is up. */
 function unhealthyHostCheck(
   evaluate: (
     context: AlertContext,
@@ -270,7 +270,7 @@ function describeRefusals(hostState: LiveHostState | undefined): string {
   return hostState === undefined ? '' : describeRecoveryBlockers(hostState.refusals, hostState)
 }
 
-/** Formats the time from firing until the problem ended, excluding the delay before the alert resolves. */
+/** Formats the time from the start of the problem until it ended, excluding the delay before the alert resolves. */
 function formatDowntime({ now }: AlertContext, { since, overSince }: AlertRecord): string {
   return formatDurationText(elapsedMs(since, overSince ?? now))
 }

@@ -18,10 +18,15 @@ const FLAP_THRESHOLD = 3
 const FLAP_WINDOW_MS = 3_600_000
 const FLAP_COOLDOWN_MS = 600_000
 
-/** The alert updates that one decision produces, in the order in which they are reported. */
+/**
+ * The updates for the alerts that fired and for those that resolved in one decision, in the order they are reported.
+ */
 export type AlertTransitions = { readonly fired: AlertUpdate[]; readonly ended: AlertUpdate[] }
 
-/** Makes an alert pending because its condition is true. It fires once its `forMs` has passed, which may be at once. */
+/**
+ * Creates a pending alert, unless the alert is disabled, pending or firing. The alert fires once its condition has been
+ * true for `forMs`, which may be zero.
+ */
 export function openAlert(context: AlertContext, name: ConditionAlertName, subject: string): void {
   const key = `${name}/${subject}`
   const existing = context.state.alerts[key]
@@ -39,7 +44,10 @@ function pendingAlertRecord(
   return { key: `${name}/${subject}`, name, subject, state: 'pending', since: context.now, ...history }
 }
 
-/** Records an explicit report that the alert's condition is true. */
+/**
+ * Marks an alert's condition as true. Used for alerts that are raised explicitly instead of being derived from the
+ * state.
+ */
 export function raiseAlert(
   context: AlertContext,
   name: ConditionAlertName,
@@ -61,7 +69,7 @@ export function raiseAlert(
   }
 }
 
-/** Records an explicit report that the alert's condition is no longer true. `sentence` may be empty. */
+/** Marks the condition of an explicitly raised alert as false. `sentence` describes the resolution and may be empty. */
 export function clearAlert(context: AlertContext, name: ConditionAlertName, subject: string, sentence: string): void {
   const existing = context.state.alerts[`${name}/${subject}`]
   if (existing?.raised?.holds !== true) return
@@ -108,8 +116,9 @@ function canSkipEvaluation(
 }
 
 /**
- * Moves the start time of a pending alert forward by the time for which its condition was false. Intermittent failures
- * thus add up, so that they neither fire immediately nor go unreported.
+ * Moves the start time of a pending alert forward by the time for which its condition was false, so that only the time
+ * for which it was true counts toward `forMs`. An intermittent failure therefore fires the alert eventually, but not on
+ * its first recurrence.
  */
 function excludeGapFromPendingTime(context: AlertContext, record: AlertRecord): AlertRecord {
   const { overSince, ...rest } = record
@@ -118,8 +127,8 @@ function excludeGapFromPendingTime(context: AlertContext, record: AlertRecord): 
 }
 
 /**
- * Drops a pending alert whose condition is false. Externally reported conditions get a short grace period, because they
- * can flicker during a boot.
+ * Drops a pending alert whose condition is false. An externally reported alert is kept for `keepFiringMs` first,
+ * because its condition can alternate between true and false while a node boots.
  */
 function dropPendingAlertWhenDue(
   context: AlertContext,
@@ -167,7 +176,10 @@ function isAlertFlapping(context: AlertContext, { resolvedAt = [] }: AlertRecord
   return resolvedAt.filter((at) => context.elapsedMs(at) < FLAP_WINDOW_MS).length >= FLAP_THRESHOLD
 }
 
-/** Returns the start time for a firing alert. It identifies the occurrence, so it must differ from the previous one. */
+/**
+ * Returns the start time for an alert that is about to fire. The start time identifies an occurrence of the alert, so
+ * it is advanced by 1 ms if it would equal that of the previous occurrence.
+ */
 function computeStartTimeMs({ now }: AlertContext, { fired }: AlertRecord): number {
   const nowMs = Math.round(now.wallMs)
   return fired?.startsMs === nowMs ? nowMs + 1 : nowMs

@@ -59,7 +59,10 @@ const NOTICE_BY_EVENT_CODE: Partial<Record<EventCode, NoticeName>> = {
   'watchdog-suspended': 'WatchdogLate',
 }
 
-/** Returns the notices for the one-time events in this decision, including each power switch and its reason. */
+/**
+ * Returns the notices (one-time notifications) for this decision, including those that report why an outlet was
+ * switched.
+ */
 export function collectNotices(context: AlertContext): AlertUpdate[] | undefined {
   const { previousState } = context
   const { operations, outlets } = context.state
@@ -96,8 +99,8 @@ export function collectNotices(context: AlertContext): AlertUpdate[] | undefined
 }
 
 /**
- * Reports whether an event needs a notice. The power cycle alert already reports the end of a cycle, except for a cycle
- * that was resumed after the state was lost, which has no alert.
+ * Reports whether an event needs a notice. The end of a power cycle needs none, because the ProxmoxPowerCycle alert
+ * reports it. The exception is a cycle that was resumed from a breadcrumb file, for which that alert does not fire.
  */
 function needsNotice(context: AlertContext, { code, operation: id }: Event): boolean {
   if (code === 'watchdog-late' || code === 'watchdog-suspended') return passesRateLimit(context, code)
@@ -106,7 +109,10 @@ function needsNotice(context: AlertContext, { code, operation: id }: Event): boo
   return operation?.kind !== 'cycle' || operation.request.id.startsWith('breadcrumb:')
 }
 
-/** Rate-limits a recurring notice. The time of the last notice is stored in a resolved alert record. */
+/**
+ * Reports whether enough time has passed to send another WatchdogLate notice for `code`. If so, it records the current
+ * time, using a resolved alert record as storage.
+ */
 function passesRateLimit(context: AlertContext, code: EventCode): boolean {
   const key = `WatchdogLate/${code}`
   const last = context.state.alerts[key]?.resolvedAt?.at(-1)
@@ -117,7 +123,10 @@ function passesRateLimit(context: AlertContext, code: EventCode): boolean {
   return true
 }
 
-/** Raises the severity if an update left work undone or a test failed, because an operator is then needed. */
+/**
+ * Returns a label that raises a notice's severity to warning if an update left work undone or a test failed, because an
+ * operator must then act. Returns no labels otherwise.
+ */
 function severityLabelOverride({ code, severity }: Event): Labels {
   return (code === 'update-ended' || code === 'proof-ended') && severity === 'warning' ? { severity } : {}
 }
@@ -127,7 +136,7 @@ function getNoticeSubject({ code, host, device, outlet, guest }: Event): string 
   return guest ?? host ?? ''
 }
 
-/** Returns the event's message, and appends the reason of the power operation if the message lacks it. */
+/** Returns the event's message. For a `switched-on` event, it appends the reason for the power operation. */
 function formatNoticeMessage({ previousState }: AlertContext, { code, operation: id, sentence }: Event): string {
   const operation = code === 'switched-on' && id !== undefined ? previousState.operations[id] : undefined
   return operation === undefined ? sentence : `${sentence} Reason: ${operation.reason}.`

@@ -31,7 +31,7 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
     hasInputChanged: (before, after) => before.operations !== after.operations,
     evaluate: (context, target) => {
       const operation = context.findActiveOperation(target)
-      // The power cut in a recovery test is planned work on a drained host, so it must not page anyone.
+      // A recovery test deliberately cuts the power of a drained host, so it must not fire this alert.
       if (operation === undefined || isRecoveryTestCut(operation)) return 'over'
       return isRealPowerCycle(operation) && hasCommittedPowerOff(operation) ? 'holds' : 'over'
     },
@@ -97,14 +97,16 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
 }
 
 /**
- * Reports whether an operation is a real power cycle. An operation that was resumed after the state was lost only turns
- * the power on.
+ * Reports whether an operation turns the power off and on again. Returns false for a cycle that was resumed from a
+ * breadcrumb file after the stored state was lost, because such a cycle only turns the power on.
  */
 export function isRealPowerCycle({ kind, request }: PowerOperation): boolean {
   return kind === 'cycle' && !request.id.startsWith('breadcrumb:')
 }
 
-/** Reports whether the operation has committed to turning off at least one outlet. */
+/**
+ * Reports whether an OFF command has been committed to the stored state for at least one of the operation's outlets.
+ */
 export function hasCommittedPowerOff({ outlets }: PowerOperation): boolean {
   for (const { offCommittedAt } of outlets) if (offCommittedAt !== undefined) return true
   return false

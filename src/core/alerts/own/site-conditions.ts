@@ -99,14 +99,14 @@ const checkConditions = Object.fromEntries(
         (subject, description) => checkAlertSummary(name, subject, description),
         'The problem is resolved.',
       ),
-      // An earlier version may have stored a description that already has the advice.
+      // A description stored by an earlier version may already contain `firstStep`, so remove it before appending it.
       describe: (_context, _subject, record) =>
         `${ensureFullStop(getRaisedDescription(record).replace(` ${firstStep}`, ''))} ${firstStep}`,
     },
   ]),
 )
 
-/** Adds a full stop to a description that ends with an error text from Proxmox. */
+/** Appends a period unless the text already ends with `.`, `!` or `?`. Error messages from Proxmox may lack one. */
 function ensureFullStop(text: string): string {
   return /[.!?]$/.test(text) ? text : `${text}.`
 }
@@ -149,7 +149,10 @@ export const observedConditions: Record<ObservedAlertName, Condition> = {
   }, 'The watchdog device is armed again.'),
 }
 
-/** Builds a condition that is raised and cleared explicitly. `describeResolution` is the default description of the resolution. */
+/**
+ * Builds a condition that is set by `raiseAlert` and `clearAlert`. `defaultResolution` describes the resolution unless
+ * `clearAlert` provides a description.
+ */
 function raisedCondition(
   summary: string | ((subject: string, description: string) => string),
   defaultResolution: string,

@@ -35,7 +35,8 @@ export function updateBuiltInAlerts(draft: Draft, before: State, input: Input): 
   const transitions = advanceAllAlerts(context, records)
   const notices = collectNotices(context)
   const { incoming } = draft
-  // The order matters, because timeline notes are added only to alerts that have fired and not yet resolved.
+  // Append the timeline notes after the alerts that fired and before those that resolved, because a note is added only
+  // to an alert that is firing.
   if (transitions !== undefined) append(incoming, transitions.fired)
   if (notices !== undefined) append(incoming, notices)
   if (notes !== undefined) append(incoming, notes)
@@ -50,8 +51,8 @@ const MULTI_INSTANCE_ALERTS = [
 ] as const
 
 /**
- * Clears the alerts whose cause was known only to the process that ran before the restart. They are raised again if
- * they still apply.
+ * Clears the alerts that the previous watchdog process raised and that the new process would never clear. An alert is
+ * raised again if its problem still exists.
  */
 function clearPreviousProcessAlerts(context: AlertContext): void {
   // A watchdog instance also receives the `started` input when it becomes the leader, although its process has not

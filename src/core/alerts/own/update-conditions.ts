@@ -12,7 +12,10 @@ export const updateConditions = {
   ),
 }
 
-/** `summary` receives the name of the run if the run is a test. */
+/**
+ * Builds a condition that is true while the active update run is paused and satisfies `predicate`. `summary` receives
+ * the name of the run if the run is a test.
+ */
 function pausedUpdateCondition(
   summary: (testName?: string) => string,
   predicate: (run: UpdateRun) => boolean,

@@ -10,9 +10,10 @@ const DEAD_HOST_RULE_BASE = {
 }
 
 /**
- * An alert about a dead host inhibits the alerts of its guests and services, whichever label they use for the host.
- * Alerts about the host's power are not inhibited, because they report the progress of the recovery. If the host is
- * silenced, its consequences in the cluster are sent as one problem, while other alerts about it stay inhibited.
+ * The rules by which an alert about a dead host inhibits the alerts of its guests and services, whichever label they
+ * use for the host. Alerts about the host's power are not inhibited, because they report the progress of the recovery.
+ * If the dead host's alert is silenced, it no longer inhibits the cluster alerts (`Pve*`), but it still inhibits the
+ * others.
  */
 export const DEAD_HOST_INHIBITIONS: readonly InhibitionPolicy[] = [
   { ...DEAD_HOST_RULE_BASE, target: ['alertname!~"Proxmox.*|Outlet.*|PowerDevice.*|Watchdog.*|Pve.*"'] },
@@ -52,7 +53,8 @@ export function reevaluateMuting(
   if (next === incident) return undefined
   if (cause !== undefined)
     return { incident: next, lines: [{ kind: 'muted', sentence: describeMuteCause(cause) }], events: [] }
-  // If a notification was sent before the incident was muted, send a reminder that it is still firing.
+  // The incident is no longer muted. Send its first notification if none was sent before it was muted. Otherwise send a
+  // reminder, unless the incident has been acknowledged.
   const events: AlertEventKind[] = !incident.told ? ['firing'] : incident.acknowledged === undefined ? ['reminder'] : []
   return {
     incident: next,
@@ -68,8 +70,9 @@ export function describeMuteCause(cause: MuteCause): string {
 }
 
 /**
- * Returns the events that may be sent for an incident. For a muted incident these are only updates and the resolution,
- * and only if a notification was sent earlier. If it is silenced, the resolution just edits the existing messages.
+ * Filters `events` to those that may be sent for an incident. A muted incident sends only updates and its resolution,
+ * and only if a notification was sent for it earlier. For a silenced incident, the resolution is turned into an update,
+ * which only edits the existing messages.
  */
 export function notifiableEvents(
   incident: Incident | NewIncident,
@@ -118,8 +121,9 @@ type MatchableAlert = { readonly labels: Labels; readonly severity: AlertSeverit
 const SEPARATOR = '\u0000'
 
 /**
- * Returns the keys by which a firing alert inhibits others: an alert is inhibited if it has one of them among its
- * `inhibitionTargetKeys`. Using keys keeps the lookup cost constant, even with thousands of source alerts.
+ * Returns the lookup keys of an alert as the source of an inhibition. The alert inhibits any alert whose
+ * `inhibitionTargetKeys` include one of these keys. Using keys keeps the lookup cost constant, even with thousands of
+ * source alerts.
  */
 export function inhibitionSourceKeys(routing: Routing, alert: MatchableAlert): readonly string[] {
   const labels = getMatchLabels(alert)
@@ -131,8 +135,8 @@ export function inhibitionSourceKeys(routing: Routing, alert: MatchableAlert): r
 }
 
 /**
- * Returns the keys by which an alert can be inhibited. Emergencies are never inhibited. A rule also does not apply to
- * its own sources, because two dead hosts could otherwise inhibit each other.
+ * Returns the lookup keys of an alert as the target of an inhibition. Emergencies are never inhibited. A rule is
+ * skipped if the alert also matches the rule's source, because two dead hosts could otherwise inhibit each other.
  */
 export function inhibitionTargetKeys(routing: Routing, alert: MatchableAlert): readonly string[] {
   if (alert.severity === 'emergency') return []
@@ -159,7 +163,8 @@ function buildInhibitionKeys(
 }
 
 /**
- * Returns a label's value for comparison. The port is removed from `instance`, because the name identifies the machine.
+ * Returns a label's value for comparison. The port is removed from `instance`, so that the value can be compared with a
+ * host name.
  */
 function comparableLabelValue(label: string, labels: Labels): string {
   const value = (Object.hasOwn(labels, label) ? labels[label] : undefined) ?? ''

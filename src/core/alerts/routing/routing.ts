@@ -32,8 +32,8 @@ export function compileRouting(policy: AlertPolicy): Routing {
 }
 
 /**
- * Returns the receivers of the first matching route, plus those of further matches while `goOn` is set. An emergency
- * goes to all receivers.
+ * Returns the receivers of the first route that matches the alert. If a matching route has `goOn` set, the receivers of
+ * the next matching route are added. An emergency goes to all receivers.
  */
 export function selectReceivers(routing: Routing, alert: RoutableAlert): readonly string[] {
   if (alert.severity === 'emergency') return routing.receivers
@@ -67,8 +67,8 @@ function parseInhibitionRule({ source, target, equal, ...rest }: InhibitionPolic
 }
 
 /**
- * Returns the key by which a receiver's alerts are grouped. Besides the `groupBy` labels it includes the severity and
- * the reason for waiting, so that alerts deferred by quiet hours do not delay others.
+ * Returns the key by which a receiver's alerts are grouped. Besides the `groupBy` labels, the key includes the severity
+ * and `holdReason`, so that alerts deferred by quiet hours do not delay other alerts.
  */
 export function buildGroupKey(
   holdReason: HeldEvent['why'],
@@ -95,8 +95,8 @@ export function isDeferredByQuietHours(
 }
 
 /**
- * Returns the wall-clock time in milliseconds at which the local day next reaches `toMinute`. It can be an hour off
- * across a daylight saving change, so the caller must check quiet hours again at that time.
+ * Returns the Unix time in milliseconds at which the local time of day is next `toMinute` minutes after midnight. The
+ * result can be an hour off across a daylight saving change, so the caller must check quiet hours again at that time.
  */
 export function nextTimeOfDayMs(toMinute: number, minuteOfDay: number, nowMs: number): number {
   const minutes = (toMinute - minuteOfDay + MINUTES_PER_DAY) % MINUTES_PER_DAY || MINUTES_PER_DAY

@@ -25,7 +25,10 @@ export function findMissingPrivileges(
   )
 }
 
-/** Reports whether a feature that needs only guest privileges has them on the given guest. */
+/**
+ * Reports whether `permissions` grant, on the given guest, every privilege that a feature needs. Use it only for
+ * features that need nothing but guest privileges.
+ */
 export function hasPrivilegesOnGuest(
   feature: ProxmoxFeature,
   vmid: number,
@@ -56,15 +59,19 @@ const DANGEROUS_PRIVILEGE =
   /^(?:Permissions\.Modify|User\.Modify|Realm\.|Group\.|Sys\.(?:Modify|Console|PowerMgmt|Incoming|AccessNetwork)|VM\.(?:Allocate|Clone|Config|Console|Migrate|PowerMgmt|Snapshot|Backup|Replicate|Monitor|GuestAgent\.(?:File|Unrestricted))|Datastore\.Allocate|Pool\.Allocate|SDN\.Allocate|Mapping\.Modify)/
 
 /**
- * The privileges that docs/automated-patching-guide.md grants for snapshots, rollbacks and listing backups. Patching
- * has no configuration key, so a token that can take snapshots is assumed to be set up for it.
+ * The privileges that docs/automated-patching-guide.md grants for snapshots, rollbacks and listing backups. No
+ * configuration key enables patching, so a token that can take snapshots is assumed to need these privileges.
  */
 const PATCHING_PRIVILEGES: readonly RequiredPrivilege[] = [
   { path: '/vms', anyOf: ['VM.Snapshot', 'VM.PowerMgmt', 'VM.Backup'], below: true },
   { path: '/storage', anyOf: ['Datastore.AllocateSpace'], below: true },
 ]
 
-/** The patching guide grants nothing on `/`, so a token that can take snapshots there belongs to an administrator. */
+/**
+ * Reports whether the token appears to be set up for patching, which means that it has VM.Snapshot on some path other
+ * than `/`. The patching guide grants nothing on `/`, so a token with VM.Snapshot there is assumed to be an
+ * administrator's.
+ */
 function isPatchingToken(permissions: Permissions): boolean {
   const inherits = getGrantedPrivileges('/', permissions).includes('VM.Snapshot')
   return !inherits && Object.values(permissions).some((privileges) => privileges.includes('VM.Snapshot'))

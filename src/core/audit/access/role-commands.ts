@@ -7,7 +7,7 @@ export type RoleRequest = {
   readonly user: string
   /** The name of the user's token. It is undefined for a user that logs in with a password. */
   readonly token?: string
-  /** The major version of Proxmox VE, which is 9 unless the cluster is older. */
+  /** The major version of Proxmox VE to generate the commands for. */
   readonly major: number
 }
 
@@ -69,8 +69,8 @@ function userCommands({ user, token }: RoleRequest): readonly string[] {
 }
 
 /**
- * Returns one read-only role for the root, and one role for each subtree that needs more. A deeper role replaces the
- * inherited one, so it must repeat the read privileges.
+ * Returns a read-only role for `/`, and a role for each path that needs more privileges. A role on a subpath replaces
+ * the inherited role, so it must repeat the read privileges.
  */
 export function buildRoles({ features, major }: Pick<RoleRequest, 'features' | 'major'>): readonly Role[] {
   const needs = features.flatMap((feature) => getRequiredPrivileges(feature, major))
@@ -99,8 +99,9 @@ export function buildRoles({ features, major }: Pick<RoleRequest, 'features' | '
 }
 
 /**
- * Returns the privileges that `what-if` needs to see bridges and mapped resources. The generated role includes them,
- * but a token that lacks them is not reported as incomplete. Resource mappings were added in Proxmox VE 8.
+ * Returns the privileges that the `what-if` command needs to see bridges and mapped resources. The generated role
+ * includes them, but they are not reported as missing if a token lacks them. Resource mappings were added in Proxmox VE
+ * 8.
  */
 export function optionalPrivileges(major: number): readonly string[] {
   return major < 8 ? ['SDN.Audit'] : ['Mapping.Audit', 'SDN.Audit']

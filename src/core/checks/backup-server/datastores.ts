@@ -24,7 +24,7 @@ export const DATASTORE_AUDIT_PRIVILEGE = { path: '/datastore', anyOf: ['Datastor
  * list does not prove that none exist.
  */
 export function* hasPrivilege(path: string, privilege: string): ReadSteps<boolean> {
-  // The value says whether the privilege propagates to the objects below the path.
+  // The response maps each privilege to whether it propagates to subpaths. Only a propagating privilege is accepted.
   return asRow(asRow(yield* get('/access/permissions', { path }))?.[path])?.[privilege] === true
 }
 
@@ -40,7 +40,8 @@ export const datastores: Reading<readonly Datastore[]> = {
       return yield* fail(failure('forbidden', 'The token does not have permission to view any datastores.'))
     }
     return usageRows?.map((store): Datastore => {
-      // `total` includes blocks that only root may use. Servers before 3.0 give -1 for an unknown size.
+      // Calculate the size as `used` plus `avail`, because the server's `total` includes blocks that only root may use.
+      // Servers before 3.0 return -1 for an unknown size.
       const [used = -1, free = -1] = [maybeNumber(store.used), maybeNumber(store.avail)]
       const isUnplugged = store['mount-status'] === 'notmounted'
       return {
@@ -73,8 +74,8 @@ const TIME_TO_FULL_THRESHOLD: Threshold = {
 }
 
 /**
- * The server's estimate is ignored up to this usage, because a new datastore grows quickly until its first backups are
- * pruned.
+ * The server's estimate of when a datastore will be full is used only above this usage ratio, because a new datastore
+ * grows quickly until its first backups are pruned.
  */
 const MIN_RATIO_FOR_ESTIMATE = 0.5
 

@@ -20,16 +20,21 @@ export type ServerJob = {
   readonly last?: { readonly status: string; readonly endS?: number }
   readonly isRunning: boolean
   /**
-   * When the next run is due. The server calculates this from the last run, so it stays in the past until the job runs.
+   * When the next run is due. The server calculates this time from the last run, so for an overdue job it stays in the
+   * past until the job runs.
    */
   readonly dueS?: number
-  /** `readAtS` is when the job was read. `isDueTimeStable` is true if a recent earlier reading had the same due time. */
+  /** When the job was read from the server. */
   readonly readAtS: number
+  /** True if the previous reading was recent and had the same due time. */
   readonly isDueTimeStable: boolean
 }
 
 const POLL_INTERVAL_MS = 5 * MINUTE
-/** After a longer gap between two readings, the server may have been off and not yet have had time to run its jobs. */
+/**
+ * The longest gap between two readings for which `isDueTimeStable` can be true. After a longer gap, the server may have
+ * been off and may not yet have had time to run its jobs.
+ */
 const MAX_STEADY_GAP_S = (3 * POLL_INTERVAL_MS) / 1000
 
 function parseJob(kind: JobKind, job: Row, previous: readonly ServerJob[], readAtS: number): ServerJob {
@@ -74,7 +79,8 @@ function jobReading(
 }
 
 function* listSyncJobs(): ReadSteps<unknown> {
-  // Push jobs are listed only on request. Servers before 3.3 have none, and refuse the parameter.
+  // The server lists push jobs only if `sync-direction` is set. Servers before 3.3 have no push jobs and reject the
+  // parameter, so the request is then repeated without it.
   const response = yield* tryGet('/admin/sync', { 'sync-direction': 'all' })
   const jobRows = response.ok
     ? response.value
@@ -108,8 +114,8 @@ const formatJobName = (kind = '', id = '') => `${JOB_NAMES[kind as JobKind] ?? '
 const jobTitle = ({ kind, id }: ServerJob) => formatJobName(kind, id)
 
 /**
- * Reports whether the last run failed. Warnings count only for a garbage collection, which warns when chunks are
- * missing. Other jobs warn about harmless conditions, such as a busy backup group.
+ * Reports whether the job's last run failed. Warnings are treated as a failure only for a garbage collection, which
+ * warns when chunks are missing. Other jobs warn about harmless conditions, such as a busy backup group.
  */
 function hasFailed({ kind, last }: ServerJob): boolean {
   return last !== undefined && last.status !== 'OK' && (kind === 'gc' || !/^WARNINGS: \d+$/.test(last.status))
@@ -136,7 +142,8 @@ function buildIsKnown(isResolved: (job: ServerJob, context: BackupServerContext)
     if (reading !== undefined && context.read(reading).state === 'unknown') return false
     const job = listServerJobs(context).find((candidate) => jobSubject(candidate) === subject)
     if (job !== undefined) return isResolved(job, context)
-    // The list of garbage collections leaves out a datastore that cannot be read.
+    // The server also omits a garbage collection job if its datastore cannot be read, so treat the job as removed only
+    // if the datastore no longer exists.
     const isRemoved =
       context.read(datastores).state === 'known' && !listDatastores(context).some(({ name }) => name === id)
     return kind !== 'gc' || isRemoved
@@ -184,8 +191,8 @@ export const serverJobs: BackupServerCheck = {
             subject: jobSubject(job),
             sentence: `${jobTitle(job)} on ${context.source} was due at ${formatTimestamp(job.dueS ?? 0)}, but ${job.isRunning ? 'its previous run has not finished' : job.last === undefined ? 'it has never completed' : 'it has not run'}.`,
           })),
-      // After a restart, a garbage collection that has never run appears to be on time, so that must not resolve the
-      // alert.
+      // After the watchdog restarts, a garbage collection that has never run appears to be on time. The alert therefore
+      // resolves only if the job has run or is no longer scheduled.
       isKnown: buildIsKnown(
         (job, context) => !isLate(job, context) && (job.last !== undefined || job.dueS === undefined),
       ),

@@ -21,19 +21,23 @@ export type GuestSnapshots = {
   readonly newestS?: number
   readonly count: number
   /**
-   * Set if a job backs the guest up to this storage. `gapS` is the longest gap between runs of the most frequent such
-   * job, and `sinceS` is when such a job was first seen.
+   * Set if at least one job backs the guest up to this storage. `gapS` is the longest gap between runs of the most
+   * frequent of these jobs, and `sinceS` is when the watchdog first saw the guest in one of them.
    */
   readonly expectedSchedule?: {
     readonly gapS: number
     readonly sinceS: number
-    /** True if the watchdog saw the guest being added to the job. Older snapshots then did not come from that job. */
+    /**
+     * True if the guest was added to the job after the watchdog first read this storage. Snapshots from before `sinceS`
+     * were then not made by that job.
+     */
     readonly isNew: boolean
   }
   /** The start time of the last backup that Proxmox VE reported as successful. */
   readonly lastReportedBackupS?: number
   /**
-   * Undefined until the snapshots have been listed. `version` identifies the state of the backup group at that time.
+   * The result of listing the guest's snapshots, or undefined if they have not been listed yet. `version` identifies
+   * the state of the backup group when it was listed.
    */
   readonly listing?: {
     readonly atS: number
@@ -47,17 +51,23 @@ export type GuestSnapshots = {
 export type Snapshots = {
   readonly atS: number
   readonly guests: readonly GuestSnapshots[]
-  /** The subject prefixes whose snapshots could not be read. `reason` is set unless another alert reports the cause. */
+  /**
+   * The clusters, storages and guests whose snapshots could not be read, each identified by a prefix of the alert
+   * subject. `reason` is omitted if another alert already reports the failure.
+   */
   readonly gaps: readonly { readonly prefix: string; readonly datastore?: string; readonly reason?: string }[]
 }
 
 const GROUP_POLL_INTERVAL_S = 600
 /**
- * A manual verification does not change the list of backup groups, so the snapshots of each group are also listed at
- * this interval.
+ * How often the snapshots of an unchanged backup group are listed again. This is needed to detect a manual
+ * verification, which does not change the list of backup groups.
  */
 const SNAPSHOT_LIST_INTERVAL_S = 3 * 3_600
-/** Limits the load on the server, which reads the manifest of every snapshot in a group in order to list them. */
+/**
+ * The maximum number of backup groups whose snapshots are listed per poll. This limits the load on the server, which
+ * reads the manifest of every snapshot that it lists.
+ */
 const MAX_LISTS_PER_READING = 40
 
 const isClusterReadable = (model: ClusterModel) =>
@@ -71,8 +81,8 @@ export const snapshots: Reading<Snapshots> = {
   name: 'snapshots',
   description: 'the snapshots',
   scope: 'source',
-  // The short interval picks up a cluster as soon as it becomes readable. Otherwise `read` sends requests only every
-  // GROUP_POLL_INTERVAL_S.
+  // Poll every minute, so that a cluster's snapshots are read as soon as the cluster becomes readable. At other times,
+  // the reading sends requests only every GROUP_POLL_INTERVAL_S.
   intervalMs: MINUTE,
   requiredPrivileges: [DATASTORE_AUDIT_PRIVILEGE],
   *read({ previous, now, clusters, server = { host: '' } }) {
@@ -207,7 +217,8 @@ const SNAPSHOT_OVERDUE_THRESHOLD: Threshold = {
 }
 
 /**
- * Allows for clock differences. The node that makes a snapshot sets its timestamp, shortly after the task has started.
+ * How much earlier than the start of its backup task a snapshot's timestamp may be. The node sets the timestamp shortly
+ * after the task starts, so this only needs to allow for clock differences.
  */
 const CLOCK_TOLERANCE_S = 300
 

@@ -13,9 +13,9 @@ import { findGuestById, guestResolutionMessage, nodeResolutionMessage } from '..
 import { listEnabledJobs } from './jobs.ts'
 import { backupHistory, formatNodeTime, getBackupIndex, maybeSameStorage } from './runs.ts'
 
-/** How long a failed backup is reported if no job will repeat it, as with a manual backup. */
+/** How long a backup failure is reported if no job will retry the backup, as with a manual backup. */
 const MANUAL_BACKUP_ALERT_S = 86_400
-/** How long to report an aborted job that missed no guest, if the job never runs on that node again. */
+/** How long an aborted backup job is reported if it missed no guests and never runs on the same node again. */
 const EMPTY_ABORT_ALERT_S = 8 * 86_400
 const BACKUP_LOOKBACK_S = 25 * 3600
 
@@ -41,7 +41,7 @@ export function listUnresolvedFailures(guest: GuestModel, context: ClusterContex
     (backup) =>
       !backup.ok &&
       backups.find(({ storage }) => maybeSameStorage(storage, backup.storage)) === backup &&
-      // An older guest may have had the same VMID.
+      // Ignore backups from before the guest was created, because they belong to an earlier guest with the same VMID.
       backup.endS >= (guest.createdS ?? 0) &&
       (willBackUpAgain(guest, backup.storage, context) ||
         context.now.wallMs / 1000 - backup.endS < MANUAL_BACKUP_ALERT_S),
@@ -57,13 +57,15 @@ export function describeFailedBackup(guest: GuestModel, backup: GuestBackup, con
 /**
  * Reports whether every guest that an aborted job missed has been backed up since. A job aborts if, for example, its
  * storage is missing. The log names the missed guests only if the job lists its guests explicitly. Otherwise they are
- * assumed to be the guests backed up on that node the day before or, failing that, the node's guests that a job covers.
+ * assumed to be the guests that were backed up on that node the day before. If there were none, they are assumed to be
+ * all guests on the node that are in a backup job.
  */
 function areMissedGuestsBackedUp(run: BackupRun, context: ClusterContext): boolean {
   const { node, startS, endS, log } = run
   const { runs, byGuest } = getBackupIndex(context)
   const loggedStorage = findBackupRunStorage(run)
-  // If no enabled job uses the storage, it will get no further backups, so a backup to any storage counts.
+  // If no enabled job uses the aborted run's storage, that storage will get no further backups, so accept a backup to
+  // any storage.
   const storage = listEnabledJobs(context.model).some((job) => job.storage === loggedStorage)
     ? loggedStorage
     : undefined
@@ -94,8 +96,9 @@ function listAbortedJobs(context: ClusterContext): readonly BackupRun[] {
 }
 
 /**
- * Reports whether a failure may be hidden in a task history that has not been read yet. After a restart, the recent
- * tasks may show a successful backup to one storage while only the history shows a failed backup to another.
+ * Reports whether a backup failure may be missing from `backups` because a node's task history has not been read yet.
+ * After the watchdog restarts, the recent tasks may show a successful backup to one storage while only the history
+ * shows a failed backup to another.
  */
 function mayHideFailure(backups: readonly Pick<GuestBackup, 'ok' | 'storage'>[], context: ClusterContext): boolean {
   const isUnread = context.model.nodes.some(
@@ -106,7 +109,9 @@ function mayHideFailure(backups: readonly Pick<GuestBackup, 'ok' | 'storage'>[],
 
 const UNREAD_LOG_REASON = 'The log of a later backup has not been read yet.'
 
-/** Reports a failed backup for the affected guest, or for the node if the job failed before it reached all its guests. */
+/**
+ * Reports a failed backup for the affected guest, or for the node if the job failed before it reached all its guests.
+ */
 const backupFailedAlert: CheckAlert = {
   severity: 'warning',
   subjectKind: 'guest-or-node',

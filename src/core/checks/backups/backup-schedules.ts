@@ -153,7 +153,7 @@ const backupSkippedAlert: CheckAlert = {
       (backups, first) =>
         `Proxmox skipped backup job ${formatBackupJobName(first.job)}.${describeDueTime(first, context)} Not backed up: ${formatTruncatedList(backups.map(({ guest }) => formatGuestName(guest)))}.`,
     ),
-  // Check the job on all nodes, because the guests may have moved since.
+  // Check the job's backups on all nodes, because the guests may have migrated since the run was skipped.
   isKnown: (context, subject) => areBackupStatesKnown(({ job }) => job.id)(context, subject.split('/')[0] ?? ''),
   describeResolution(subject, context) {
     const [id] = subject.split('/')

@@ -18,8 +18,8 @@ export const BACKUP_OVERDUE_THRESHOLD: Threshold = {
 }
 
 /**
- * A run still counts if it started up to this long before its due time, because the UTC offset may since have changed
- * by an hour. This does not apply to jobs that run at least hourly.
+ * A run that started up to this long before a due time is accepted as the run for that due time, because the UTC offset
+ * may since have changed by an hour. This does not apply to jobs that run at least hourly.
  */
 const EARLY_START_TOLERANCE_S = 3_900
 /**
@@ -28,7 +28,7 @@ const EARLY_START_TOLERANCE_S = 3_900
  */
 const SCHEDULER_TOLERANCE_S = 300
 /**
- * If the watchdog caused Proxmox to skip a run, the backup does not count as overdue for this long. This gives a
+ * If the watchdog caused Proxmox to skip a run, the backup is not reported as overdue for this long. This gives a
  * nightly job time to run again.
  */
 const SKIPPED_RUN_GRACE_S = 86_400
@@ -41,9 +41,11 @@ export type ExpectedBackup = {
   readonly guest: GuestModel
   readonly state: 'ok' | 'running' | 'waiting' | 'failed' | 'overdue' | 'skipped' | 'unknown'
   readonly lastGood?: GuestBackup
-  /** Set if the backup is missing, even while a running task may still produce it. */
+  /**
+   * Details of the missed backup. They are set even while a backup task is running that may still back up the guest.
+   */
   readonly missDetails?: MissedBackupDetails
-  /** Why the state is unknown, unless another alert reports the cause. */
+  /** Why the state is unknown. Omitted if another alert already reports the reason. */
   readonly unknownReason?: string
 }
 
@@ -52,10 +54,7 @@ export type MissedBackupDetails = {
   readonly hasJobRun: boolean
   /** When the missed run was due. Undefined if the node's time zone is unknown. */
   readonly dueS?: number
-  /**
-   * The watchdog's own action, if any, that kept `offNode` down at the due time. `offNode` is the node that hosted the
-   * guest then.
-   */
+  /** Describes the watchdog action, if any, that kept the guest's node (`nodeAtDueTime`) down when the run was due. */
   readonly watchdogCause?: string
   readonly nodeAtDueTime: string
   /** True while the watchdog's own action is the only reason why the backup is missing. */
@@ -66,7 +65,7 @@ export type MissedBackupDetails = {
 /** The most recent time at which a job was due on a node, and the runs since then. */
 type ScheduleSlot = {
   readonly dueS: number
-  /** The earliest start time of a run that counts for this due time. */
+  /** The earliest time at which a run may have started to be accepted as the run for `dueS`. */
   readonly fromS: number
   readonly isExact: boolean
   /** The tasks on all nodes that are, or may be, runs of the job. */
@@ -134,7 +133,8 @@ export const listExpectedBackups = memoizeByIdentity((context: ClusterContext): 
       if (!canEvaluate || history === undefined) return withState('unknown')
       if (slot === undefined) return withState('waiting')
 
-      // Editing the job must not resolve an alert that is already firing.
+      // Editing a job resets the time at which its guests were first seen. Ignore that time if an overdue alert is
+      // already firing, so that the edit does not resolve the alert.
       const isFiring = firingSubjects.has(`${job.id}/${node}`) || firingSubjects.has(guest.id)
       const seenS = sinceS?.[vmid] ?? nowS
       const memberSinceS = Math.max(seenS === membership.firstS || isFiring ? 0 : seenS, guest.createdS ?? 0)
@@ -147,7 +147,8 @@ export const listExpectedBackups = memoizeByIdentity((context: ClusterContext): 
       }
       if (last === undefined && verdict === 'not-run' && history.fromS > slot.dueS) return withState('unknown')
 
-      // HA or an update may have moved the guest away from the node that was off.
+      // Also check the node of the last backup, because HA or an update may have moved the guest off a node that was
+      // down.
       const findOutageCause = (name: string) => context.evidence.explainWatchdogOutage?.(name, slot.dueS * 1000)
       const offNode = [node, last?.node ?? node].find((name) => slot.isExact && findOutageCause(name) !== undefined)
       const watchdogCause = offNode && findOutageCause(offNode)
@@ -173,8 +174,8 @@ export const listExpectedBackups = memoizeByIdentity((context: ClusterContext): 
 })
 
 /**
- * Returns the job's last due time up to `atS`, with the runs since. If the node's time zone is unknown, the due time is
- * estimated from the longest gap in the schedule.
+ * Returns the last time at or before `atS` when the job was due, together with the runs since then. If the node's time
+ * zone is unknown, the due time is estimated from the longest gap in the schedule.
  */
 function findLastSlot(
   job: BackupJob,
@@ -193,8 +194,8 @@ function findLastSlot(
 }
 
 /**
- * Reports whether a task may be a run of a job. It compares their options, because neither a task nor its log names the
- * job (pve-guest-common, PVE/VZDump/Common.pm, command_line).
+ * Reports whether a backup task may be a run of the given job. It compares the options of the task with those of the
+ * job, because neither a task nor its log names the job (pve-guest-common, PVE/VZDump/Common.pm, command_line).
  */
 export function mayBelongToJob(job: BackupJob, task: Task, dueS = 0): boolean {
   const command = getBackupCommand(task)

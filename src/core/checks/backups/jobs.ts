@@ -38,10 +38,11 @@ export function listJobGuests(model: ClusterModel, job: BackupJob, isInPool?: (g
 }
 
 export type JobMembers = {
-  /** When the jobs were first seen. Undefined until they have been read. */
+  /** When the watchdog first read the cluster's backup jobs. Undefined until then. */
   readonly firstS?: number
   /**
-   * When each guest was first seen in a job with the job's current schedule and storage, keyed by `backupJobKey` and VMID.
+   * When each guest was first seen in each job, keyed by `backupJobKey` and then by VMID. Changing a job's schedule or
+   * storage changes its key, and so resets these times.
    */
   readonly sinceS: Readonly<Record<string, Readonly<Record<number, number>>>>
 }

@@ -90,7 +90,7 @@ const replicationStaleAlert: CheckAlert = {
   summary: (subjectName) => `Replication job ${subjectName} is overdue`,
   findProblems: (context) =>
     activeReplicationJobs(context.model)
-      // If a job has never succeeded, compare the current time with its scheduled time instead.
+      // A job that has never succeeded has no last sync time, so check whether its next scheduled sync is overdue.
       .filter(({ lastSyncS, nextSyncS, schedule }) => {
         const nowS = context.model.at.wallMs / 1000
         if (lastSyncS === 0) return nextSyncS > 0 && nowS > nextSyncS + REPLICATION_GRACE_S

@@ -32,8 +32,8 @@ const MAX_RUNS = 300
 const LOG_LINES_PER_PAGE = 5_000
 const MAX_LOG_PAGES = 20
 /**
- * The number of task logs to fetch per reading. The first reading fetches the backlog. Later readings need logs only
- * for runs that the cluster's task list missed.
+ * The maximum number of task logs to fetch per poll. The first poll has a higher limit because it fetches the logs of
+ * past runs. Later polls need logs only for runs that were missing from the cluster's task list.
  */
 const MAX_LOGS_PER_READING = { first: 30, later: 7 }
 const QUARTER_HOUR_S = 900
@@ -138,7 +138,8 @@ export type BackupIndex = {
 }
 
 /**
- * Caches the most recently built ledger, keyed by its newest task, because the tasks rarely change between evaluations.
+ * Caches the most recently built backup index, keyed by its newest task, because the tasks rarely change between
+ * evaluations.
  */
 const getIndexCache = memoizeByIdentity((_newest: Task): { index?: BackupIndex } => ({}))
 

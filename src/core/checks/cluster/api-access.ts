@@ -32,7 +32,7 @@ const apiUnreadableAlert: CheckAlert = {
   isKnown({ model }, subject) {
     const node = findNodeByName(model, subject)
     if (node === undefined) return model.unreachedEndpoints[subject] === undefined
-    // If the node is unreachable, it is unknown whether it would deny access.
+    // Resolve the alert only if the node is responding, because an unreachable node might still deny access.
     return node.viewQuality === 'fresh' || node.viewQuality === 'no-quorum'
   },
   describeResolution: (subject) => `API access to ${subject} is working again.`,

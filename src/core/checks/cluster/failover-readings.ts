@@ -33,7 +33,8 @@ const clusterSettingsReading: Reading<ClusterSettings> = {
     if (resources === undefined) return undefined
     const rules = resources.length === 0 ? undefined : yield* tryGet('/cluster/ha/rules')
     if (rules?.ok === false && rules.code !== 'not-supported') return yield* fail(rules)
-    // Proxmox VE 9 keeps the groups until all nodes are upgraded, and then refuses to list them.
+    // Proxmox VE 9 keeps HA groups until all nodes are upgraded. It then migrates them to HA rules and rejects this
+    // request, which is not treated as a failure.
     const groups = resources.some(({ group }) => group !== undefined) ? yield* tryGet('/cluster/ha/groups') : undefined
     if (groups?.ok === false && !/migrated to rules/.test(groups.sentence)) return yield* fail(groups)
     const { crs } = asRow(yield* get('/cluster/options')) ?? {}
@@ -62,8 +63,9 @@ function parseStorageBackend({ type, server, portal, monhost, pool, 'fs-name': f
   return { server: address?.toLowerCase() }
 }
 
-// The next two readings return incomplete data without SDN.Audit and Mapping.Audit, but do not fail. They omit these
-// privileges from `requiredPrivileges`, because a token that lacks a required privilege may not run a rolling update.
+// Without SDN.Audit and Mapping.Audit, `bridgesReading` and `mappingsReading` return incomplete data but do not fail.
+// These privileges are omitted from `requiredPrivileges`, because a token that lacks a required privilege is not
+// allowed to run a rolling update.
 
 const bridgesReading: Reading<readonly string[]> = {
   name: 'bridges',
@@ -80,8 +82,9 @@ const bridgesReading: Reading<readonly string[]> = {
 }
 
 /**
- * The polling interval of the next two readings. They depend on which features the cluster uses, which may be unknown
- * at first and may change. They therefore run often, but repeat their requests only every EVERY_MS.
+ * The polling interval of the readings of resource mappings and Ceph. These readings depend on which features the
+ * cluster uses, which may be unknown at first and may change. They therefore run often, but repeat their requests only
+ * every REFRESH_INTERVAL_MS.
  */
 const FEATURE_POLL_MS = 2 * MINUTE
 const isRecent = (at: Instant, now: Instant) => elapsedMs(at, now) < REFRESH_INTERVAL_MS
@@ -133,12 +136,12 @@ const cephLayoutReading: Reading<CephLayout & { readonly at: Instant }> = {
     if (monitors === undefined || root === undefined || pools === undefined) return undefined
     return {
       at: now,
-      // A service that is not in the monitor map has no rank.
+      // Skip monitors without a rank, because they are not in Ceph's monitor map.
       monitors: monitors
         .filter(({ rank }) => rank !== undefined && numberOrZero(rank) >= 0)
         .map(({ host, name, quorum }) => ({ host: asText(host ?? name), inQuorum: asBoolean(quorum) })),
       osds: collectOsds(root).map(({ host, status }) => ({ host: asText(host), up: status === 'up' })),
-      // Pools such as `.mgr` hold no guest data.
+      // Skip internal pools such as `.mgr`, because they hold no guest data.
       pools: pools
         .filter(({ pool_name: name }) => !/^\.|^device_health_metrics$/.test(asText(name)))
         .map((pool) => ({

@@ -11,7 +11,10 @@ import {
   nodeResolutionMessage,
 } from '../frame/subjects.ts'
 
-/** The service states of the HA manager (PVE::HA::Manager). Any other state is exported as well. */
+/**
+ * The known service states of the HA manager (PVE::HA::Manager). If a service is in any other state, the service state
+ * metric includes that state too.
+ */
 const SERVICE_STATES = [
   ...['started', 'stopped', 'request_stop', 'request_start', 'request_start_balance', 'fence', 'recovery'],
   ...['migrate', 'relocate', 'freeze', 'error', 'ignored', 'queued', 'deleting'],
@@ -72,7 +75,10 @@ const haFence: CheckAlert = {
   describeResolution: (node) => `HA is no longer fencing ${node}.`,
 }
 
-/** The states that are harmless, or that another alert reports. The API derives `disabled` from `stopped`. */
+/**
+ * The HA service states that are harmless or that another alert reports. `disabled` is not a state of the HA manager;
+ * the API derives it from `stopped`.
+ */
 const EXPECTED_STATES = new Set([...SERVICE_STATES.filter((state) => state !== 'recovery'), 'disabled'])
 
 /** Explains why HA does not act on a service, or returns undefined if it does. */
@@ -109,7 +115,7 @@ const haStuck: CheckAlert = {
   describeResolution: guestResolutionMessage((name) => `The HA state of ${name} has changed.`),
 }
 
-/** A node is reset within two minutes of the first watchdog warning, so older warnings are ignored. */
+/** Watchdog warnings older than this are ignored, because a node is reset within two minutes of the first warning. */
 const FENCE_COUNTDOWN_MS = 150_000
 
 const fenceCountdown: CheckAlert = {
@@ -124,12 +130,13 @@ const fenceCountdown: CheckAlert = {
     Object.entries(evidence.imminentFences ?? {})
       .filter(([, { at }]) => elapsedMs(at, model.at) <= FENCE_COUNTDOWN_MS)
       .map(([subject, { sentence }]) => ({ subject, sentence })),
-  // If the caller provides no data on fence countdowns, another component is responsible for this alert.
+  // If the caller provides no data on fence countdowns, this check cannot tell whether one is over, so it leaves the
+  // alert open.
   isKnown: ({ evidence }) => evidence.imminentFences !== undefined,
   describeResolution: nodeResolutionMessage(({ name, online, own }) => {
     const prefix = `The fence countdown on ${name} is over`
     if (online === false) return `${prefix}, and the node is offline.`
-    // The uptime shows whether the node was reset, but only if it is current.
+    // Mention the uptime, which shows whether the node was reset, only if the node's status is up to date.
     if (online !== true || own?.fresh !== true) return `${prefix}.`
     return `${prefix}. The node is online, and has been up for ${formatDurationText(own.value.uptimeS * 1000)}.`
   }),

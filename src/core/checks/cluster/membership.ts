@@ -31,8 +31,8 @@ const nodeJoined: CheckAlert = {
   summary: (subjectName) => `${subjectName} is missing from the configuration`,
   findProblems(context) {
     const { members, endpoints, withoutHost, withoutEndpoint } = compareWithConfiguration(context)
-    // A node with an endpoint but no host was left out on purpose. If the configuration has no hosts for the nodes and
-    // only one endpoint, the other nodes are also assumed to be left out on purpose.
+    // If a node has an endpoint but no host entry, assume that the host entry was omitted on purpose. If no node has a
+    // host entry and there is only one endpoint, assume that the other nodes were omitted on purpose too.
     const hasHosts = withoutHost.length < members.length
     const missing = hasHosts || endpoints.length > 1 ? withoutEndpoint.filter((node) => withoutHost.includes(node)) : []
     const effect = hasHosts
@@ -43,7 +43,8 @@ const nodeJoined: CheckAlert = {
       sentence: `${node} is a member of cluster ${context.source}, but ${effect}.`,
     }))
   },
-  // An endpoint that has not responded yet could belong to this node.
+  // While the node has no host entry, keep the alert open until the node name of every endpoint is known, because an
+  // endpoint that has not responded yet could belong to this node.
   isKnown(context, node) {
     const { endpoints, withoutHost } = compareWithConfiguration(context)
     return (
@@ -75,8 +76,8 @@ const nodeLeft: CheckAlert = {
     const { members, endpoints, withoutHost, spareHosts } = compareWithConfiguration(context)
     const isMember = (node: string | undefined) => members.some(({ name }) => name === node)
     const spareEndpoints = endpoints.filter(({ node }) => !isMember(node))
-    // A host assigned to this cluster is not necessarily a node. It counts as a former node if it was once seen as a
-    // member, or if it has an endpoint that cannot belong to any current member.
+    // A host assigned to this cluster is not necessarily a node. It is treated as a former node if it was once seen as
+    // a member, or if it has an endpoint that cannot belong to any current member.
     const seen = [
       ...(context.evidence.knownNodeHosts ?? []),
       ...context.open('PveNodeLeft').map(({ subject }) => subject),

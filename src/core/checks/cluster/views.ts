@@ -19,7 +19,8 @@ const viewsDisagree: CheckAlert = {
     const { viewComparison, nodes } = model
     if (viewComparison.differences.length === 0) return []
     const isJoining = viewComparison.splitBrain === undefined && nodes.some(({ name }) => hasJustBooted(model, name))
-    // An isolated node disagrees about every other member, so only its loss of quorum is described.
+    // An isolated node disagrees with the rest of the cluster about every other member. Omit these membership
+    // differences, and describe only the loss of quorum.
     const hasIsolatedNode = viewComparison.differences.some(({ kind }) => kind === 'quorum')
     const sentences = viewComparison.differences
       .filter(({ kind }) => !hasIsolatedNode || kind !== 'membership')

@@ -17,8 +17,8 @@ import { isDataCurrent } from './evaluate.ts'
 import type { Reading } from './reading.ts'
 
 /**
- * The API failures that persist until an operator fixes them. PveApiUnreadable reports these failures for the sections
- * of the cluster model.
+ * The API failures that persist until an operator fixes them. If one of them prevents a section of the cluster model
+ * from being read, the PveApiUnreadable alert reports it.
  */
 export const PERSISTENT_FAILURES: ReadonlySet<ApiFailure> = new Set([
   'unauthorized',
@@ -72,7 +72,7 @@ export function findBlindSpots(check: AnyCheck, context: CheckContext): readonly
   return [...clusterSpots, ...readingSpots, ...(check.listUnchecked?.(context) ?? [])]
 }
 
-/** Reports whether a node's own endpoint has stopped responding. PveViewStale covers that case. */
+/** Reports whether a node's own API endpoint has stopped responding, which the PveViewStale alert already reports. */
 function isApiDown(cluster: ClusterContext | undefined, node: string | undefined): boolean {
   return cluster?.model.nodes.some(({ name, viewQuality }) => name === node && viewQuality === 'stale') === true
 }
@@ -135,8 +135,8 @@ export function createBlindSpotCheck(kind: SourceKind, checks: readonly AnyCheck
     ...new Set(getBlindSpots(context).flatMap((spot) => spot.forbiddenReading ?? [])),
   ]
   /**
-   * Reports whether every reading has current data or was denied. This keeps an alert open after a restart until all
-   * readings have been tried again.
+   * Reports whether every reading either has current data or failed because of a missing privilege. It is used to keep
+   * an alert open after a restart until all readings have been polled again.
    */
   const hasTriedAll = (context: CheckContext, subject: string) =>
     checks.every((check) => {

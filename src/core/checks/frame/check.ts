@@ -75,8 +75,8 @@ export type Finding = {
   /** Additional labels that cannot be derived from the subject. */
   readonly labels?: Labels
   /**
-   * Exports the finding as one series per entry in the metric that Prometheus alerts on. Each entry holds the
-   * additional labels of its series.
+   * Additional label sets for the metric that Prometheus alerts on. The finding is exported as one series per label
+   * set.
    */
   readonly series?: readonly Labels[]
   /** The reason to suppress a new alert, such as a running backup. An alert that is already firing continues. */
@@ -110,16 +110,16 @@ export type CheckAlert<Context = ClusterContext> = {
     readonly description: string
   }
   /**
-   * Returns the alert's title. `description` is a phrase such as `pve1/tank in cluster home`, and `labels` are derived from
-   * the subject.
+   * Returns the alert's title. `subjectName` is a phrase such as `pve1/tank in cluster home`, and `labels` are derived
+   * from the subject.
    */
   summary(subjectName: string, labels: Labels): string
   /** Returns all current problems. It is called every few seconds. */
   findProblems(context: Context): readonly Finding[]
   /**
-   * Called for an open alert that `findProblems` no longer returns. Reports whether current data confirms that the problem
-   * has ended; until then, the alert stays open. By default, all sections and readings of the check must be current for
-   * the subject's node.
+   * Called for an open alert that `findProblems` no longer returns. Reports whether current data confirms that the
+   * problem has ended; until then, the alert stays open. By default, all sections and readings of the check must be
+   * current for the subject's node.
    */
   isKnown?(context: Context, subject: string): boolean
   /** Describes how the alert ended: either the subject has recovered, or the check no longer applies to it. */
@@ -144,8 +144,8 @@ export type RowValue = { readonly label: string } & (
 )
 
 /**
- * One object that a check examines. Its state is derived from the findings for its subject and for any subject nested
- * under it.
+ * A table row for one object that a check examines. The row's state is derived from the findings for its subject and
+ * for any subject nested under it.
  */
 export type CheckRow = {
   readonly subject: string
@@ -174,7 +174,10 @@ type BaseCheck<Context> = {
   readonly thresholds?: readonly Threshold[]
   readonly alerts: Readonly<Record<CheckAlertName, CheckAlert<Context>>>
   readonly metrics?: Readonly<Record<string, CheckMetric<Context>>>
-  /** Reports whether there is anything to check. Defaults to true unless none of the readings applies to any node. */
+  /**
+   * Reports whether there is anything to check. By default, a check applies unless all of its readings are inapplicable
+   * on every node.
+   */
   applies?(context: Context): boolean
   /**
    * Returns what the check cannot evaluate. Unreadable sections and readings are reported automatically and need not be
