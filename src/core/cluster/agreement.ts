@@ -31,14 +31,14 @@ export type ViewComparison = {
   readonly trustedNode?: string
   readonly differences: readonly ViewDifference[]
   /**
-   * A description of the split brain, if two nodes report quorum but cannot see each other. No power may be cut while
-   * it lasts.
+   * A description of the split brain, if two nodes report quorum but cannot see each other. The watchdog must not cut
+   * power during a split brain.
    */
   readonly splitBrain?: string
   /**
-   * The reason to doubt the trusted report of the cluster state: another node with quorum lists different members, or a
-   * node without quorum sees a member that the nodes with quorum do not. A report from a node without quorum can block
-   * an action but never permit one.
+   * The reason why the cluster state from `trustedNode` may be wrong: another node with quorum lists different members,
+   * or a node without quorum sees a member that the nodes with quorum do not. A report from a node without quorum can
+   * block an action but never permit one.
    */
   readonly uncertaintyReason?: string
 }
@@ -81,8 +81,8 @@ function freshestQuorateNode(ratedViews: readonly RatedView[]): string | undefin
 }
 
 /**
- * Prepares one node's view of the cluster for comparison with the others. Returns undefined if the node was not polled
- * recently.
+ * Prepares one node's view of the cluster for comparison with the other views. Returns an empty array if the node was
+ * not polled recently.
  */
 function toComparableView(view: NodeView | undefined, quality: ViewQuality): ComparableView[] {
   const status = view?.status?.value

@@ -56,7 +56,10 @@ export function isAbortedBackupRun(run: BackupRun): boolean {
   return run.id === '' && run.status !== 'job errors' && run.log?.unreached?.length !== 0
 }
 
-/** Reports whether a later backup has finished whose log has not been read yet, and which may change the result. */
+/**
+ * Reports whether a backup task that finished after `sinceS` has a log that has not been read yet. Such a log may
+ * change the known backup results. If `node` is given, only that node's tasks are considered.
+ */
 export function hasUnreadBackupLog(tasks: readonly Task[], sinceS = 0, node?: string): boolean {
   return tasks.some(
     (task) =>
@@ -68,8 +71,9 @@ export function hasUnreadBackupLog(tasks: readonly Task[], sinceS = 0, node?: st
 }
 
 /**
- * Reports whether a guest that is in some backup job is in an enabled one. Proxmox also counts disabled jobs as
- * coverage (pve-manager 9.2.11, PVE/API2/Cluster/BackupInfo.pm, get_included_vmids).
+ * Returns `enabled` if an enabled backup job includes the guest, and `disabled` otherwise. The guest must be in at
+ * least one job. The distinction is needed because Proxmox reports a guest as covered even if its jobs are all disabled
+ * (pve-manager 9.2.11, PVE/API2/Cluster/BackupInfo.pm, get_included_vmids).
  */
 export function getBackupJobState(guest: GuestRow, { jobs }: BackupSettings): 'enabled' | 'disabled' {
   if (jobs.every(({ enabled }) => enabled)) return 'enabled'
@@ -79,8 +83,8 @@ export function getBackupJobState(guest: GuestRow, { jobs }: BackupSettings): 'e
 export const NO_ALERT_TAG = 'no-alert'
 
 /**
- * Reports whether a guest should be in a backup job. Templates, guests that a job excludes by name, and guests tagged
- * `no-alert` are exempt.
+ * Reports whether a guest should be in a backup job. Templates, guests on the exclude list of an enabled job, and
+ * guests tagged `no-alert` are exempt.
  */
 export function isBackupExpected({ template, tags, vmid }: GuestRow, backups?: BackupSettings): boolean {
   const isExcluded = backups?.jobs.some(({ enabled, exclude }) => enabled && exclude?.includes(vmid) === true) === true

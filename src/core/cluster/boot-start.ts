@@ -32,9 +32,9 @@ type GuestRef = Pick<GuestModel, 'id' | 'vmid' | 'node' | 'createdS'>
 
 /**
  * Decides whether a guest should have started when its node booted but did not. At boot each node runs `startall` as
- * root@pam (pve-manager 7.4 to 9.2, services/pve-guests.service and PVE/API2/Nodes.pm), and its log names every guest
- * that was due to start. If a user has since created, moved, stopped or tried to start the guest, it is left alone.
- * `isComplete` means that `tasks` contains all tasks of the guest's node.
+ * root@pam (pve-manager 7.4 to 9.2, services/pve-guests.service and PVE/API2/Nodes.pm), and the task's log names every
+ * guest that was due to start. If a user has since created, moved, stopped or tried to start the guest, the verdict is
+ * `unwanted`. `isComplete` means that `tasks` contains all tasks of the guest's node.
  */
 export function evaluateBootStart(
   guest: GuestRef,
@@ -76,16 +76,17 @@ export function evaluateBootStart(
   return truncatedNode === undefined ? { kind: 'missed' } : unsureVerdict(truncatedListReason(truncatedNode))
 }
 
-/** The tasks that create a stopped guest. If the guest is started right away, that is a separate task. */
+/** The task types that create a guest, which is initially stopped. Starting the guest is always a separate task. */
 const CREATION_TASKS = new Set(['qmcreate', 'qmrestore', 'vzcreate', 'vzrestore'])
 /**
- * Clone tasks are included because they are listed under the source guest, whose state they do not change (qemu-server,
- * PVE/API2/Qemu.pm; pve-container, PVE/API2/LXC.pm).
+ * The task types that do not start, stop or move a guest. Clone tasks are included because Proxmox lists them under the
+ * source guest, whose state they do not change (qemu-server, PVE/API2/Qemu.pm; pve-container, PVE/API2/LXC.pm).
  */
 const STATE_PRESERVING_TASKS = new Set([...CONSOLE_AND_BACKUP_TASKS, ...CREATION_TASKS, 'qmclone', 'vzclone'])
 
 /**
- * Returns when a guest was created or restored, in seconds. A restored guest reports the creation time of the original.
+ * Returns when a guest was created or restored, as a Unix time in seconds. The tasks are checked too, because a
+ * restored guest reports the creation time of the guest that was backed up.
  */
 function createdAtS({ vmid, createdS = 0 }: GuestRef, tasks: readonly Task[]): number {
   const creationTasks = tasks.filter((task) => CREATION_TASKS.has(task.type) && isTaskForGuest(task, vmid))
@@ -104,8 +105,9 @@ export function wasOperatedSince(guest: GuestRef, sinceS: number, tasks: readonl
 }
 
 /**
- * Reports whether a guest that is not known to have been started was either created or restored after its node booted,
- * or not due to start at that boot. Returns false if the node's task list is too short to rule out a start.
+ * Reports whether a guest was created or restored after its node booted, or was not due to start at that boot. Call it
+ * only for guests that are not known to have been started. Returns false if the node's task list does not go back far
+ * enough to show that the guest was never started.
  */
 export function isNewSinceBoot(guest: GuestRef, boot: NodeBoot, tasks: readonly Task[]): boolean {
   const startallTask = findStartallTask(guest.node, boot, tasks)
@@ -153,8 +155,8 @@ function isTaskListCompleteSince(node: string, sinceS: number, tasks: readonly T
 }
 
 /**
- * Reports whether a task started a guest as part of the boot. If the `startall` task is unknown, any start by root@pam
- * counts.
+ * Reports whether a task started a guest as part of the node's boot. If the `startall` task is unknown, every start by
+ * root@pam is treated as part of the boot.
  */
 function isBootStartTask(task: Task, node: string, startallTask: Task | undefined): boolean {
   if (!/^(?:qm|vz)start$/.test(task.type) || task.node !== node || !isStartedByRoot(task)) return false
@@ -186,7 +188,7 @@ export type NodeBoot = {
   readonly isWatchedSinceBoot: boolean
   /** True if the node has finished starting its guests. */
   readonly isStartupComplete: boolean
-  /** The guests that have run, been stopped or been moved since the boot, and so need no further start. */
+  /** The guests that have run, been stopped or been moved since the boot. The watchdog does not need to start them. */
   readonly settledGuests: readonly string[]
   /** The boot time in seconds, on the node's own clock. */
   readonly bootedAtS: number

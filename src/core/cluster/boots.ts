@@ -10,12 +10,18 @@ export type BootsByNode = Readonly<Record<string, NodeBoot>>
  * the watchdog noticing.
  */
 const MAX_UPTIME_AT_FIRST_POLL_S = 1_800
-/** If no `startall` task appears within this time, the node has no guests to start or the task was missed. */
+/**
+ * How long after a boot to wait for the `startall` task. If none appears, the node's startup is treated as complete,
+ * because either the node has no guests to start or the watchdog missed the task.
+ */
 const STARTALL_TIMEOUT_S = 300
 /** The tolerated drift between uptime and elapsed time. Uptime is in whole seconds, and requests take time. */
 const UPTIME_TOLERANCE_S = 60
 
-/** Updates the boot records from the cluster model. Call it on every evaluation with its previous result. */
+/**
+ * Updates the boot records from the cluster model. Call it on every evaluation, passing the previous result as
+ * `before`.
+ */
 export function updateBootRecords(before: BootsByNode, model: ClusterModel): BootsByNode {
   const after: Record<string, NodeBoot> = {}
   for (const node of model.nodes) {
@@ -38,7 +44,7 @@ function updateBootRecord(before: BootsByNode, node: NodeModel, model: ClusterMo
   const isWatchedSinceBoot = isSame
     ? previous.isWatchedSinceBoot
     : previous !== undefined || uptimeS <= MAX_UPTIME_AT_FIRST_POLL_S
-  // Convert the boot time to the node's clock, which its task timestamps use.
+  // Convert the boot time to the node's clock, so that it can be compared with the node's task timestamps.
   const bootedAtS = model.at.wallMs / 1000 - uptimeS - elapsedMs(own.at, model.at) / 1000 + (node.clockOffsetS ?? 0)
   const boot: NodeBoot = {
     number: isSame ? previous.number : (previous?.number ?? 0) + 1,
@@ -66,8 +72,8 @@ export function waitsForFirstStart({ id }: GuestModel, { onbootGuestIds, usedGue
 }
 
 /**
- * Removes the guests that were created after the boot from the boot record. The result is stored, because Proxmox soon
- * drops old tasks from its list.
+ * Removes the guests that are new since the boot from `onbootGuestIds`. The result is kept in the boot record, because
+ * Proxmox soon drops the tasks that show that a guest is new.
  */
 function withoutNewGuests(boot: NodeBoot, name: string, { guests, tasks }: ClusterModel): NodeBoot {
   const isNew = (guest: GuestModel) =>
@@ -131,8 +137,8 @@ function listOnbootGuestsSinceBoot(
 }
 
 /**
- * Returns the guests that have been used since the boot. They are remembered until the next boot, so that a guest that
- * is briefly unlisted is not mistaken for a new one.
+ * Returns the guests that have run or been started, stopped or moved since the boot. They are remembered until the next
+ * boot, so that a guest that briefly disappears from the guest list is not mistaken for a new one.
  */
 function listGuestsUsedSinceBoot(
   previous: NodeBoot | undefined,

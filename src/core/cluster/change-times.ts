@@ -18,14 +18,17 @@ export function maintenanceFactKey(node: string): string {
   return `maintenance ${node}`
 }
 
-/** The key under which the time of the first reading is stored. */
+/** The key in a reading's `since` map that holds the time at which the data was first read. */
 export const FIRST_READ_KEY = 'watched'
 
 export function memberFactKey(node: string): string {
   return `member ${node}`
 }
 
-/** Records in a new reading when each compared value last changed, based on the previous reading `before`. */
+/**
+ * Returns a copy of `reading` whose `since` map records when each value from `FACT_EXTRACTORS` last changed. Changes
+ * are detected by comparing with the previous reading, `before`.
+ */
 export function withChangeTimes<T>(
   section: Section,
   before: TimedReading<T> | undefined,
@@ -51,8 +54,9 @@ const MAX_REPORTING_LAG_MS = 5_000
 type ReadingTimes = Pick<TimedReading<unknown>, 'at' | 'since'>
 
 /**
- * Reports whether two nodes reported conflicting values at the same time. Nodes are polled at different times, so a
- * reading from before a change does not contradict one from after it.
+ * Reports whether two nodes' readings of `factKey` can be compared, which requires that neither value changed after or
+ * shortly before the earlier reading. Nodes are polled at different times, so a reading from before a change does not
+ * contradict one from after it.
  */
 export function areReadingsConcurrent(a: ReadingTimes, b: ReadingTimes, factKey: string): boolean {
   const earlierReadAt = elapsedMs(a.at, b.at) < 0 ? b.at : a.at

@@ -11,22 +11,34 @@ export type CleanStop = {
    */
   readonly isGuess?: true
 }
-/** The signs of an intentional shutdown or reboot, by node. They are kept until the node is back. */
+/**
+ * The intentional shutdowns and reboots that appear to be in progress, by node. An entry is kept until the node is back
+ * online or the entry expires.
+ */
 export type CleanStopIndicators = Readonly<
   Record<string, CleanStop & { readonly isDown: boolean; readonly isDueToMaintenance?: true }>
 >
 
-/** A host that was shut down on purpose triggers an alert after this time, in case it was forgotten. */
+/**
+ * How long a host that was shut down on purpose may stay off before an alert fires, in case the user forgot to turn it
+ * back on.
+ */
 export const CLEAN_SHUTDOWN_GRACE_MS = 3_600_000
 
-/** If a node is still up this long after it appeared to shut down, a user probably just stopped all its guests. */
+/**
+ * How long to keep a suspected shutdown on record while the node stays up. After that, it is discarded, because a user
+ * probably just stopped all guests on the node.
+ */
 const UNCONFIRMED_STOP_TIMEOUT_MS = 300_000
-/** A node that has been gone this long no longer counts as cleanly stopped, and the usual rules apply again. */
+/**
+ * How long to remember a clean stop while the node stays down. After that, the node is treated like any other node that
+ * is down.
+ */
 const CLEAN_STOP_RETENTION_MS = 24 * 3_600_000
 
 /**
- * Updates the signs of intentional shutdowns and reboots from the cluster model. Call it on every evaluation with its
- * previous result.
+ * Updates the clean stop indicators from the cluster model. Call it on every evaluation, passing the previous result as
+ * `before`.
  */
 export function updateCleanStopIndicators(before: CleanStopIndicators, model: ClusterModel): CleanStopIndicators {
   const after: Record<string, CleanStopIndicators[string]> = {}
@@ -58,8 +70,8 @@ export function completedCleanStops(indicators: CleanStopIndicators): Readonly<R
 }
 
 /**
- * Merges the intentional shutdowns and reboots found in the cluster state with those found in the nodes' journals. A
- * result from a journal takes precedence unless it is only a guess.
+ * Merges the intentional shutdowns and reboots found in the cluster state with those found in the nodes' journals. An
+ * entry from a journal takes precedence unless it has `isGuess` set.
  */
 export function mergeCleanStops<S extends CleanStop = CleanStop>(
   indicators: Readonly<Record<string, S>>,
@@ -72,8 +84,8 @@ export function mergeCleanStops<S extends CleanStop = CleanStop>(
 }
 
 /**
- * Returns whether a node appears to be rebooting or shutting down. A `stopall` task may mean either or neither, so it
- * is treated as a reboot, which has the shorter grace period.
+ * Returns whether a node appears to be rebooting or shutting down. A `stopall` task can be part of a reboot or a
+ * shutdown, or a user may have started it manually. It is treated as a reboot, which has the shorter grace period.
  */
 function detectCleanStopKind(
   { name, isPresent, stopping }: NodeModel,

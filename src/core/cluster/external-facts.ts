@@ -6,7 +6,7 @@ import type { ApiFailure } from './types.ts'
 
 /** Information about the cluster from other components. A missing field means that nothing is known. */
 export type ExternalFacts = {
-  /** The nodes that are about to be reset, according to their live journals. */
+  /** The nodes that are about to be fenced (reset), according to their live journals. */
   readonly imminentFences?: Readonly<Record<string, { readonly at: Instant; readonly sentence: string }>>
   /** The last classified reboot of each node. */
   readonly reboots?: Readonly<Record<string, { readonly at: Instant; readonly verdict: RebootVerdict }>>
@@ -17,8 +17,8 @@ export type ExternalFacts = {
   /** The nodes that are in maintenance or are being updated by the watchdog. */
   readonly nodesExpectedDown?: readonly string[]
   /**
-   * The reason to suppress alerts while the power failure plan is running in the cluster. The plan sends its own
-   * notifications.
+   * The reason to suppress alerts while the power failure plan is running in the cluster. Alerts about the expected
+   * outages are unnecessary, because the plan sends its own notifications.
    */
   readonly powerFailure?: string
   /** The configured hosts of the cluster. */

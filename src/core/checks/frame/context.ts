@@ -12,7 +12,7 @@ import {
 } from './reading.ts'
 import { type CheckSettings, DEFAULT_CHECK_SETTINGS, thresholdValue } from './thresholds.ts'
 
-/** The data that the engine has collected for the checks of one source. */
+/** The data that the engine has collected for the checks of one source (a cluster or a Backup Server). */
 export type CheckInputs = {
   /** The results of the readings, by `readingKey`. */
   readonly readings?: ReadonlyMap<string, ReadingRecord>

@@ -20,9 +20,9 @@ export type EvaluatedCheckAlert = {
   readonly name: CheckAlertName
   readonly alert: CheckAlert<CheckContext>
   readonly findings: readonly Finding[]
-  /** The open alerts that current data shows to have ended. */
+  /** The open alerts whose problem is gone, as confirmed by current data. */
   readonly ended: readonly OpenAlert[]
-  /** The open alerts that have no current finding but are not known to have ended. */
+  /** The open alerts that the check no longer reports, but whose problem is not yet confirmed to be gone. */
   readonly unconfirmedAlerts: readonly OpenAlert[]
 }
 
@@ -41,7 +41,8 @@ export function runChecks(kind: SourceKind, checks: readonly AnyCheck[], context
       try {
         alerts.push(evaluateCheckAlert(check, name, alert, context))
       } catch (error) {
-        // The power-cycle guards depend on the same evaluation, so a bug in one check must not abort it.
+        // The safety guards for power cycles are computed in the same evaluation of the cluster, so record the error
+        // and continue instead of letting a bug in one check abort the evaluation.
         context.internalErrors.set(check.name, String(error))
         alerts.push({ check, name, alert, findings: [], ended: [], unconfirmedAlerts: context.open(name) })
       }
@@ -80,8 +81,8 @@ function evaluateCheckAlert(
 }
 
 /**
- * Reports whether all sections and readings of a check are current. If `subject` begins with a node name, only that
- * node is considered. Otherwise all online nodes are considered.
+ * Reports whether all the polled data that a check uses (its sections and readings) is up to date. If `subject` begins
+ * with a node name, only that node is considered. Otherwise all online nodes are considered.
  */
 export function isDataCurrent(check: AnyCheck, context: CheckContext, subject = ''): boolean {
   const cluster = asClusterContext(context)
@@ -133,7 +134,7 @@ export type Observations = { readonly findings: readonly AlertObservation[]; rea
 
 /**
  * Returns the alerts whose conditions are true now, and the open alerts whose conditions are known to be false. Alerts
- * that cannot be judged for lack of current data are omitted and so stay unchanged.
+ * that cannot be evaluated because their data is stale are omitted, so their state does not change.
  */
 export function toAlertObservations(
   { context, alerts }: SourceCheckResults,

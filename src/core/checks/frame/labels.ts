@@ -28,9 +28,10 @@ function getLabelNames(about: CheckAlert['subjectKind'], parts: readonly string[
 }
 
 /**
- * Returns `web1 (100)` for the ID `qemu/100` if the alert's description names the guest that way, and otherwise the
- * ID. The subject and labels cannot hold the name, because renaming a guest would then create a new alert.
- * Alerts that older versions have stored say `web1 (qemu/100)`.
+ * Extracts a guest's display name, such as `web1 (100)` for the ID `qemu/100`, from an alert's description. Returns
+ * `id` if the description does not name the guest. The form `web1 (qemu/100)`, which older versions stored, is
+ * recognized too. The name cannot be kept in the subject or labels, because renaming a guest would then create a new
+ * alert.
  */
 export function guestTitleFromDescription(description: string, id: string): string {
   const vmid = /^(?:qemu|lxc)\/(\d+)$/.exec(id)?.[1]

@@ -23,18 +23,20 @@ export type ReadSteps<T> = Generator<
   ReadResponse
 >
 
-/** Returns the `data` of the response. If the request fails, the whole reading ends with that failure. */
+/** Sends a GET request and returns the `data` field of the response. If the request fails, the whole reading fails. */
 export function* get(path: string, params?: ReadRequest['params']): ReadSteps<unknown> {
   const response = yield { path, params }
   return response.ok ? response.value : undefined
 }
 
-/** Like `get`, but returns a failure to the caller. A request that hangs still ends the whole reading. */
+/**
+ * Like `get`, but returns a failure to the caller. A request that hangs or is aborted still fails the whole reading.
+ */
 export function* tryGet(path: string, params?: ReadRequest['params']): ReadSteps<ReadResponse> {
   return yield { path, params, isOptional: true }
 }
 
-/** Ends the reading with a failure that `tryGet` returned. */
+/** Aborts the reading with a failure that `tryGet` returned. */
 export function* fail(response: CodedFailure<ApiFailure>): ReadSteps<undefined> {
   yield response
   return undefined
@@ -58,18 +60,18 @@ export type ReadContext<T> = {
 
 /** Data that is polled only for checks. Several checks may share one reading, which is then polled once. */
 export type Reading<T = unknown> = {
-  /** A unique name. It is the `section` label of the metrics about API calls. */
+  /** A unique name, used as the `section` label of the API call metrics. */
   readonly name: string
   /** A noun phrase that completes the message "Cannot read ...", such as `the ZFS pools`. */
   readonly description: string
   /** Whether the reading is polled for each online node, or once for the cluster or server. */
   readonly scope: 'node' | 'source'
   readonly intervalMs: number
-  /** The age after which the value counts as unknown. The default is twice the interval plus five minutes. */
+  /** The age after which the value is treated as unknown. The default is twice the interval plus five minutes. */
   readonly maxAgeMs?: number
   /**
-   * True if the requests occupy one of pvedaemon's three workers. If such a request hangs, the reading is retried only
-   * rarely.
+   * True if each request occupies one of pvedaemon's three workers. If such a request hangs, all slow readings of the
+   * node are paused and then retried with a long backoff.
    */
   readonly isSlow?: boolean
   /**
@@ -86,12 +88,18 @@ export type Reading<T = unknown> = {
   read(context: ReadContext<T>): ReadSteps<T | typeof NOT_APPLICABLE | undefined>
 }
 
-/** Reports whether a request may still be running on the node. pveproxy gives up on pvedaemon after 30 seconds. */
+/**
+ * Reports whether a request that failed with `code` may still be running on the node. pveproxy stops waiting for
+ * pvedaemon after 30 seconds and returns an error, even though pvedaemon may still be handling the request.
+ */
 export function mayStillBeRunning(code: ApiFailure): boolean {
   return code === 'timeout' || code === 'peer-unreachable'
 }
 
-/** Runs a reading. It yields each request, takes its response, and returns the value or the failure. */
+/**
+ * Runs a reading. The generator yields each request and must be resumed with the response. It returns the value of the
+ * reading or a failure.
+ */
 export function* runReading<T>(
   reading: Reading<T>,
   context: ReadContext<T>,
@@ -106,14 +114,15 @@ export function* runReading<T>(
       if (!('ok' in request)) requestCount += 1
       const response = 'ok' in request ? request : yield { path: request.path, params: request.params }
       if (!response.ok && ('ok' in request || request.isOptional !== true || isFatalForReading(response.code))) {
-        // Only the first request shows whether the feature exists.
+        // If the first request is not supported, the feature does not exist. On a later request, `not-supported` is an
+        // ordinary failure.
         return requestCount === 1 && response.code === 'not-supported' ? { ok: true, value: NOT_APPLICABLE } : response
       }
       step = steps.next(response)
     }
     return step.value === undefined ? malformed : { ok: true, value: step.value }
   } catch {
-    // A response that breaks one parser must not stop the other checks.
+    // Report a parser exception as a malformed response, so that it does not stop the other checks.
     return malformed
   }
 }
@@ -153,8 +162,8 @@ export type JournalReading<T = unknown> = {
   /** Only lines that match this pattern are parsed. The pattern must not have the `g` flag. */
   readonly linePattern: RegExp
   /**
-   * Returns the value updated with one more line. The value must not grow without bound. `now` is when the line was
-   * received.
+   * Applies one journal line to the previous value and returns the new value, which must not grow without bound. `now`
+   * is when the line was received.
    */
   update(
     before: T | undefined,

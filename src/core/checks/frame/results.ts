@@ -50,7 +50,8 @@ function stateWithoutFindings(check: AnyCheck, context: CheckContext, hasBlindSp
   const isFromJournals = check.journals !== undefined && check.readings === undefined
   if (isFromJournals && asClusterContext(context)?.evidence.ignoresJournals === true) return 'not-applicable'
   const applies = check.applies?.(context)
-  // A section that Proxmox does not support, such as Ceph, is never current.
+  // If the check does not apply, ignore its sections. An unsupported section, such as `ceph` on a cluster without Ceph,
+  // never has current data, so the state would always be `unknown`.
   const isCurrent = isDataCurrent(applies === false ? { ...check, sections: [] } : check, context)
   if (!isCurrent) return 'unknown'
   return (applies ?? hasAnyReading(check, context)) ? 'ok' : 'not-applicable'

@@ -20,7 +20,7 @@ export function isGuestListFresh({ model }: ClusterContext): boolean {
   return model.trusted && model.sections.resources?.fresh === true
 }
 
-/** Builds the function that describes how a guest alert ended. `describe` is called only if the guest still exists. */
+/** Returns a `describeResolution` function for a guest alert. `describe` is called only if the guest still exists. */
 export function guestResolutionMessage(
   describe: (name: string, guest: GuestModel) => string,
 ): CheckAlert['describeResolution'] {
@@ -34,7 +34,7 @@ export function guestResolutionMessage(
 }
 
 /**
- * Builds the function that describes how a node alert ended. `describe` is called only if the node is still in the
+ * Returns a `describeResolution` function for a node alert. `describe` is called only if the node is still in the
  * cluster.
  */
 export function nodeResolutionMessage(

@@ -1,7 +1,7 @@
-/** The objects for which a threshold can have a different value. `guest` is a VMID. */
+/** Selects the node, storage or guest that a threshold applies to. `guest` is a VMID. */
 export type ThresholdTarget = { readonly node?: string; readonly storage?: string; readonly guest?: number }
 
-/** A limit of a check that users can change under `thresholds:` in the configuration. */
+/** A limit that a check uses. Users can change it under `thresholds:` in the configuration. */
 export type Threshold = {
   /** The key in the configuration, such as `storageFull`. */
   readonly key: string
@@ -29,7 +29,10 @@ const SELECTOR_WEIGHTS = [
   ['guest', 4],
 ] as const
 
-/** Returns the value of the most specific matching override. Among equally specific ones, the last one wins. */
+/**
+ * Returns the value of a threshold for `target`. The most specific matching override takes precedence, or the last one
+ * if several are equally specific. If no override matches, the configured value or the default is returned.
+ */
 export function thresholdValue(
   { thresholds, overrides }: CheckSettings,
   threshold: Threshold,

@@ -12,7 +12,10 @@ const CONTAINER_DISK_FULL: Threshold = {
   description: "How full a container's root disk may be before PveGuestDiskFull fires.",
 }
 
-/** Proxmox reports the usage only for the root disk of a running container. */
+/**
+ * Returns the used fraction of a running container's root disk. Returns undefined for other guests, because Proxmox
+ * does not report their disk usage.
+ */
 function diskUsageRatio({ type, running, row }: GuestModel): number | undefined {
   return type === 'lxc' && running === true && row.diskMaxBytes > 0 ? row.diskBytes / row.diskMaxBytes : undefined
 }

@@ -68,13 +68,14 @@ const guestDown: CheckAlert = {
   }),
 }
 
-/** Reports whether a user hibernated the guest. Proxmox never does this by itself. */
+/** Reports whether a user hibernated the guest. Proxmox never hibernates a guest automatically. */
 function isHibernated(guest: GuestModel): boolean {
   return guest.lock === 'suspended' && !isManagedByHa(guest)
 }
 
 /**
- * Reports whether a guest is waiting for its first start. HA starts guests at once, but a node does so only at boot.
+ * Reports whether a guest is waiting for its first start. A node starts `onboot` guests only when it boots, so a guest
+ * that is added later stays stopped until then. This does not apply to HA guests, which are started immediately.
  */
 function isAwaitingFirstStart(guest: GuestModel, { boots }: ClusterContext): boolean {
   const boot = boots[guest.node]
@@ -109,8 +110,8 @@ function suppressionReason(
 const TRANSITIONAL_HA_STATES = new Set(['migrate', 'relocate', 'recovery', 'fence', 'request_stop'])
 
 /**
- * Reports guests that have the `maintenance` tag. The tag's age need not be stored, because the alert fires only after
- * a day.
+ * Reports every guest that has the `maintenance` tag. The time at which the tag was set need not be stored, because
+ * `forMs` keeps the alert pending for a day.
  */
 const maintenanceTagStale: CheckAlert = {
   severity: 'warning',
@@ -119,7 +120,7 @@ const maintenanceTagStale: CheckAlert = {
   firstStep: 'Remove the tag when you are done.',
   forMs: 24 * HOUR,
   keepFiringMs: 0,
-  // The rule drops the node label so that a migration does not restart the 24 hours.
+  // The rule drops the `node` label so that migrating the guest does not reset the 24-hour pending period.
   exporterRule: {
     expr: 'max by (job, instance, id, name) (pve_guest_info{template!="1", tags=~"(.*;)?maintenance(;.*)?"}) == 1',
     forMs: 24 * HOUR,

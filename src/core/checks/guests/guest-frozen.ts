@@ -60,8 +60,8 @@ function describeFrozenGuest(guest: GuestModel, model: ClusterModel): string {
 }
 
 /**
- * Returns a reason to suppress the alert while a task may be running on the VM. Backups, snapshots and migrations take
- * a VM through states such as `paused`, `prelaunch` and `inmigrate`.
+ * Returns a reason to suppress the alert if a task is running on the VM or the task list is unavailable. Backups,
+ * snapshots and migrations take a VM through states such as `paused`, `prelaunch` and `inmigrate`.
  */
 function suppressionReason(
   { frozen = '', vmid, node }: GuestModel,

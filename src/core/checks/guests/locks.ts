@@ -2,7 +2,7 @@ import { formatGuestName } from '../../cluster/guest-state.ts'
 import { type Check, type CheckAlert, HOUR, MINUTE } from '../frame/check.ts'
 import { guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
 
-/** A guest that is suspended to disk stays locked without a task. */
+/** The locks that are normal even if no task is running. A guest that is suspended to disk keeps its lock. */
 const LOCKS_WITHOUT_TASK = new Set(['suspended'])
 
 const stuckLock: CheckAlert = {
@@ -27,8 +27,8 @@ const stuckLock: CheckAlert = {
       .map((guest) => ({
         subject: guest.id,
         sentence: `${formatGuestName(guest)} on ${guest.node} is locked (${guest.lock}), but no task is running on it. If nothing else is using it, run ${guest.type === 'lxc' ? 'pct' : 'qm'} unlock ${guest.vmid}.`,
-        // A running task only suppresses the finding, because a later task such as the nightly backup does not remove a
-        // stale lock.
+        // While a task is running, suppress the finding instead of dropping it, so that a firing alert does not
+        // resolve. A later task, such as the nightly backup, does not remove a stale lock.
         suppressedBy: guest.task && `A ${guest.task.type} task is running on it.`,
       })),
   isKnown: (context) => isGuestListFresh(context) && context.model.sections.tasks?.fresh === true,

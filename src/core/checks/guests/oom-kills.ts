@@ -12,7 +12,7 @@ type OomKill = {
   readonly guest: string
   /** Whether the whole node ran out of memory, rather than the guest reaching its own limit. */
   readonly isGlobal: boolean
-  /** False if the victim was a process whose container may keep running without it. */
+  /** True if the kill stops the whole guest. False if the killed process was in a container that may keep running. */
   readonly isFatal: boolean
   readonly at: Instant
   readonly loggedMs: number
@@ -21,11 +21,14 @@ type OomKill = {
 const MAX_KILLS = 50
 const STOP_TASKS = new Set(['vzstop', 'vzshutdown', 'vzreboot'])
 /**
- * A kill can raise an alert only for this long after it was seen. After that, the state of the guest determines when
+ * How long after an OOM kill was seen it can still trigger an alert. After that, the state of the guest determines when
  * the alert resolves.
  */
 const RECENT_KILL_WINDOW_MS = 5 * MINUTE
-/** A guest counts as recovered once it has run for this long, so that a quick restart by HA does not hide the kill. */
+/**
+ * How long a guest must run before its OOM alert resolves. Without this delay, a quick restart by HA would hide the OOM
+ * kill.
+ */
 const RECOVERED_AFTER_S = 600
 
 /**

@@ -3,7 +3,10 @@ import { type Check, type CheckAlert, DAY, SECOND } from '../frame/check.ts'
 import { buildMetricSamples, nodeResolutionMessage, requireFreshField } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 
-/** Proxmox checks daily and renews its own certificates when less than two weeks are left. */
+/**
+ * The default is below 14 days, because a daily Proxmox job renews Proxmox's own certificates when less than two weeks
+ * are left.
+ */
 const CERTIFICATE_DAYS_LEFT: Threshold = {
   key: 'certificateDaysLeft',
   unit: 'count',

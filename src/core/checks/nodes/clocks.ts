@@ -3,7 +3,10 @@ import { type Check, type CheckAlert, MINUTE, SECOND } from '../frame/check.ts'
 import { buildMetricSamples, findingsPerNode, findNodeByName, nodeResolutionMessage } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 
-/** Nodes report their clocks in whole seconds, and requests take time, so a small skew cannot be measured. */
+/**
+ * The default allows a few seconds of skew. A smaller skew cannot be measured, because nodes report their time in whole
+ * seconds and requests add latency.
+ */
 const CLOCK_SKEW: Threshold = {
   key: 'clockSkew',
   unit: 'duration',

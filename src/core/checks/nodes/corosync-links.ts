@@ -24,7 +24,9 @@ type Link = {
   readonly peerId: number
   readonly link: string
   readonly isUp: boolean
-  /** True if all links to the peer are down, as when it reboots. Other alerts cover that case. */
+  /**
+   * True if all links to the peer are down, for example because the peer is rebooting. Other alerts cover that case.
+   */
   readonly isPeerLost: boolean
   readonly loggedMs: number
   readonly flaps: readonly { readonly loggedMs: number; readonly at: Instant }[]
@@ -34,12 +36,15 @@ type LinkStates = { readonly links: readonly Link[]; readonly configured?: reado
 
 const MAX_LINKS = 256
 const MAX_FLAPS = 100
-/** Losing a peer for longer than this does not count as a flap, because the peer may have rebooted. */
+/**
+ * If all links to a peer were down for longer than this, the outage is not counted as a flap, because the peer may have
+ * rebooted.
+ */
 const MAX_FLAP_MS = 30_000
 
 /**
- * These messages come from kronosnet (libknet/threads_heartbeat.c). It also logs the MTU message for every link that
- * comes up (links.c).
+ * Match the link state messages of kronosnet (libknet/threads_heartbeat.c). The "Resetting MTU" message also indicates
+ * a working link, because kronosnet logs it for every link that comes up (links.c).
  */
 const LINK_CHANGE = /host: (?<peer>\d+) link: (?<link>\d+) is (?<state>up|down)/
 const LINK_JOINED = /Resetting MTU for link (?<link>\d+) because host (?<peer>\d+) joined/
@@ -51,7 +56,8 @@ const linkStatesReading: JournalReading<LinkStates> = {
     if (identifier !== 'corosync') return before
     const configured = /Configured link number (\d+)/.exec(message)?.[1]
     if (configured !== undefined) {
-      // corosync lists its links in ascending order at each start and reload.
+      // corosync logs its links in ascending order at each start and reload, so stored link numbers that are not lower
+      // than this one are from the previous listing and are dropped.
       return { ...before, configured: [...(before.configured ?? []).filter((entry) => entry < configured), configured] }
     }
     const lostPeerId = Number(/host: (\d+) has no active links/.exec(message)?.[1])
@@ -74,8 +80,8 @@ function applyLinkChange(links: readonly Link[], change: Omit<Link, 'isPeerLost'
   const others = links.flatMap((entry) => {
     if (entry === last) return []
     if (entry.peerId !== peerId || !entry.isPeerLost) return [entry]
-    // The peer is reachable again. If this line reports a link going down, the peer's return was missed, so the earlier
-    // link states are out of date and are dropped.
+    // The peer was marked as lost but is reachable again. If this line reports a link going down, the watchdog missed
+    // the lines about the peer reconnecting, so drop the outdated states of the peer's other links.
     return isUp ? [{ ...entry, isPeerLost: false }] : []
   })
   return [...others, { ...change, isPeerLost: false, flaps }].slice(-MAX_LINKS)

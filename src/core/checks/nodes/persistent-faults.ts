@@ -6,8 +6,8 @@ import { findNodeByName } from '../frame/subjects.ts'
 type FiringAlert = { readonly subject: string; readonly since: Instant; readonly sentence?: string }
 
 /**
- * Builds an `isKnown` function for a fault that the journal may report only once. The watchdog forgets that line when
- * it restarts, so a firing alert stays open until `hasEnded` confirms that the cause is gone.
+ * Builds an `isKnown` function for a fault that may be logged in the journal only once. The watchdog loses its journal
+ * data when it restarts, so a firing alert stays open until `hasEnded` confirms that the fault is gone.
  */
 export function keepFiringUntil(
   name: CheckAlertName,
@@ -38,8 +38,8 @@ export function hasBootedSince({ model }: ClusterContext, node: string, at: Inst
 }
 
 /**
- * Returns the later of `since` and the time at which monitoring began. The watchdog forgets journal lines when it
- * restarts, so it can only rule out a recurrence of a fault from that time on.
+ * Returns the later of `since` and the time at which this process began to monitor the cluster. Journal data is lost on
+ * restart, so the watchdog cannot know whether a fault recurred before the process started.
  */
 export function quietPeriodStart({ evidence: { watchedSince } }: ClusterContext, since: Instant): Instant {
   return watchedSince !== undefined && elapsedMs(since, watchedSince) > 0 ? watchedSince : since

@@ -21,7 +21,10 @@ export function plannedAbsenceReason(
   return isReboot ? `${name} is being rebooted.` : `${name} was shut down cleanly.`
 }
 
-/** After a boot, the API of a node responds before corosync has found the other nodes. */
+/**
+ * How long a node may take to join the cluster after it boots. Its API responds before corosync has found the other
+ * nodes.
+ */
 const JOIN_GRACE_S = 180
 
 export function hasJustBooted({ nodes }: ClusterModel, node: string): boolean {

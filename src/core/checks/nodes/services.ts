@@ -25,9 +25,12 @@ const IMPACT_BY_SERVICE: ReadonlyMap<string, string> = new Map([
   ['cron', 'its periodic tasks, such as ZFS scrubs, will not run'],
 ])
 
-/** A unit in one of these states is not installed or was turned off on purpose. */
+/** Matches the states of a systemd unit that is not installed or was disabled on purpose. */
 const DISABLED_UNIT_STATE = /^(?:not-found|masked|disabled)/
-/** A service list read this soon after a boot may include services that had not started yet. */
+/**
+ * The alert is suppressed if the service list was read this soon after a boot, because some services may not have
+ * started yet.
+ */
 const STARTUP_GRACE_MS = 3 * MINUTE
 
 const isRunning = ({ state }: ServiceState) => state === 'running' || state.startsWith('reload')
@@ -61,8 +64,8 @@ const serviceDown: CheckAlert = {
   subjectKind: ['node', 'service'],
   description: 'An essential service, such as pvescheduler or pvestatd, is enabled on a node but is not running.',
   firstStep: 'Run systemctl status on the node to see why, then start the service.',
-  // This is longer than the five-minute polling interval, so a service that restarts during an update does not fire the
-  // alert.
+  // The delay is longer than the five-minute polling interval, so that a service that restarts during an update does
+  // not trigger the alert.
   forMs: 7 * MINUTE,
   keepFiringMs: 0,
   expectedInPowerFailure: true,

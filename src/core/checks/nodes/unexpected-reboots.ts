@@ -5,7 +5,7 @@ import type { Check, CheckAlert } from '../frame/check.ts'
 /** How long the alert about a reboot keeps firing. */
 const REBOOT_ALERT_MS = 3_600_000
 
-/** Intentional reboots trigger no alert. */
+/** The reboot causes that are intentional and therefore do not trigger an alert. */
 const INTENTIONAL_CAUSES = new Set(['clean-reboot', 'clean-shutdown', 'update', 'own-cycle'])
 
 const nodeRebooted: CheckAlert = {
@@ -27,7 +27,8 @@ const nodeRebooted: CheckAlert = {
         sentence: describeUnexpectedReboot(node, verdict),
         occurrenceId: String(at.wallMs),
       })),
-  // Right after the watchdog starts, earlier reboots are not known yet.
+  // Keep the alert open until the node's last reboot has been classified or the node has been removed. Right after the
+  // watchdog starts, it has no data on earlier reboots.
   isKnown: ({ evidence, model }, node) =>
     evidence.reboots?.[node] !== undefined || (model.trusted && model.nodes.every(({ name }) => name !== node)),
   describeResolution: (node) => `No further unexpected reboots have been detected on ${node}.`,

@@ -25,8 +25,8 @@ function isCephUnsupported({ trusted, ceph, nodes }: ClusterModel): boolean {
 const usesCeph = ({ storages }: ClusterModel) => storages.some(({ type }) => type === 'rbd' || type === 'cephfs')
 
 /**
- * `searchedAt` is when all nodes were queried and none had Ceph, for example because the storage is on an external Ceph
- * cluster.
+ * The Ceph status and the node that reported it. If all nodes were queried and none had Ceph installed, for example
+ * because the Ceph cluster is external, only `searchedAt` is set, to the time of that search.
  */
 type CephOnNode = { readonly node?: string; readonly ceph?: CephStatus; readonly searchedAt?: Instant }
 
@@ -56,7 +56,10 @@ export const cephFallbackReading: Reading<CephOnNode> = {
 
 type CephHealth = { readonly status: CephStatus['health']; readonly reasons: readonly string[] }
 
-/** Returns Ceph's health without the muted checks and the watchdog's own `noout`, or undefined if it is not current. */
+/**
+ * Returns Ceph's health, ignoring muted health checks and the `noout` flag if the watchdog set it. Returns undefined if
+ * no current status is available.
+ */
 function getEffectiveHealth(context: ClusterContext): CephHealth | undefined {
   const { model, evidence } = context
   const ceph =

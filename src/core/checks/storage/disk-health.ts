@@ -65,15 +65,18 @@ const MAX_REPORTS = 128
  * watchdog cannot detect that such a disk was replaced.
  */
 const UNLISTED_REPORT_TTL_MS = 7 * DAY
-/** A disk list must be this much newer than a report to be certain that the listing started after the report. */
+/**
+ * The minimum time between a smartd report and a later disk list for the list to show that the disk was removed. The
+ * margin ensures that the request for the list started after the report.
+ */
 const LIST_MARGIN_MS = 2 * MINUTE
 
 const smartdReportsReading: JournalReading<readonly SmartdReport[]> = {
   name: 'smartd',
   linePattern: /smartd.*Device: |Linux version /,
   update(before = [], { identifier, message }, { now }) {
-    // Discard the reports at boot, because disk names can change. Firing alerts stay open, because their descriptions
-    // include the serial number.
+    // Discard the reports when the node boots, because disk names can change. Firing alerts stay open, and their disks
+    // can still be identified by the serial number in the alert's description.
     if (identifier === 'kernel' && message.startsWith('Linux version ')) return []
     const [, path = '', brackets = '', detail = ''] = /^Device: (\S+?)((?: \[[^\]]*\])*), (.*)$/.exec(message) ?? []
     const found = SMARTD_MESSAGES.find(
@@ -81,7 +84,8 @@ const smartdReportsReading: JournalReading<readonly SmartdReport[]> = {
     )
     if (identifier !== 'smartd' || found === undefined || TEMPERATURE_WARNING.test(detail)) return before
     const [kind, faultPattern] = found
-    // The disks behind a RAID controller share its path, as in `/dev/bus/0 [megaraid_disk_03] [SAT]`.
+    // Prefer the disk name in brackets, because all disks behind a RAID controller share the controller's device path,
+    // as in `/dev/bus/0 [megaraid_disk_03] [SAT]`.
     const name = /\[(\w+_disk_\w+)\]/.exec(brackets)?.[1] ?? path.slice(path.lastIndexOf('/') + 1)
     const disk = /^nvme\d+$/.test(name) ? `${name}n1` : name
     const others = before.filter((report) => report.disk !== disk || report.kind !== kind)
@@ -95,7 +99,10 @@ function listDisks(context: ClusterContext): (Disk & { readonly node: string; re
     .flatMap(({ node, value }) => value.disks.map((disk) => ({ ...disk, node, subject: `${node}/${disk.name}` })))
 }
 
-/** An NVMe disk must fail its SMART check twice in a row, because it also fails the check while it is too hot. */
+/**
+ * Reports whether a disk has failed its SMART check. An NVMe disk is treated as failing only after two consecutive
+ * failures, because it also fails the check while it is too hot.
+ */
 const isFailing = ({ type, failures }: Disk) => failures >= (type === 'nvme' ? 2 : 1)
 
 /** Reports whether the disk that had this name at time `at` has been replaced or removed. */
@@ -194,7 +201,8 @@ const badSectors: CheckAlert = {
     const reports = context
       .journal(smartdReportsReading, node)
       ?.filter(({ disk, kind }) => disk === name && kind !== 'health')
-    // After a restart, the alert's description is the only record of which faults smartd still has to clear.
+    // Recover the original faults from the smartd messages that the alert's description quotes. After the watchdog
+    // restarts, the description is the only record of which faults smartd has yet to report as cleared.
     const quotedMessages = (sentence ?? '').split(/"|; /)
     const areFaultsCleared = SMARTD_MESSAGES.every(
       ([kind, faultPattern]) =>
@@ -231,8 +239,8 @@ const diskWorn: CheckAlert = {
 const MODELS_WITHOUT_SMART = /qemu|vmware|vbox|virtual|logical.volume|perc|raid|flash|usb|sd.?card|reader|unknown/i
 
 /**
- * Reports whether a disk is not expected to have SMART data. Proxmox also lists virtual disks, RAID volumes, flash
- * drives and many USB enclosures as SSDs, although they have none.
+ * Reports whether a disk is not expected to have SMART data. Proxmox lists virtual disks, RAID volumes, flash drives
+ * and many USB enclosures as SSDs, but these devices do not provide SMART data.
  */
 function lacksSmart({ health, type, model, wwn }: Disk): boolean {
   return health === undefined && (MODELS_WITHOUT_SMART.test(model) || (type === 'ssd' && wwn === 'unknown'))

@@ -11,18 +11,18 @@ import { hasLvmStorage } from './thin-pools.ts'
 // for SSDs.
 
 export type Disk = {
-  /** The kernel's name, such as `sda`. */
+  /** The kernel's device name, such as `sda`. */
   readonly name: string
   readonly type: string
   readonly model: string
   readonly serial: string
-  /** `unknown` for most virtual disks and for disks in USB enclosures. */
+  /** The World Wide Name. It is `unknown` for most virtual disks and for disks in USB enclosures. */
   readonly wwn: string
   /** When this disk replaced another disk with the same name. */
   readonly replacedAt?: Instant
   /** The SMART status, or undefined if it was not read. */
   readonly health?: string
-  /** The number of consecutive readings in which the status was bad. */
+  /** The number of consecutive readings since the SMART status became bad, or 0 if it is not bad. */
   readonly failures: number
   /** The number of consecutive readings in which an SSD did not report its status. */
   readonly misses: number
@@ -32,7 +32,7 @@ export type Disk = {
 
 export type DiskList = {
   readonly disks: readonly Disk[]
-  /** For each name that is no longer listed, the last disk that had it. */
+  /** The disks that are no longer listed. Only the most recent disk is kept for each device name. */
   readonly removed: readonly Disk[]
   readonly listedAt: Instant
   readonly smartAt: Instant
@@ -54,8 +54,8 @@ const REMAINING_LIFE_ATTRIBUTES = [
   /Life(?:time)?_(?:Remain|Left)|Remaining_Lifetime|Life(?:time)?_Used|Write\/Erase_Ct_BC/,
 ]
 /**
- * WD and SanDisk name this attribute Media_Wearout_Indicator too, but on some of their models it counts up instead of
- * down.
+ * The ID of a SMART attribute that is ignored. WD and SanDisk name it Media_Wearout_Indicator, but on some of their
+ * models it counts up instead of down.
  */
 const AMBIGUOUS_ATTRIBUTE_ID = 230
 
@@ -65,7 +65,8 @@ export const disksReading: Reading<DiskList> = {
   name: 'disks',
   description: 'the disks',
   scope: 'node',
-  // Most runs of this reading send no request. The interval is short only so that a bad result is confirmed quickly.
+  // Most polls return the previous value without sending a request. The interval is short only so that a bad or missing
+  // SMART status is confirmed quickly.
   intervalMs: 5 * MINUTE,
   isSlow: true,
   // The value is stored so that the disks are not listed again every time the watchdog starts.
@@ -121,8 +122,8 @@ function findChangeSinceListing({ clusters, node, previous, journal }: ReadConte
 function* canReuseDiskList({ clusters, node, now, previous }: ReadContext<DiskList>): ReadSteps<boolean> {
   if (previous === undefined || previous.disks.every(isSsd) || hasLvmStorage(clusters, node)) return false
   if (previous.disks.some(({ failures, misses }) => failures > 0 || misses === 1)) return false
-  // Fetch the uptime again, because the polled value may predate a reboot. After a reboot, an SSD's name may belong to
-  // a spinning disk.
+  // Fetch the uptime again, because the polled value may predate a reboot. After a reboot, a device name that belonged
+  // to an SSD may refer to a spinning disk, which a SMART request would wake.
   const uptimeS = numberOrZero(asRow(yield* get('/nodes/{node}/status', { node }))?.uptime)
   return uptimeS * 1000 > elapsedMs(previous.listedAt, now)
 }
@@ -162,8 +163,8 @@ function parseRemainingLife(attributes: readonly Row[]): number | undefined {
     usable.filter(({ name }) => pattern.test(asText(name))),
   )
   const value = maybeNumber(found?.normalized ?? found?.value)
-  // Some firmware versions of the Kingston A400 count the normalized value up, and report the remaining life in the raw
-  // value.
+  // On some firmware versions of the Kingston A400, the normalized value increases with wear and the raw value holds
+  // the remaining life.
   const raw = numberOrZero(found?.raw)
   return found?.name === 'SSD_Life_Left' && value === 100 - raw ? Math.max(value, raw) : value
 }
@@ -204,7 +205,7 @@ export function isDiskReplaced(
 }
 
 /**
- * Builds the function that describes how a disk alert ended. `recoveredText` is the text for a disk that is still present.
+ * Returns a `describeResolution` function for a disk alert. `recoveredText` is used if the same disk is still present.
  */
 export function diskResolutionMessage(alert: CheckAlertName, recoveredText: string): CheckAlert['describeResolution'] {
   return (subject, context) => {

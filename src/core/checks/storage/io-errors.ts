@@ -32,9 +32,12 @@ const MAX_DISKS = 64
  */
 const IO_ERROR_PATTERN =
   /(?:(?:I\/O|critical medium|critical target|timeout) error, dev|Buffer I\/O error on dev(?:ice)?) (nvme\d+(?:c\d+)?n\d+|mmcblk\d+|md\d+|[sv]d[a-z]+)/
-/** An error on any kind of device counts if it has made the file system read-only (Linux, fs/ext4/super.c). */
+/**
+ * Matches the message that ext4 logs when an error makes it remount a file system read-only (Linux, fs/ext4/super.c).
+ * Unlike block layer errors, this is reported for every kind of device.
+ */
 const READ_ONLY_REMOUNT_PATTERN = /^EXT4-fs \(([\w-]+)\): Remounting filesystem read-only/
-/** Errors for these commands are ignored, because a disk that does not support them rejects them with an error. */
+/** Matches commands that disks need not support. Their errors are ignored, because a healthy disk may reject them. */
 const OPTIONAL_COMMAND = /\((?:DISCARD|WRITE_ZEROES|WRITE_SAME|SECURE_ERASE)\)/
 
 const ioErrorsReading: JournalReading<readonly LastDiskError[]> = {
@@ -83,7 +86,8 @@ const diskIoErrors: CheckAlert = {
       })),
   isKnown: keepFiringUntil('PveDiskIoErrors', (context, { subject, since, sentence }) => {
     const [node, disk] = splitNodeSubject(subject)
-    // The absence of new errors proves nothing while the node is offline or its journal cannot be read.
+    // Keep the alert open while the node is offline or its journal cannot be read, because new errors would go
+    // unnoticed.
     if (findNodeByName(context.model, node)?.online !== true) return isNodeRemoved(context, node)
     if (context.evidence.journalErrors?.[node] !== undefined) return false
     const last = context.journal(ioErrorsReading, node)?.find((entry) => entry.disk === disk)

@@ -19,14 +19,14 @@ type PoolMode = { readonly pool: string; readonly mode: string; readonly at: Ins
 
 const MAX_POOLS = 32
 /**
- * A reading of the ZFS pools must be this much newer than the kernel message to be certain that it started after the
- * message.
+ * The minimum time between the kernel suspending a ZFS pool and a later reading for that reading to show that the pool
+ * has resumed. The margin ensures that the request started after the pool was suspended.
  */
 const READING_MARGIN_MS = 2 * MINUTE
 
-/** This message comes from drivers/md/dm-thin.c in Linux. */
+/** Matches the message that the kernel logs when a thin pool changes mode (Linux, drivers/md/dm-thin.c). */
 const THIN_POOL_MODE_PATTERN = /thin: (\d+:\d+): switching pool to ([a-z-]+)/
-/** This message comes from module/zfs/zio.c in OpenZFS. */
+/** Matches the message that ZFS logs when it suspends a pool (OpenZFS, module/zfs/zio.c). */
 const ZFS_SUSPENDED_PATTERN = /Pool '([^']+)' has encountered an uncorrectable I\/O failure/
 
 const MODE_DESCRIPTIONS: Readonly<Record<string, string>> = {

@@ -18,7 +18,7 @@ const STORAGE_FULL: Threshold = {
   description: 'PveStorageFull fires when storage usage exceeds this percentage.',
 }
 
-/** A shared storage has one limit for all nodes. */
+/** Returns the usage threshold of a storage in percent. Per-node overrides do not apply to a shared storage. */
 function getUsageLimit({ storage, node, shared }: StorageModel, { threshold }: ClusterContext): number {
   return threshold(STORAGE_FULL, shared ? { storage } : { storage, node })
 }

@@ -41,7 +41,7 @@ const storageInactive: CheckAlert = {
     )(subject, context),
 }
 
-/** Reports whether the storage is on a Backup Server that is configured with `isOnMayBeOffServer`. */
+/** Reports whether the storage is on a Backup Server that is configured with `mayBeOff`. */
 function isOnMayBeOffServer({ storage }: StorageModel, { model, evidence }: ClusterContext): boolean {
   const serverStorage = model.backups?.value.serverStorages?.find((entry) => entry.storage === storage)
   return (
@@ -55,8 +55,8 @@ function isExempt(subject: string, context: ClusterContext): boolean {
 }
 
 /**
- * How long a storage may stay inactive after its node boots, because a file server or a pool may come up later than the
- * node.
+ * How long a storage may stay inactive after its node boots. A file server or a pool may become available later than
+ * the node.
  */
 const STORAGE_GRACE_S = 600
 

@@ -14,7 +14,7 @@ export function findStoragesBySubject({ storages }: ClusterModel, subject: strin
 }
 
 /**
- * Builds the function that describes how a storage alert ended. `recoveredText` is the text for a storage that is active.
+ * Returns a `describeResolution` function for a storage alert. `recoveredText` is used if the storage is still enabled.
  */
 export function storageResolutionMessage(recoveredText: string): CheckAlert['describeResolution'] {
   return (subject, { model }) => {
@@ -25,8 +25,8 @@ export function storageResolutionMessage(recoveredText: string): CheckAlert['des
 }
 
 /**
- * Reports whether a storage is known to be active, or is no longer listed by any node. A storage alert resolves only in
- * these cases.
+ * Reports whether a storage is known to be active, or is no longer listed by any node. The storage checks use this to
+ * decide whether an alert can resolve.
  */
 export function isActiveOrRemoved(model: ClusterModel, subject: string): boolean {
   if (!model.trusted || model.sections.resources?.fresh !== true) return false
@@ -35,8 +35,8 @@ export function isActiveOrRemoved(model: ClusterModel, subject: string): boolean
 }
 
 /**
- * Returns one series for each node that reports the storage's state, so Prometheus raises one alert per node for a
- * shared storage.
+ * Returns the labels of one metric series for each node that reports the storage's state. Prometheus therefore raises
+ * one alert per node for a shared storage.
  */
 export function listStorageSeries(model: ClusterModel, subject: string): readonly Labels[] {
   return findStoragesBySubject(model, subject).flatMap(({ node, active }) => (active === undefined ? [] : [{ node }]))

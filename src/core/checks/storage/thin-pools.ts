@@ -7,7 +7,7 @@ import { buildMetricSamples } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 import { splitNodeSubject } from '../nodes/persistent-faults.ts'
 
-/** `name` is `VG/LV`, such as `pve/data`. Proxmox reports a `metadataRatio` of 0 only for a pool that is not active. */
+/** An LVM thin pool. `name` is `VG/LV`, such as `pve/data`. `metadataRatio` is 0 only if the pool is not active. */
 type ThinPool = { readonly name: string; readonly dataRatio: number; readonly metadataRatio: number }
 
 const THIN_METADATA_FULL: Threshold = {
@@ -37,7 +37,8 @@ export const thinPoolsReading: Reading<readonly ThinPool[]> = {
   isStored: true,
   requiredPrivileges: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
   *read({ node, clusters, previous }) {
-    // The pool that the installer creates is often left behind, empty, after its storage has been removed.
+    // Skip the request if all pools are empty and the node has no LVM storage. The pool that the Proxmox installer
+    // creates is often left behind, empty, after its storage has been removed.
     const isUnused = previous?.every(({ dataRatio }) => dataRatio === 0) === true
     if (isUnused && !hasLvmStorage(clusters, node)) return []
     const ratio = (used: unknown, size: unknown) =>

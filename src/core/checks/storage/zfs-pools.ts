@@ -48,7 +48,7 @@ const ZFS_ERRORS: Threshold = {
     'PveZfsErrors fires when a device in a ZFS pool has more than this number of read, write and checksum errors.',
 }
 
-/** `AVAIL` and `INUSE` are the states of spares. */
+/** The states of a healthy pool member. `AVAIL` and `INUSE` apply to spares. */
 const HEALTHY_STATES = new Set(['ONLINE', 'AVAIL', 'INUSE'])
 
 /** Reads `zpool list` and `zpool status` (pve-storage, PVE/API2/Disks/ZFS.pm). Neither command accesses the disks. */
@@ -62,7 +62,8 @@ export const zfsPoolsReading: Reading<readonly ZfsPool[]> = {
   *read({ node, clusters }) {
     const response = yield* tryGet('/nodes/{node}/disks/zfs', { node })
     if (!response.ok) {
-      // `zpool list` also fails if the kernel module is not loaded. That matters only on a node that uses ZFS.
+      // `zpool list` also fails if the ZFS kernel module is not loaded, so ignore a failed command unless the node has
+      // a ZFS storage.
       const usesZfs = clusters.some(({ storages }) =>
         storages.some((storage) => storage.node === node && storage.type === 'zfspool'),
       )
@@ -101,15 +102,16 @@ function parseDetails(data: unknown): PoolDetails | undefined {
 }
 
 /**
- * Returns all members below a node of the vdev tree, because a pool can be ONLINE while one of its members is not.
- * Headings such as `spares` have no state and are skipped.
+ * Returns all descendants of an entry in the vdev tree. Every member has to be checked, because a pool can be ONLINE
+ * while one of its members is not. Headings such as `spares` have no state and are skipped.
  */
 function collectMembers(parent: Row): PoolMember[] {
   return (asRows(parent.children) ?? []).flatMap((child) => {
     const descendants = collectMembers(child)
     const state = maybeText(child.state)
     if (state === undefined) return descendants
-    // A spare has no counters. Proxmox parses the three words "currently in use" in their place as three zeros.
+    // A spare has no error counters. `zpool status` prints "currently in use" in those columns, which Proxmox parses as
+    // three zeros.
     const errors = numberOrZero(child.read) + numberOrZero(child.write) + numberOrZero(child.cksum)
     return [{ name: asText(child.name), state, isDisk: descendants.length === 0, errors }, ...descendants]
   })
@@ -121,7 +123,10 @@ function listZfsPools(context: ClusterContext): (ZfsPool & { readonly node: stri
     .flatMap(({ node, value }) => value.map((pool) => ({ ...pool, node, subject: `${node}/${pool.name}` })))
 }
 
-/** Returns the affected disks in preference to their parent vdevs, whose state only reflects that of the disks. */
+/**
+ * Returns the pool members that match `isAffected`. If any of them are disks, only the disks are returned, because the
+ * state of a parent vdev just reflects the state of its disks.
+ */
 function affectedMembers({ details }: ZfsPool, isAffected: (member: PoolMember) => boolean): readonly PoolMember[] {
   const affected = details?.members.filter(isAffected) ?? []
   return affected.some(({ isDisk }) => isDisk) ? affected.filter(({ isDisk }) => isDisk) : affected
@@ -166,8 +171,8 @@ const findPool = (context: ClusterContext, subject: string) =>
   listZfsPools(context).find((pool) => pool.subject === subject)
 
 /**
- * Reports whether the pool was read completely. A pool that is no longer listed may have failed to import, so it counts
- * as removed only if all ZFS storages on its node are active.
+ * Reports whether the pool's state is known: either it was read completely, or the pool was removed. A pool that is no
+ * longer listed may have failed to import, so it is treated as removed only if all ZFS storages on its node are active.
  */
 function isPoolKnown(context: ClusterContext, subject: string): boolean {
   const { model } = context

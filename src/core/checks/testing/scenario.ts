@@ -21,7 +21,10 @@ import {
 import { buildCheckResult } from '../frame/results.ts'
 import type { CheckSettings } from '../frame/thresholds.ts'
 
-/** A failed request. Use it as a response for `runReadingWithResponses`, or as the value of a reading for `evaluateCheck`. */
+/**
+ * A failed request. Use it as a response for `runReadingWithResponses`, or as the value of a reading for
+ * `evaluateCheck`.
+ */
 export class FailedRequest {
   readonly code: ApiFailure
   readonly sentence: string
@@ -85,7 +88,7 @@ export type CheckScenario = {
   readonly grantCommand?: CheckContext['grantCommand']
 }
 
-/** Runs checks against a scene. All checks must be for the same kind of source. */
+/** Runs checks against a test scenario. All checks must be for the same kind of source. */
 export function runCheckScenario(checks: readonly AnyCheck[], scenario: CheckScenario) {
   const now = scenario.cluster?.now ?? NOW
   const model = buildClusterModel(buildClusterViews(scenario.cluster), now)
@@ -108,8 +111,8 @@ export function runCheckScenario(checks: readonly AnyCheck[], scenario: CheckSce
 }
 
 /**
- * Runs one check together with its blind-spot alerts. The entries of `failing` and `resolved` have the form `NAME
- * SUBJECT`.
+ * Runs one check, along with the blind-spot check that alerts when its data cannot be read. The entries of `failing`
+ * and `resolved` have the form `NAME SUBJECT`.
  */
 export function evaluateCheck(check: AnyCheck, scenario: CheckScenario = {}) {
   const results = runCheckScenario([check, createBlindSpotCheck(check.source ?? 'cluster', [check])], scenario)
