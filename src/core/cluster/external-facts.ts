@@ -14,7 +14,7 @@ export type ExternalFacts = {
   readonly ownsNoout?: boolean
   /** If a node was off at `wallMs` because of an action by the watchdog, returns a description of that action. */
   readonly explainWatchdogOutage?: (node: string, wallMs: number) => string | undefined
-  /** The nodes that are in maintenance or are being updated by the watchdog. */
+  /** The nodes that are in maintenance, are being updated by the watchdog, or were switched off on purpose. */
   readonly nodesExpectedDown?: readonly string[]
   /**
    * The reason to suppress alerts while the power failure plan is running in the cluster. Alerts about the expected
