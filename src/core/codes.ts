@@ -1,6 +1,6 @@
 /**
- * The reasons not to cut power, each with a stable code (also a metric label) and a description. A guard only prevents
- * an OFF; it never blocks an ON.
+ * The safety guards, each with a stable code (also used as a metric label) and a description. A guard can only prevent
+ * power from being cut; it never prevents an outlet from being turned on.
  */
 export const GUARDS = {
   'host-alive': 'The host responded recently, so it will not be power-cycled.',

@@ -24,12 +24,16 @@ import { recordUpsReadings } from './ups/battery/units.ts'
 import { withLastRunning } from './ups/guests/progress.ts'
 import { stepPowerFailurePlan } from './ups/step.ts'
 
-/** A step of the decision that the caller injects, so that its code is loaded only if the feature is configured. */
+/**
+ * An optional step of `decide`. The caller injects it, so that the code for a feature is loaded only if that feature is
+ * configured.
+ */
 export type DecisionStep = (draft: Draft, input: Input) => void
 
 /**
- * Computes the state changes, the events and the effects to run after the commit. It is synchronous and deterministic.
- * The steps run in a fixed order, and each sees the changes of the earlier ones.
+ * Processes one input and returns the resulting state changes, events, and effects to run once the changes are
+ * committed. The function is synchronous and deterministic. Its steps run in a fixed order, and each step sees the
+ * changes made by the earlier ones.
  */
 export function decide(state: State, input: Input, now: Instant, stepUpdates?: DecisionStep): Decision {
   const draft = new Draft(state, now)
@@ -47,7 +51,10 @@ export function decide(state: State, input: Input, now: Instant, stepUpdates?: D
   return draft.toDecision()
 }
 
-/** Records an input in the state. An instance that is not the leader runs only this step. */
+/**
+ * Records an input in the state. This is the only step of `decide` that also runs on an instance that is not the
+ * leader.
+ */
 export function observe(draft: Draft, input: Input): void {
   switch (input.kind) {
     case 'started':
@@ -102,7 +109,7 @@ export function observe(draft: Draft, input: Input): void {
     case 'update-order':
     case 'update-observation':
     case 'action-result':
-    // This input is handled by `decideWithMultipleInstances`.
+    // `pair` is handled by `decideWithMultipleInstances`. `wake` carries no data and only triggers a decision.
     case 'pair':
     case 'wake':
       return
@@ -110,8 +117,8 @@ export function observe(draft: Draft, input: Input): void {
 }
 
 /**
- * Stores the latest cluster views. The cluster size is persisted, because after a restart a dead single node cannot
- * report that it has no peers.
+ * Stores the latest cluster views and persists the size of each cluster. If the watchdog restarts while a standalone
+ * node is down, the stored size shows that the node has no peers.
  */
 function recordClusterViews(draft: Draft, feeds: ClusterFeeds): void {
   const before = getClusterFeeds(draft.state).peers
@@ -129,7 +136,10 @@ function recordClusterViews(draft: Draft, feeds: ClusterFeeds): void {
   }
 }
 
-/** Discards the observations of removed or readdressed hosts after the engine has put a new policy into the state. */
+/**
+ * Discards the probe results of hosts that were removed or whose address or probes changed. The engine has already
+ * stored the new configuration in `draft.state.policy`.
+ */
 function applyNewConfiguration(draft: Draft, readdressedHostNames: readonly string[]): void {
   const names = new Set(draft.state.policy.hosts.map(({ name }) => name))
   for (const host of Object.keys(draft.state.hostsNow)) if (!names.has(host)) draft.put('hostsNow', host, undefined)

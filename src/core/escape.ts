@@ -1,8 +1,8 @@
 /**
- * Matches characters that could mislead a terminal or its reader: control characters (including 8-bit ones, since
- * U+009B acts like ESC [), bidirectional marks and invisible characters. It spares newlines, tabs, and characters that
- * languages and emoji need: joiners (Persian, Indic scripts), the soft hyphen, and the number signs of Arabic and
- * Syriac.
+ * Matches characters that could manipulate a terminal or mislead the user: control characters (including 8-bit ones,
+ * since U+009B acts like ESC [), bidirectional marks and invisible characters. It does not match newlines, tabs, or
+ * characters that some languages and emoji need: joiners (Persian, Indic scripts), the soft hyphen, and the number
+ * signs of Arabic and Syriac.
  */
 const INVISIBLE_CHARACTERS =
   /(?![\n\t\u00ad\u0600-\u0605\u06dd\u070f\u0890\u0891\u08e2\u{110bd}\u{110cd}]|\u200c|\u200d)[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu
@@ -26,7 +26,7 @@ export function sanitizeLine(text: string): string {
   return escapeInvisible(text.replaceAll(/[\t-\r\u0085\p{Zl}\p{Zp}]+/gu, ' '))
 }
 
-/** Quotes a text as one word for a POSIX shell. */
+/** Quotes a string so that a POSIX shell treats it as a single argument. */
 export function shellQuote(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`
 }

@@ -1,5 +1,5 @@
 /**
- * Returns the known name that equals `given`, or else the only one that matches it case-insensitively. Returns
+ * Returns the known name that equals `query`, or else the only one that matches it case-insensitively. Returns
  * undefined if none or several match.
  */
 export function findName(knownNames: Iterable<string>, query: string): string | undefined {

@@ -19,7 +19,10 @@ export function formatList(items: readonly string[]): string {
   return `${items.slice(0, -1).join(', ')} and ${items[items.length - 1]}`
 }
 
-/** Names a guest as Proxmox does, such as `web1 (100)` for the ID `qemu/100`. */
+/**
+ * Returns a guest's display name in the form `web1 (100)`, given the name `web1` and the ID `qemu/100`. Returns the ID
+ * if the guest has no name.
+ */
 export function guestTitle(name: string, id: string): string {
   return name === '' || name === id ? id : `${name} (${id.slice(id.indexOf('/') + 1)})`
 }

@@ -5,7 +5,10 @@ import type { Section, TimedReading } from './types.ts'
 /** The default interval for polling the cluster data that is read most frequently. */
 export const DEFAULT_POLL_MS = 15_000
 
-/** Cluster data older than this is not used for decisions. The power cycle safety checks apply the same limit. */
+/**
+ * The age beyond which frequently polled cluster data is stale, unless a long poll interval extends the limit (see
+ * `maxSectionAgeMs`). The safety guards use the same value, `MAX_CLUSTER_VIEW_AGE_MS`.
+ */
 export const MAX_VIEW_AGE_MS = 60_000
 
 /** Returns the age in milliseconds up to which a reading of `section` is fresh. */

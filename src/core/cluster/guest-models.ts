@@ -33,8 +33,8 @@ export function buildGuestModels(sources: GuestModelInputs): readonly GuestModel
       const configEntry = configs.get(id)
       const hasProcess = isGuestRunning(row, sources)
       const backupJob = backups && (idsWithoutBackupJob?.has(id) ? 'none' : getBackupJobState(row, backups.value))
-      // The fields are listed explicitly for speed. This code runs for hundreds of guests per second, and object spread
-      // would take most of its time.
+      // The fields are listed explicitly because this code runs for hundreds of guests per second, and object spread
+      // would dominate its running time.
       return {
         id,
         vmid,

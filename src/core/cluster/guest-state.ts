@@ -2,8 +2,8 @@ import type { ClusterModel, GuestModel } from './model-types.ts'
 import type { ReplicationStatus } from './types.ts'
 
 /**
- * Matches the tags that silence a guest's alerts. The tags are joined by `;`, as in the metrics, so that Prometheus
- * rules can use the same pattern.
+ * Matches a `;`-separated list of guest tags if it contains a tag that silences the guest's alerts. The metrics export
+ * tags in the same format, so Prometheus rules can use the same pattern.
  */
 export const SILENCING_TAGS_PATTERN = /^(?:.*;)?(?:no-alert|maintenance)(?:;.*)?$/
 
@@ -18,7 +18,10 @@ export function isManagedByHa({ ha, row }: GuestModel): boolean {
     : row.haState !== undefined && row.haState !== 'ignored'
 }
 
-/** Reports whether a guest should run, by its requested HA state or else by `onboot`. Returns undefined if unknown. */
+/**
+ * Reports whether a guest should be running. The requested HA state is used for a guest that HA manages, and the
+ * `onboot` setting for any other guest. Returns undefined if that information is not available.
+ */
 export function shouldRun(guest: GuestModel): boolean | undefined {
   if (guest.template) return false
   if (!isManagedByHa(guest)) return guest.onboot
@@ -28,8 +31,8 @@ export function shouldRun(guest: GuestModel): boolean | undefined {
 }
 
 /**
- * Explains why a replication job is not expected to run now, or returns undefined if it is. `nodesExpectedDown` lists the nodes
- * that are out of service on purpose.
+ * Returns the reason why a replication job is not expected to run now, or undefined if the job should be running.
+ * `nodesExpectedDown` lists the nodes that are intentionally out of service.
  */
 export function explainIdleReplication(
   { id, idle, source, target }: ReplicationStatus,
@@ -43,7 +46,10 @@ export function explainIdleReplication(
   return maintenanceNode === undefined ? undefined : `${maintenanceNode.name} is in maintenance.`
 }
 
-/** Returns the name by which people know a guest, such as `web1 (100)`. `id` is `qemu/100`, or HA's `vm:100`. */
+/**
+ * Returns the display name of a guest, such as `web1 (100)`. `id` may be a resource ID such as `qemu/100` or an HA
+ * service ID such as `vm:100`.
+ */
 export function formatGuestName({ id, name }: Pick<GuestModel, 'id' | 'name'>): string {
   const vmid = id.replace(/^.*[/:]/, '')
   return `${name === '' || name === vmid || name === id ? 'guest' : name} (${vmid})`

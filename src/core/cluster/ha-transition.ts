@@ -5,7 +5,10 @@ import type { HaService, HaStatus } from './types.ts'
 export type HaTransition = {
   /** Describes the HA activity that cutting power would disturb. Undefined if HA is idle. */
   readonly busy?: string
-  /** The offline nodes that HA is fencing or recovering from. Cutting their power does not interfere with HA. */
+  /**
+   * The offline nodes that HA is fencing or whose services it is recovering. Cutting their power does not interfere
+   * with HA.
+   */
   readonly fenced: readonly string[]
 }
 

@@ -43,7 +43,8 @@ export function matchNodesToHosts(nodes: readonly Node[], hosts: readonly Cluste
   applyRule(autoMatchHosts, ({ address }, { ip }) => equalsIgnoringCase(address, ip))
   if (found.size === nodes.length) return found
 
-  // An address that several hosts share, such as that of a proxy, identifies none of them.
+  // Match by address only if exactly one host has the node's IP address. Several hosts can share an address, for
+  // example behind a proxy.
   const addressOwnerByNode = new Map(
     nodes.map((node) => [node, soleElement(hosts.filter((host) => hasAddress(host, node)))]),
   )
@@ -80,8 +81,8 @@ export function listNodeNamesForHosts(
 }
 
 /**
- * Returns the hosts of a cluster with the nodes that they were already matched to. It is for callers that cannot
- * resolve host names.
+ * Returns the hosts of a cluster, with `node` filled in from the node matches that are already recorded in `state`.
+ * This lets callers that cannot resolve host names reuse those matches.
  */
 export function listHostsWithNodes(state: State, cluster: string): readonly ClusterHost[] {
   const { nodeNames = {} } = getClusterFeeds(state).peers[cluster] ?? {}
@@ -90,8 +91,9 @@ export function listHostsWithNodes(state: State, cluster: string): readonly Clus
 }
 
 /**
- * Finds the hosts that may be nodes of this cluster but are not matched to one, each with a sentence that says what to
- * configure. `externalHosts` are hosts whose `cluster` has no entry under `proxmox`, perhaps because the key was forgotten.
+ * Finds the hosts that may be nodes of this cluster but are not matched to any node. Returns a map from host name to a
+ * message that explains how to fix the configuration. `externalHosts` are the hosts whose `cluster` has no entry under
+ * `proxmox`, perhaps because their `cluster` setting was omitted by mistake.
  */
 export function findUnmatchedHosts(
   { cluster, nodes }: { readonly cluster: string; readonly nodes: readonly Node[] },
@@ -127,8 +129,8 @@ export function findUnmatchedHosts(
 }
 
 /**
- * Explains why a host may be a Proxmox node although it is not matched to one. Returns undefined if there is no reason
- * to think so.
+ * Returns a message that explains the mismatch if the host may be a Proxmox node but is not matched to any node.
+ * Otherwise returns undefined.
  */
 export function getUnmatchedReason(state: State, host: string): string | undefined {
   for (const { unmatched } of Object.values(getClusterFeeds(state).peers)) {

@@ -7,7 +7,10 @@ import type { ClusterModel, GuestModel, StorageModel } from './model-types.ts'
 import { BULK_TASKS, isRunning } from './tasks.ts'
 import type { GuestConfig, Task } from './types.ts'
 
-/** The start attempts by node. Each guest is tried once per boot, whatever the outcome. */
+/**
+ * The attempts to start guests, by node. The watchdog tries to start each guest at most once per node boot, even if the
+ * attempt fails.
+ */
 export type StartAttemptsByNode = Readonly<Record<string, StartAttempts>>
 type StartAttempts = {
   /** The sequence number of the node boot that these start attempts belong to. */
@@ -17,20 +20,23 @@ type StartAttempts = {
   readonly nextAt?: Instant
 }
 
-/** A guest that did not start when its node booted. It is checked once more before it is started. */
+/**
+ * A guest that did not start when its node booted. `confirmGuestStart` checks it against fresh data before the watchdog
+ * starts it.
+ */
 export type MissedStart = {
   readonly guest: GuestModel
   readonly node: string
   readonly boot: NodeBoot
-  /** The time from which to fetch the node's tasks, in seconds on the node's clock. */
+  /** The node's boot time, in seconds on the node's clock. The node's tasks are fetched from this time onward. */
   readonly sinceS: number
 }
 
 export type GuestStartDecision = {
   readonly state: StartAttemptsByNode
   /**
-   * The guest to start, which `state` already records as attempted. The caller must finish this start before it
-   * requests the next.
+   * The guest to start. The returned `state` already records the attempt. The caller must finish starting this guest
+   * before it calls `planNextGuestStart` again.
    */
   readonly start?: MissedStart
   /** The earliest time at which another guest can be started, unless the cluster changes. */
@@ -38,8 +44,9 @@ export type GuestStartDecision = {
 }
 
 /**
- * Picks the next `onboot` guest that did not start with its node, one at a time in start order. It picks none without a
- * trusted view, and skips nodes that are still starting their guests.
+ * Selects the next `onboot` guest that did not start when its node booted. Each call returns at most one guest, in
+ * start order. No guest is selected unless the cluster has quorum and its data is fresh. Nodes that are still starting
+ * their guests are skipped.
  */
 export function planNextGuestStart(
   before: StartAttemptsByNode,
@@ -73,8 +80,9 @@ export function planNextGuestStart(
 }
 
 /**
- * Returns the node's `onboot` guests that have not run since it booted, in start order, except those known to be
- * stopped for another reason. It does not check whether they may be started.
+ * Returns the node's `onboot` guests that have not run since the node booted, in start order. Guests that are known to
+ * be stopped for a reason other than a missed start are omitted. The caller must check whether each guest may be
+ * started.
  */
 export function guestsNotStartedAtBoot(node: string, boot: NodeBoot, model: ClusterModel): readonly GuestModel[] {
   return model.guests
@@ -94,8 +102,8 @@ export type PreStartReading = {
 }
 
 /**
- * Makes the final decision on a start from freshly read data. `locked` means that the guest is busy and should be
- * checked again later.
+ * Decides whether to start a guest, based on its freshly read configuration and its node's tasks. The result `locked`
+ * means that the guest is locked and should be checked again later.
  */
 export function confirmGuestStart(
   { guest, node, boot }: MissedStart,
@@ -143,7 +151,9 @@ function hasMissedBootStart(guest: GuestModel, { settledGuests }: NodeBoot): boo
   )
 }
 
-/** Reports whether the cluster is quorate, has no split brain, and has fresh data for the decision. */
+/**
+ * Reports whether the cluster has quorum, there is no split brain, and the resource, HA and task data are all fresh.
+ */
 function clusterAllowsGuestStarts({ trusted, viewComparison, sections }: ClusterModel): boolean {
   return (
     trusted &&
@@ -157,7 +167,8 @@ function isReadyToStart(guest: GuestModel, storages: readonly StorageModel[]): b
 }
 
 /**
- * Reports whether all storages of a guest are active. If they are unknown, it checks all guest storages of the node.
+ * Reports whether all storages that a guest needs are active. If it is unknown which storages the guest needs, every
+ * storage on its node that can hold guest disks must be active.
  */
 function isStorageActive({ node, needs }: GuestModel, storages: readonly StorageModel[]): boolean {
   const nodeStorages = storages.filter((storage) => storage.node === node)

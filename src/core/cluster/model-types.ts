@@ -35,9 +35,12 @@ export type ClusterModel = {
    * values.
    */
   readonly trusted: boolean
-  /** How many votes the cluster can lose and still have quorum, according to the trusted node. */
+  /** How many votes the cluster can lose and still have quorum, based on the status from a node with quorum. */
   readonly margin?: QuorumMargin
-  /** The votes per node. Undefined if no node reports them; each node then counts as one vote. */
+  /**
+   * The number of quorum votes per node. Undefined if no node reports them, in which case each node is assumed to have
+   * one vote.
+   */
   readonly votes?: readonly NodeVotes[]
   readonly qdevice?: TrustedReading<QDevice>
   readonly ha?: TrustedReading<HaStatus>
@@ -72,22 +75,25 @@ export type NodeModel = {
   readonly hasResponded: boolean
   readonly endpoint?: string
   readonly viewAgeMs?: number
-  /** Whether losing the node would cost quorum. Undefined if this is unknown or the node is offline. */
+  /** Whether the cluster would lose quorum without this node. Undefined if this is unknown or the node is offline. */
   readonly costsQuorum?: boolean
   /** The node's state according to the HA manager: online, maintenance, unknown, fence or gone. */
   readonly haState?: string
   readonly lrm?: LrmStatus
   /**
-   * True if an operator requested maintenance, or the node is present and its LRM is in maintenance, as before a
-   * reboot.
+   * True if an operator requested HA maintenance mode for the node. Also true if the node is still a cluster member and
+   * HA reports it as in maintenance, which happens before a reboot.
    */
   readonly inMaintenance: boolean
   /**
    * Whether the other nodes list this node as a member. Reports from nodes with quorum take precedence. A standalone
-   * node counts as present if it responds. Undefined if unknown.
+   * node is treated as present if it responds. Undefined if unknown.
    */
   readonly isPresent?: boolean
-  /** The kind of clean stop, if the last status of the node's local resource manager (LRM) indicates one. */
+  /**
+   * Whether the node is rebooting or shutting down, according to the last status of its local resource manager (LRM).
+   * Undefined if that status indicates neither.
+   */
   readonly stopping?: 'rebooting' | 'shut-down'
   /** The node's entry in the cluster resource list. It is set only while the node is online. */
   readonly resourceRow?: NodeRow
@@ -116,13 +122,13 @@ export type GuestModel = {
   readonly tags: readonly string[]
   readonly lock?: string
   /**
-   * Whether the guest is running. Undefined if its node is offline or the data comes from a node without quorum, which
-   * keeps reporting guests on other nodes as `running` long after they have stopped.
+   * Whether the guest is running. Undefined if its node is offline or if only nodes without quorum respond. A node
+   * without quorum keeps reporting guests on other nodes as `running` long after they have stopped.
    */
   readonly running?: boolean
   /**
-   * QEMU's run state, such as `io-error` or `paused`, if the VM's process exists but is not executing. `running` is then
-   * still true, because such a VM has to be stopped or moved like any other.
+   * QEMU's run state, such as `io-error` or `paused`, if the VM's process exists but is not executing. `running` is
+   * then still true, because such a VM has to be stopped or moved like any other.
    */
   readonly frozen?: string
   /** The guest's latest entry in the cluster resource list. */

@@ -94,8 +94,8 @@ function listQdeviceReadings(
 }
 
 /**
- * Returns the HA status from a responding node. It prefers a node with quorum, because the data of the others no longer
- * changes.
+ * Returns the newest HA status from a responding node. Nodes with quorum are preferred, because a node's copy of the HA
+ * status stops being updated when the node loses quorum.
  */
 function lastKnownHaStatus(context: ViewContext): HaStatus | undefined {
   const findNewestReading = (quality: ViewQuality) =>
@@ -110,7 +110,7 @@ function lastKnownHaStatus(context: ViewContext): HaStatus | undefined {
   return (findNewestReading('fresh') ?? findNewestReading('no-quorum'))?.value
 }
 
-/** Returns the newest reading from any node. It is shown as the last known value when no node has quorum. */
+/** Returns the newest reading of `field` from any node. This provides the last known value when no node has quorum. */
 function lastKnownReading<F extends ViewField>(
   context: ViewContext,
   field: F,
@@ -120,8 +120,8 @@ function lastKnownReading<F extends ViewField>(
 }
 
 /**
- * Merges the replication jobs of all nodes. A job is reported by its source node, which changes on migration, so the
- * newest report is used.
+ * Merges the replication jobs of all nodes. Each job is reported by its source node, which changes when the guest
+ * migrates. If several nodes report the same job, the newest report is used.
  */
 function mergeReplicationJobs(context: ViewContext): readonly ReplicationModel[] {
   const jobs = new Map<string, ReplicationModel>()

@@ -12,7 +12,10 @@ export type NodeModelInputs = {
   readonly trustedStatus: ClusterStatus | undefined
   readonly margin: QuorumMargin | undefined
   readonly ha: TrustedReading<HaStatus> | undefined
-  /** The HA status in the cluster file system of the responding nodes. It stops changing when they lose quorum. */
+  /**
+   * The last known HA status, which may come from a node without quorum. Such a node reports the status as it was when
+   * quorum was lost.
+   */
   readonly lastHa: HaStatus | undefined
   readonly resources: TrustedReading<Resources> | undefined
 }
@@ -98,11 +101,15 @@ function isInHaMaintenance(name: string, ha: HaStatus | undefined, isPresent: bo
 }
 
 /**
- * Infers from the mode of a node's local resource manager (LRM) whether the node is rebooting or shutting down. The LRM
- * records its mode before it stops, and the mode remains until the next start (pve-ha-manager, PVE/HA/LRM.pm,
- * `shutdown_request`). Journals are more reliable, because some policies record a reboot as a shutdown, and a package
- * update also sets restart mode. If the LRM enters maintenance mode without an operator's request, either kind of stop
- * may follow. That case is treated as a reboot, which has the shorter grace period.
+ * Infers whether a node is rebooting or shutting down from the mode of its local resource manager (LRM). The LRM
+ * records its mode before it stops, and the mode persists until the LRM starts again (`shutdown_request` in
+ * pve-ha-manager, PVE/HA/LRM.pm).
+ *
+ * The mode is less reliable than the node's journal: some HA shutdown policies record a reboot as a shutdown, and a
+ * package update also sets restart mode.
+ *
+ * If the LRM enters maintenance mode without an operator's request, the node may be either rebooting or shutting down.
+ * This is treated as a reboot, because a reboot blocks recovery for a shorter time.
  */
 function stopKindFromLrm(
   name: string,
@@ -122,7 +129,10 @@ function stopKindFromLrm(
   return mode === 'maintenance' || state.startsWith('maintenance') ? 'rebooting' : undefined
 }
 
-/** An LRM needs about 20 s to notice that maintenance was withdrawn (`update_service_status` in PVE/HA/LRM.pm). */
+/**
+ * How long a node is considered to be leaving maintenance mode after the maintenance request is withdrawn. Its LRM
+ * needs about 20 s to notice the change (`update_service_status` in PVE/HA/LRM.pm).
+ */
 const MAINTENANCE_EXIT_DELAY_MS = 60_000
 
 function isLeavingMaintenance(name: string, { views, now }: ViewContext): boolean {

@@ -6,8 +6,8 @@ const NODE_PACKAGE_NAME = 'proxmox-watchdog-node'
 const MAX_MESSAGE_LENGTH = 500
 
 /**
- * The prefixes of the journal messages that the scripts in deploy/node/lib/ log. Do not remove any entry, because nodes
- * may run an older version of the package.
+ * Maps the prefixes of the journal messages logged by the scripts in deploy/node/lib/ to event codes. Do not remove
+ * entries, because nodes may still run an older version of the proxmox-watchdog-node package.
  */
 const EVENT_CODES_BY_PREFIX: readonly (readonly [RegExp, EventCode])[] = [
   [/^boot gate: gave up /, 'boot-gate-timed-out'],
@@ -17,7 +17,10 @@ const EVENT_CODES_BY_PREFIX: readonly (readonly [RegExp, EventCode])[] = [
   [/^network card: \S+ still hangs/, 'network-card-reset-failed'],
 ]
 
-/** Extracts the node package's reports from journal lines. Returns the newest of each kind, in journal order. */
+/**
+ * Converts the journal messages of the proxmox-watchdog-node package to events. Returns only the newest message for
+ * each event code, in journal order.
+ */
 export function parseNodeReports(node: string, lines: readonly string[]): { code: EventCode; sentence: string }[] {
   const newest = new Map<EventCode, string>()
   for (const text of lines) {

@@ -10,8 +10,8 @@ import type { ClusterViews, NodeView } from './types.ts'
 const ASSUME_OFFLINE_AFTER_MS = 600_000
 
 /**
- * Summarizes what the other nodes report about `node`. `hostOf` maps a node to its configured host, and `stopped`
- * reports whether a node was shut down cleanly.
+ * Summarizes what the other nodes report about `node`. `getHost` maps a node to its configured host, and
+ * `isCleanlyStopped` reports whether a node was shut down cleanly.
  */
 export function summarizePeerReports(
   node: string,
@@ -38,9 +38,9 @@ export function summarizePeerReports(
 }
 
 /**
- * Counts the votes of the unreachable nodes when no responding node has quorum. If those votes cannot form a quorum
- * either, the whole cluster has lost it until a node returns. If they can, the responding nodes may be the isolated
- * side.
+ * Counts the votes of the unreachable nodes when no responding node has quorum. If the unreachable nodes also have too
+ * few votes for quorum, no part of the cluster has quorum until a node returns. If they have enough votes, the
+ * responding nodes may be the minority side of a network partition.
  */
 function countUnreachableVotes(
   node: string,
@@ -63,8 +63,8 @@ function countUnreachableVotes(
   const device = nodeViews.flatMap(({ qdevice }) => qdevice?.value ?? []).find(({ state }) => state !== 'none')
   const names = new Set([...nodes.map(({ name }) => name), ...votes.map((entry) => entry.node)])
   const { neededVotes, votesOf, qdeviceVotes } = computeExpectedVotes([...names], votes, device)
-  // A node counts as present only if all responding nodes see it. Otherwise it may be on the other side of a network
-  // partition.
+  // A node is treated as present only if all responding nodes list it as a member. Otherwise it may be on the other
+  // side of a network partition.
   const isPresent = (name: string) =>
     respondingViews.every(
       ({ node: reportingNode, visibleNodes }) => reportingNode === name || visibleNodes.includes(name),
@@ -82,15 +82,18 @@ function countUnreachableVotes(
     else if (!wasOff) others[name] = votesOf(name)
     if (host !== undefined && wasOff) awayBefore.push(host)
   }
-  // The QDevice's votes are left out if every node that may still be running last reported having no connection to the
-  // QDevice.
+  // Omit the QDevice's votes if, according to their last reports, none of the nodes that may still be running is
+  // connected to the QDevice.
   const possiblyRunningNodes = missingNodes.filter((name) => name === node || !isOff(name))
   const isQdeviceLost = [...respondingNodeViews, ...possiblyRunningNodes.map((name) => views[name])].every(hasNoQdevice)
   if (device !== undefined && !isQdeviceLost) others['the QDevice'] = qdeviceVotes
   return { neededVotes, hosts, awayBefore, others }
 }
 
-/** Reports whether a section has been read. A section that the Proxmox version does not support counts as read. */
+/**
+ * Reports whether the given data has been read from a node. Also returns true if the node's Proxmox version does not
+ * provide that data.
+ */
 function isSectionRead(view: NodeView, section: 'votes' | 'qdevice'): boolean {
   return view[section] !== undefined || view.errors[section]?.code === 'not-supported'
 }
@@ -99,7 +102,10 @@ function hasNoQdevice(view: NodeView | undefined): boolean {
   return view?.qdevice !== undefined && ['none', 'failed'].includes(view.qdevice.value.state)
 }
 
-/** Reports whether the polled node saw the named node go offline long before it lost quorum itself. */
+/**
+ * Reports whether, according to the polled node, node `name` had already been offline for at least
+ * `ASSUME_OFFLINE_AFTER_MS` when the polled node lost quorum.
+ */
 function wasOfflineBeforeQuorumLoss({ status }: NodeView, name: string): boolean {
   const quorumLostAt = status?.since?.quorum
   const offlineAt = status?.since?.[memberFactKey(name)] ?? status?.since?.[FIRST_READ_KEY]

@@ -12,8 +12,8 @@ import { findBlockingStorageProblem } from './storage-problems.ts'
 import type { ClusterViews } from './types.ts'
 
 /**
- * Additional inputs, including each node's intentional shutdown or reboot as detected from its journal or from the
- * cluster state.
+ * Optional inputs for `buildPeerView`. `cleanStops` holds the intentional shutdowns and reboots by node, as detected
+ * from the node's journal or from the cluster state.
  */
 export type PeerViewOptions = { readonly cleanStops?: Readonly<Record<string, CleanStop>>; readonly pollMs?: number }
 export type PeerViewInputs = PeerViewOptions & {
@@ -78,7 +78,7 @@ export function buildPeerViewFromModel(
     viewsDisagree: uncertaintyReason,
     haBusy: busy,
     fencedNodes: toHosts(fenced),
-    // This lists only online nodes, because an offline node has no vote to lose.
+    // Only online nodes are listed, because an offline node does not contribute a vote to the quorum.
     costsQuorum: hostsMatching(({ costsQuorum }) => costsQuorum === true),
     storageTrouble: findBlockingStorageProblem(model),
     tasks: byHost(describeCriticalTasksByNode(model)),

@@ -8,9 +8,11 @@ export const QDEVICE_STOPPED_MESSAGE = 'corosync-qdevice is not running there'
 export type QDeviceReading = TimedReading<QDevice> & { readonly node: string }
 
 /**
- * Combines the QDevice states that the nodes report. Each node runs its own QDevice daemon, so a failure on any node
- * counts. A node whose daemon is stopped responds as if there were no QDevice (pve-cluster 9.1.6,
- * PVE/API2/ClusterConfig.pm returns `{}` without the socket). That response is therefore accepted only if no other node
+ * Combines the QDevice states that the nodes report. Each node runs its own QDevice daemon, so the result is `failed`
+ * if any node reports a failure.
+ *
+ * A node whose daemon is stopped responds as if there were no QDevice (in pve-cluster 9.1.6, PVE/API2/ClusterConfig.pm
+ * returns `{}` if the daemon's socket is missing). Such a response is therefore treated as a failure if another node
  * reports a QDevice.
  */
 export function mergeQdeviceReadings<W extends QDeviceReading>(readings: readonly W[]): W | undefined {

@@ -2,14 +2,17 @@ import type { QDevice, QuorumMargin } from '../state/features/update-observation
 import type { ClusterStatus, NodeVotes } from './types.ts'
 
 /**
- * Returns the quorum margin of the cluster as a whole, which is the one shown in alerts, metrics and the user
- * interface.
+ * Returns the quorum margin that is shown in alerts, metrics and the user interface. If only some nodes have lost
+ * contact with the QDevice, this is the margin of the nodes that are still connected to it.
  */
 export function clusterWideMargin({ margin }: { readonly margin?: QuorumMargin }): QuorumMargin | undefined {
   return margin?.withQdevice ?? margin
 }
 
-/** Computes the quorum margin when only `connected` nodes reach the QDevice. Each node runs its own QDevice daemon. */
+/**
+ * Computes the quorum margin, given that `connectedCount` nodes are connected to the QDevice. Each node runs its own
+ * QDevice daemon, so some nodes can lose the connection while others keep it.
+ */
 export function marginWithPartialQdevice(
   status: ClusterStatus,
   votes: readonly NodeVotes[] | undefined,
@@ -29,8 +32,8 @@ export function marginWithPartialQdevice(
 }
 
 /**
- * Computes the quorum margin. `votes` come from corosync.conf; if they are unknown, each member has one vote, as is the
- * Proxmox default. A cluster that loses its QDevice stays quorate, so only the margin shows the loss.
+ * Computes the quorum margin. `votes` comes from corosync.conf; if it is undefined, each member is assumed to have one
+ * vote, which is the Proxmox default. Losing the QDevice reduces the margin even if the cluster still has quorum.
  */
 export function computeQuorumMargin(
   status: ClusterStatus,
@@ -44,7 +47,7 @@ export function computeQuorumMargin(
     expectedVotes: expected,
     neededVotes,
   } = computeExpectedVotes([...names], votes ?? [], qdevice)
-  // A node that is in corosync.conf but not in the reported member list counts as offline.
+  // A node that is in corosync.conf but not in the reported member list is treated as offline.
   const isOnline = (node: string) => status.members.some(({ name, online }) => name === node && online)
   const nodes = [...names].map((name) => ({ name, online: isOnline(name), votes: votesOf(name) }))
   const state = qdevice?.state ?? 'none'

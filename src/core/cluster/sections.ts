@@ -1,7 +1,10 @@
 /** A privilege in Proxmox VE or on a Backup Server. */
 export type RequiredPrivilege = {
   readonly path: string
-  /** Any one of these privileges is enough. The generated role grants the first. */
+  /**
+   * Any one of these privileges is sufficient. The role that is generated for the watchdog grants the first one in the
+   * list.
+   */
   readonly anyOf: readonly string[]
   /** True if the privilege is also needed on subpaths, because the token would otherwise see only some objects. */
   readonly below: boolean
@@ -22,8 +25,8 @@ const STORAGE_AUDIT: RequiredPrivilege = { path: '/storage', anyOf: ['Datastore.
 export type PollDuration = { readonly polls: number } | { readonly minutes: number }
 
 /**
- * Each lane is a separate polling loop that requests its sections one at a time. Lanes run in parallel, so that slow
- * requests do not delay quick ones.
+ * The polling loops, called lanes. Each lane requests its kinds of data (sections) one at a time. Lanes run in
+ * parallel, so that slow requests do not delay quick ones.
  */
 export const POLL_LANES = ['quick', 'steady', 'slow'] as const
 export type PollLane = (typeof POLL_LANES)[number]
@@ -31,7 +34,10 @@ export type PollLane = (typeof POLL_LANES)[number]
 type SectionDeclaration = {
   /** A description of the data, which completes the message "Cannot read ...". */
   readonly description: string
-  /** Whether each node reports only on itself, or any node with quorum reports on the whole cluster. */
+  /**
+   * `node` if each node reports this data only for itself, or `cluster` if any node with quorum reports it for the
+   * whole cluster.
+   */
   readonly dataScope: 'node' | 'cluster'
   readonly lane: PollLane
   readonly interval: PollDuration
@@ -138,7 +144,8 @@ const SECTION_DECLARATIONS = {
     staggered: true,
     requiredPrivileges: [],
   },
-  // The guest reader runs on every poll, but reads only the guests whose cached settings are out of date.
+  // The interval is 0 so that this section is polled on every pass, but only guests whose cached settings are out of
+  // date are read again.
   guests: {
     description: 'the guest settings',
     dataScope: 'node',
@@ -157,9 +164,9 @@ const SECTION_DECLARATIONS = {
 export type Section = keyof typeof SECTION_DECLARATIONS
 
 /**
- * The kinds of data, called sections, that make up the cluster model. Safety decisions depend on this model. Each
- * section has its own age and error, so a failure to read one does not affect the others. Data that only the checks
- * need is declared as a `Reading` instead.
+ * The kinds of data, called sections, that make up the cluster model on which safety decisions are based. The age and
+ * last error are tracked per section, so a failure to read one section does not affect the others. Data that is needed
+ * only by health checks is declared as a `Reading` (see checks/frame/reading.ts) instead.
  */
 export const SECTION_TABLE: Readonly<Record<Section, SectionDeclaration>> = SECTION_DECLARATIONS
 

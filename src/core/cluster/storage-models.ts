@@ -8,7 +8,10 @@ export type StorageModelInputs = {
   readonly isOnline: (node: string) => boolean
 }
 
-/** Builds the storages of each node from its own recent report, or else from the cluster's resource rows. */
+/**
+ * Builds a model of each storage on each node. It uses the node's own storage status if that is fresh, and otherwise
+ * the cluster resource list.
+ */
 export function buildStorageModels(sources: StorageModelInputs): readonly StorageModel[] {
   const modelsByKey = new Map<string, StorageModel>()
   for (const row of sources.resources?.value.storages ?? []) {
@@ -43,7 +46,10 @@ function fromResourceRow(row: StorageRow, { resources, isOnline }: StorageModelI
   }
 }
 
-/** Proxmox reports the size of an inactive storage as 0, so the last known size is kept. */
+/**
+ * Builds a storage model from the status that a node reports. Proxmox reports the size of an inactive storage as 0, so
+ * in that case the size is taken from `row`, the storage's entry in the cluster resource list.
+ */
 function fromNodeStatus(
   node: string,
   status: StorageStatus,

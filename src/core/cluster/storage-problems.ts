@@ -2,9 +2,10 @@ import { formatList } from '../format.ts'
 import type { ClusterModel, StorageModel } from './model-types.ts'
 
 /**
- * The Ceph health checks that block cutting power: unavailable or damaged data, and full storage. Checks that a dead
- * host causes itself (OSD_DOWN, OSD_HOST_DOWN, MON_DOWN, PG_DEGRADED) are omitted, or that host could never be
- * recovered. Harmless ones (flags such as noout, clock skew, versions, crashes) are omitted too.
+ * Matches the Ceph health checks that block cutting power: unavailable or damaged data, and full storage. Checks that
+ * are raised because a host is down (OSD_DOWN, OSD_HOST_DOWN, MON_DOWN, PG_DEGRADED) are omitted, because they would
+ * always block the recovery of that host. Harmless checks (flags such as noout, clock skew, versions, crashes) are also
+ * omitted.
  */
 const BLOCKING_CEPH_CHECK_PATTERN =
   /^(?:PG_AVAILABILITY|PG_DAMAGED|PG_RECOVERY_FULL|PG_BACKFILL_FULL|OSD_FULL|OSD_BACKFILLFULL|POOL_FULL|OBJECT_UNFOUND|OSD_SCRUB_ERRORS|OSD_OUT_OF_ORDER_FULL|FS_DEGRADED|MDS_ALL_DOWN|MDS_DAMAGE)\b/

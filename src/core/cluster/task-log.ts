@@ -29,7 +29,8 @@ export function parseTaskLogLines(data: unknown): readonly string[] | undefined 
 }
 
 /**
- * Matches the lines about guests or the task result, and skips the progress line that a backup writes for each percent.
+ * Matches the task log lines that describe a guest or the result of the task. It does not match the progress lines of a
+ * backup, which are logged for every percent.
  */
 const RELEVANT_LOG_LINE =
   /^(?:INFO: (?:(?:Starting|Finished) Backup of VM \d|starting new backup job|skip external VMs)|ERROR: |TASK |Starting (?:VM|CT) \d)/
@@ -67,7 +68,8 @@ export function parseTaskLog(lines: readonly string[], whole: boolean): TaskLog 
     if (bootedVmid !== undefined)
       guests[bootedVmid] = startError === undefined ? { ok: true } : { ok: false, why: startError }
   }
-  // A backup that started but never finished has failed, because the node lost power or the job was killed.
+  // If the complete log shows that a guest's backup started but never finished, treat it as failed. This happens when
+  // the node loses power or the job is killed.
   if (whole) for (const vmid of startedVmids) guests[vmid] ??= { ok: false }
   const unreached = command?.vmids
     ?.map(String)
@@ -81,7 +83,10 @@ export function parseTaskLog(lines: readonly string[], whole: boolean): TaskLog 
   }
 }
 
-/** Parses the first line of a backup's log. Its options come in any order, and free text is in single quotes. */
+/**
+ * Parses the `vzdump` command in the first line of a backup task's log. The options may appear in any order, and
+ * free-text values are enclosed in single quotes.
+ */
 function parseBackupCommand(line: string): BackupCommand | undefined {
   const [, vmids, rest] = /^INFO: starting new backup job: vzdump((?: \d+)*)( .*|$)/.exec(line) ?? []
   if (rest === undefined) return undefined
@@ -110,7 +115,7 @@ function parseFinalTaskStatus(lines: readonly string[]): string | undefined {
 
 const ERROR_LINE =
   /^\[[\w.-]+\] |^(?:kvm|qemu[\w-]*):|error|fail|can't|cannot|could not|unable|denied|refused|no space|no such/i
-/** Successful migrations also log these lines. */
+/** Matches log lines that do not explain a failure, such as messages that successful migrations also log. */
 const HARMLESS_LINE =
   /^(?:checking\/canceling old backup job|conntrack state migration|TASK |no content$|unable to open file)/
 const LINES_BEFORE_ERROR = 8
@@ -118,9 +123,10 @@ const MAX_QUOTED_LINES = 3
 const MAX_QUOTED_LENGTH = 240
 
 /**
- * Returns the lines of a failed task's log that explain the failure, or undefined if they add nothing to its status.
- * The cause is in the first `ERROR:` line or just before it, and later errors come from the cleanup
- * (PVE/AbstractMigrate.pm). Tasks that write no such line end with the output of the program that failed.
+ * Returns the lines of a failed task's log that explain the failure, or undefined if they only repeat `status`. The
+ * root cause is in the first `ERROR:` line or just before it; later errors come from the task's cleanup
+ * (PVE/AbstractMigrate.pm). If there is no `ERROR:` line, the end of the log is used, because it holds the output of
+ * the program that failed.
  */
 export function extractFailureReason(log: readonly string[], status: string): string | undefined {
   const lines = log

@@ -55,7 +55,10 @@ export function findGuestTask(runningTasks: readonly Task[], vmid: number, node:
   )
 }
 
-/** Reports whether a task is about a guest. HA tasks use IDs such as `vm:100`. */
+/**
+ * Reports whether a task operates on the guest with the given VMID. HA tasks identify the guest by a service ID such as
+ * `vm:100`.
+ */
 export function isTaskForGuest({ id }: Task, vmid: number): boolean {
   return id === String(vmid) || id === `vm:${vmid}` || id === `ct:${vmid}`
 }

@@ -3,7 +3,7 @@ import type { ViewComparison } from './agreement.ts'
 import { DEFAULT_POLL_MS, isFresh } from './freshness.ts'
 import type { ClusterViews, NodeView, Section, TimedReading } from './types.ts'
 
-/** A reading that is trusted for the whole cluster, and the node that reported it. */
+/** A polled value, together with its age and the node that reported it. */
 export type TrustedReading<T> = {
   readonly node: string
   readonly at: Instant

@@ -7,8 +7,8 @@ export type TimedReading<T> = {
   readonly at: Instant
   readonly value: T
   /**
-   * The time when each value that is compared between nodes last changed (see change-times.ts). A missing entry means that no
-   * change was observed.
+   * For each value that is compared between nodes, the time of its last change (see change-times.ts). A missing entry
+   * means that no change was observed.
    */
   readonly since?: Readonly<Record<string, Instant>>
 }
@@ -39,7 +39,7 @@ export type ReadError = { readonly at: Instant; readonly code: ApiFailure; reado
 
 export type { Section }
 
-/** The value of each section. */
+/** The value type of each kind of polled data (section). */
 export type SectionValues = {
   readonly version: ApiVersion
   readonly status: ClusterStatus
@@ -123,12 +123,15 @@ export type LrmStatus = {
   readonly state: string
   /** True if Proxmox marks the LRM with `old timestamp - dead?`. */
   readonly dead: boolean
-  /** Whether the LRM holds the node's watchdog. If it is `active`, the node resets a minute after it loses quorum. */
+  /**
+   * The state of the node's HA watchdog, which the LRM controls. If it is `active`, the node resets itself a minute
+   * after it loses quorum.
+   */
   readonly watchdog: 'active' | 'standby' | 'unknown'
   readonly words: string
   /**
-   * The mode that the LRM last wrote: active, restart, shutdown, maintenance or disarm. It persists until the next
-   * start.
+   * The mode that the LRM last recorded: active, restart, shutdown, maintenance or disarm. The value persists until the
+   * LRM starts again.
    */
   readonly mode?: string
 }
@@ -200,7 +203,7 @@ export type Task = {
   readonly upid: string
   readonly node: string
   readonly type: string
-  /** The ID of the guest or other object that the task is about. */
+  /** The ID of the guest or other object that the task operates on. */
   readonly id: string
   readonly user: string
   readonly startS: number
@@ -220,7 +223,10 @@ export type TaskLog = {
   /** The outcome for each guest that the log names, by VMID. */
   readonly guests: Readonly<Record<string, { readonly ok: boolean; readonly why?: string }>>
   readonly command?: BackupCommand
-  /** The guests on the node that a backup job listed but never reached. Undefined if the job lists no guests. */
+  /**
+   * The guests on the node that the backup job listed but did not process. Undefined if the job has no explicit guest
+   * list or the log is incomplete.
+   */
   readonly unreached?: readonly string[]
   /** The final status, taken from the last line of the log. */
   readonly end?: string
@@ -233,7 +239,9 @@ export type BackupCommand = Pick<BackupJob, 'vmids' | 'exclude' | 'pool' | 'stor
   readonly isScheduled: boolean
 }
 
-/** A finished backup task whose log has either been read or will not be read. */
+/**
+ * A finished backup task that is not waiting for its log to be fetched. `log` is undefined if the log will not be read.
+ */
 export type BackupRun = Task & { readonly endS: number; readonly log?: TaskLog }
 
 export type BackupJob = {
@@ -242,8 +250,8 @@ export type BackupJob = {
   readonly schedule?: string
   readonly nextRunS?: number
   /**
-   * The guests that the job covers. If undefined, it covers all except `exclude`. `pool` and `node` restrict it
-   * further.
+   * The VMIDs of the guests that the job backs up. If undefined, the job backs up all guests except those in `exclude`.
+   * `pool` and `node` further restrict the selection.
    */
   readonly vmids?: readonly number[]
   readonly exclude?: readonly number[]
@@ -299,7 +307,8 @@ export type NodeStatus = {
   readonly rootUsedBytes: number
   readonly rootTotalBytes: number
   /**
-   * The node's time and the watchdog's time midway through the request, in seconds. Their difference is the clock skew.
+   * `clockS` is the time on the node's clock, and `clockOursS` is the time on the watchdog's clock midway through the
+   * request, both in seconds. Their difference is the clock skew.
    */
   readonly clockS?: number
   readonly clockOursS?: number
@@ -325,12 +334,15 @@ export type NodeUpdates = {
     readonly origin?: string
   }[]
   /**
-   * True if the list of pending updates could not be read, which requires the Sys.Modify privilege. `pending` is then
-   * empty and meaningless.
+   * True if the list of pending updates could not be read. Reading it requires the Sys.Modify privilege. If true,
+   * `pending` is empty and must be ignored.
    */
   readonly pendingUnknown?: boolean
   readonly runningKernel?: string
-  /** The newest installed kernel. The caller must account for a pinned kernel. */
+  /**
+   * The newest installed kernel. It is not necessarily the kernel that boots next, because another kernel may be
+   * pinned.
+   */
   readonly newestKernel?: string
 }
 
@@ -374,7 +386,7 @@ export type GuestRequirements = {
   readonly bridges: readonly string[]
   /** The devices and directories that exist only on the guest's current node, such as `local device hostpci0`. */
   readonly ties: readonly string[]
-  /** The keys of USB devices that are passed through without a mapping. */
+  /** The configuration keys, such as `usb0`, of USB devices that are passed through without a resource mapping. */
   readonly usbDevices: readonly string[]
   readonly mappings: readonly { readonly kind: MappingKind; readonly id: string }[]
 }

@@ -2,7 +2,7 @@ import { formatList } from '../format.ts'
 import { areReadingsConcurrent, memberFactKey } from './change-times.ts'
 import type { ClusterStatus, TimedReading } from './types.ts'
 
-/** A point on which the nodes currently disagree about the state of the cluster. */
+/** A current disagreement between nodes about the state of the cluster. */
 export type ViewDifference = {
   readonly kind: 'membership' | 'quorum' | 'configuration'
   /** If the nodes disagree about membership, the node that only some of them list as a member. */
@@ -19,8 +19,8 @@ export type ComparableView = {
 }
 
 /**
- * Describes how the nodes' views of the cluster differ. Also returns the first difference that suggests that the
- * trusted view may be wrong.
+ * Describes how the nodes' views of the cluster differ. `uncertaintyReason` describes the first disagreement about
+ * membership that suggests that a node with quorum may be wrong.
  */
 export function findViewDifferences(views: readonly ComparableView[]): {
   differences: readonly ViewDifference[]
@@ -85,8 +85,8 @@ function findConfigDifferences(views: readonly ComparableView[]): ClassifiedDiff
 }
 
 /**
- * Splits the nodes into those that report a given fact as true and those that report it as false. Nodes that were last
- * polled before the fact changed are ignored.
+ * Splits the views that disagree about a value into those for which `predicate` is true and those for which it is
+ * false. A view is omitted if it differs only because its node was polled before the value changed.
  */
 function partitionConflictingViews(
   views: readonly ComparableView[],

@@ -1,6 +1,9 @@
 import type { Event } from '../state/types.ts'
 
-/** Proxmox starts its scheduler after the guests, so jobs are still skipped for a while after a node responds again. */
+/**
+ * How long scheduled jobs may still be skipped after a node responds again. Proxmox starts its job scheduler only after
+ * it has started the guests.
+ */
 const SCHEDULER_START_DELAY_MS = 600_000
 /**
  * The maximum time that a reboot is assumed to take. A reboot can start and finish between two probe rounds, in which

@@ -44,12 +44,15 @@ export function discardEvidenceAfterStall(draft: Draft): void {
     })
     return
   }
-  // The timestamp is refreshed only occasionally. That is enough to detect a process stall of two probe intervals, and
-  // avoids a state change in most decisions.
+  // `lastTickAt` is updated only occasionally, so that most decisions do not change the state. It is still precise
+  // enough to detect a process stall of two probe intervals.
   if (monoGap > limit / 40 || wallGap > limit / 40) draft.put('roundNow', 'now', { ...round, lastTickAt: draft.now })
 }
 
-/** Returns the probe results that are recent and were not sent before a stall of the process. */
+/**
+ * Returns the results of the probes that were sent within the last two probe intervals and after the watchdog last
+ * started or resumed from a stall.
+ */
 export function filterFreshEvidence(draft: Draft, evidence: readonly Evidence[]): readonly Evidence[] {
   const { graceFrom } = getRoundState(draft.state)
   const oldestMs = Math.max(graceFrom.monoMs, draft.now.monoMs - 2 * draft.state.policy.intervalMs)
@@ -59,15 +62,15 @@ export function filterFreshEvidence(draft: Draft, evidence: readonly Evidence[])
 
 /** Records one probe round: which hosts respond, and whether the watchdog's own network works. */
 export function observeRound(draft: Draft, roundNumber: number, byHost: EvidenceByHost): void {
-  // Broken probes are reported first, so that the cause precedes its consequences.
+  // Report broken probes first, so that their events appear before the host and network events that they cause.
   observeBrokenProbes(draft, byHost)
   observeReferences(draft, roundNumber, byHost)
   for (const host of draft.state.policy.hosts) observeHost(draft, host, byHost.get(host.name) ?? [])
 }
 
 /**
- * Records the results of probes that ran outside the regular rounds. A reply counts at once, but a failure counts only
- * in a regular round.
+ * Records the results of probes that ran outside the regular probe rounds. A reply updates the host's last reply time
+ * immediately. Failures are ignored, because only regular rounds count toward the failure threshold.
  */
 export function recordExtraProbeResults(draft: Draft, byHost: EvidenceByHost): void {
   for (const [name, results] of byHost) {
@@ -125,7 +128,10 @@ function observeHost(draft: Draft, host: HostPolicy, results: readonly Evidence[
   reportHostChanges(draft, host, before, after, results)
 }
 
-/** Reports whether a host fails its probes although its peers have just seen it as a member. */
+/**
+ * Reports whether a host is failing its probes even though the other nodes have recently reported it as a cluster
+ * member.
+ */
 function isSeenByPeersDespiteFailures(draft: Draft, { name, cluster }: HostPolicy, noReply: boolean): boolean {
   if (!noReply) return false
   const view = getClusterFeeds(draft.state).peers[cluster]
@@ -135,8 +141,8 @@ function isSeenByPeersDespiteFailures(draft: Draft, { name, cluster }: HostPolic
 }
 
 /**
- * Corosync would have noticed a dead node by now, so a node that its peers still see has a running kernel, regardless
- * of the probe results.
+ * Reports whether a host has been failing its probes for `PEER_CONFLICT_TIMEOUT_MS` while the other nodes still list it
+ * as a member. Corosync would have removed a dead node within that time, so the host's kernel must still be running.
  */
 function hasPeerConflictTimedOut(draft: Draft, since: Instant | undefined): boolean {
   return since !== undefined && elapsedMs(since, draft.now) >= PEER_CONFLICT_TIMEOUT_MS
@@ -150,8 +156,9 @@ function computeVerdict(before: Verdict, roundResult: RoundResult, isDead: boole
 }
 
 /**
- * Returns when the latest answered probe was sent. The send time is used because a delayed reply does not prove that
- * the host was alive later.
+ * Returns the send times of the latest probe that got a reply and of the latest probe that got a reply from the host's
+ * services. Send times are used because a delayed reply does not prove that the host was still alive when the reply
+ * arrived.
  */
 function lastReplyTimes(
   results: readonly Evidence[],
@@ -232,9 +239,12 @@ export function describeEvidence(results: readonly Evidence[]): string {
 }
 
 /**
- * Determines whether the watchdog's network works. If no reference target is configured, a reply from any host counts,
- * and without data the result is unknown. If all hosts but one are known to be off, the default gateway serves as the
- * reference. With more hosts the gateway is not used, because the network between it and those hosts may have failed.
+ * Determines whether the watchdog's own network works, based on the replies from the reference targets. The result is
+ * unknown if there are no probe results.
+ *
+ * If no reference target is configured, a reply from any host shows that the network works. The default gateway is then
+ * also used, but only if at most one host is not known to be off. With more hosts, a reply from the gateway is not
+ * enough, because the network between the gateway and those hosts may have failed.
  */
 export function observeReferences(draft: Draft, roundNumber: number, byHost: EvidenceByHost): void {
   const round = getRoundState(draft.state)
@@ -273,8 +283,8 @@ function hostsNotKnownOff(state: State): readonly HostPolicy[] {
 }
 
 /**
- * Reports each broken probe type once, however many hosts it affects. A host name that does not resolve is not a fault
- * of the probe.
+ * Emits one event for each broken probe type, regardless of how many hosts it affects. A probe is not reported as
+ * broken just because the name of a monitored host does not resolve.
  */
 function observeBrokenProbes(draft: Draft, byHost: EvidenceByHost): void {
   const before = getRoundState(draft.state).brokenChannels

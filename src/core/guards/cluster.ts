@@ -13,8 +13,9 @@ import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
 export const MAX_CLUSTER_VIEW_AGE_MS = 60_000
 
 /**
- * The kinds of request whose power cuts can disturb a running cluster. The power failure plan is excluded: it only
- * switches hosts that are verified off, and the cluster is degraded precisely because they are down.
+ * The purposes for which cutting power can disrupt a running cluster. The power failure plan (`ups`) is excluded,
+ * because it only switches hosts that are confirmed to be off. The cluster is degraded only because those hosts are
+ * down, so its state must not block starting them.
  */
 const DISRUPTIVE_PURPOSES: readonly RequestPurpose[] = ['recovery', 'update']
 
@@ -37,7 +38,8 @@ export const clusterGuards: readonly Guard[] = [
     code: 'quorum-cost',
     purposes: DISRUPTIVE_PURPOSES,
     check: withQuorateView((view, { host }) =>
-      // A node that no peer sees already contributes no vote, so cutting its power cannot cost quorum.
+      // If no other node lists this node as a member, its vote is already lost, so cutting its power cannot affect
+      // quorum.
       view.costsQuorum.includes(host.name) && view.words?.[host.name]?.seenBy.length !== 0
         ? `${host.name} may still be contributing a vote, and the cluster would lose quorum without it.`
         : undefined,
@@ -80,8 +82,9 @@ export const clusterGuards: readonly Guard[] = [
 type ViewCheck = (view: ClusterPeerStatus, context: GuardContext) => string | undefined
 
 /**
- * The source of information about a host in its cluster. `alone` means that the host is the only node, so only its own
- * reports exist. `unheard` means that there are other nodes, but their reports are missing or unreliable.
+ * The cluster information that is available for a host. `nobody` means that the host is not a node of a monitored
+ * cluster. `alone` means that it is the only node, so only its own reports exist. `unheard` means that the reports of
+ * the other nodes are missing or unreliable. `peers` means that their reports can be used.
  */
 type PeerViewSource =
   | { readonly kind: 'nobody' }
@@ -120,8 +123,8 @@ function findPeerView(context: GuardContext): PeerViewSource {
 }
 
 /**
- * Reports whether the host is a single node: no other node was ever reported, even before a restart, and none is
- * configured.
+ * Reports whether the host is the only node of its cluster, according to the last reported cluster size, which survives
+ * restarts. If no size was ever reported, it checks that no other node is configured.
  */
 function isSingleNode({ state, host: { cluster } }: GuardContext): boolean {
   const size = getMeta(state).clusterSizes?.[cluster]
@@ -157,8 +160,8 @@ function checkPeersSeeHost({ words, members }: ClusterPeerStatus, { host }: Guar
 }
 
 /**
- * Blocks recovery while a storage is down, because that may be why the host hangs. A storage that failed after the host
- * stopped responding is ignored, because that host probably serves it.
+ * Blocks recovery while a storage is down, because the storage failure may be what made the host hang. A storage that
+ * failed after the host stopped responding is ignored, because it is probably served by that host.
  */
 function checkStorageHealth(
   { storageTrouble, storageTroubleSince }: ClusterPeerStatus,
@@ -174,8 +177,8 @@ function checkStorageHealth(
 }
 
 /**
- * Runs the check only if the other nodes have reported on the host. Otherwise the `peers-unknown` guard blocks the
- * power cut.
+ * Wraps `check` so that it runs only if the other nodes have provided a usable report about the host. Missing or
+ * unreliable reports are handled by the `peers-unknown` guard.
  */
 function withPeerView(check: ViewCheck): Guard['check'] {
   return (context) => {
@@ -185,7 +188,8 @@ function withPeerView(check: ViewCheck): Guard['check'] {
 }
 
 /**
- * Runs the check only if the peers have quorum. Without quorum, HA moves nothing and losing another node costs nothing.
+ * Wraps `check` so that it runs only if the other nodes have quorum. Without quorum, HA does not move any services, and
+ * cutting a node's power cannot cause a loss of quorum.
  */
 function withQuorateView(check: ViewCheck): Guard['check'] {
   return (context) => {
@@ -194,7 +198,10 @@ function withQuorateView(check: ViewCheck): Guard['check'] {
   }
 }
 
-/** Runs a check on what the host reported before it stopped responding. This also applies to a single node. */
+/**
+ * Wraps a check that uses data which the host reported before it stopped responding. Unlike `withPeerView`, it also
+ * runs the check for a standalone node.
+ */
 function withAnyView(check: ViewCheck): Guard['check'] {
   return (context) => {
     const source = findPeerView(context)

@@ -41,7 +41,10 @@ const HOLD_ACTION_BY_PURPOSE: Readonly<Record<RequestPurpose, SwitchPurpose>> = 
 const isMultiInstance = (state: State) => state.roundNow.now?.pair !== undefined
 const applicableGuards = (state: State) => (isMultiInstance(state) ? MULTI_INSTANCE_GUARDS : SINGLE_INSTANCE_GUARDS)
 
-/** Returns the guards and holds that block cutting the power of `host` for `purpose`. An empty list allows the cut. */
+/**
+ * Returns the holds (reasons not to act) that block cutting the power of `host` for `purpose`. They come from the
+ * safety guards and from the rules in actions/holds.ts. An empty list means that power may be cut.
+ */
 export function listPowerCutHolds(
   state: State,
   host: HostPolicy,
@@ -84,7 +87,10 @@ function evaluateBlockingGuards(context: GuardContext, skippedCode?: GuardCode):
   return holds.concat(listActiveHolds(state, HOLD_ACTION_BY_PURPOSE[purpose], { host: host.name }, now))
 }
 
-/** Returns the result of every guard, including those that pass, for `explain`. */
+/**
+ * Returns the result of every safety guard, including those that do not block. It is used to explain why a host is or
+ * is not being power-cycled.
+ */
 export function evaluateAllGuards(
   state: State,
   host: HostPolicy,

@@ -23,8 +23,9 @@ export type GuardContext = {
 }
 
 /**
- * One reason not to cut power. `check` returns a message if the guard blocks, and `purposes` lists the kinds of request
- * that the guard applies to. Operator requests bypass most guards, except those that enforce a safety guarantee.
+ * A safety check that can block a power cut. `check` returns a message if the guard blocks, and `purposes` lists the
+ * kinds of request that the guard applies to. Operator requests bypass most guards, except those that enforce a safety
+ * guarantee.
  */
 export type Guard = {
   readonly code: GuardCode
@@ -34,7 +35,10 @@ export type Guard = {
 export const RECOVERY_ONLY: readonly RequestPurpose[] = ['recovery']
 export const ALL_PURPOSES: readonly RequestPurpose[] = ['operator', 'ups', 'maintenance', 'update', 'recovery']
 
-/** Returns the unresponsive hosts of a cluster. The result is cached, because the guards of every dead host need it. */
+/**
+ * Returns the unresponsive hosts of a cluster. The result is cached, because it is needed each time the guards are
+ * evaluated for a dead host.
+ */
 export type UnresponsiveHostLookup = (cluster: string) => UnresponsiveSummary
 
 export type UnresponsiveSummary = { readonly names: readonly string[]; readonly limit: number }

@@ -7,7 +7,7 @@ import { elapsedMs, isReached } from '../time.ts'
 import type { Guard, GuardContext } from './guard.ts'
 import { ALL_PURPOSES } from './guard.ts'
 
-/** Guards that depend on the other instances. They apply only if `pair` is configured. */
+/** Safety guards that depend on other watchdog instances. They apply only if `pair` is configured. */
 export const instanceGuards: readonly Guard[] = [
   { code: 'former-leader', purposes: ALL_PURPOSES, check: checkFormerLeader },
   { code: 'seen-elsewhere', purposes: AUTOMATIC_PURPOSES, check: checkSeenByOtherInstance },
@@ -19,7 +19,8 @@ function checkFormerLeader({ state, host, ownOperation, now }: GuardContext): st
   for (const key of listHostOutlets(host).map(outletKey)) {
     const pendingPowerOn = inheritedPowerOns[key]
     if (pendingPowerOn === undefined) continue
-    // Even if the outlet is on now, the former leader may have turned it off and on again in the meantime.
+    // Do not cut power for a cycle inherited from the former leader, even if the outlet is on now. The former leader
+    // may already have turned the outlet off and on again.
     if (ownOperation?.id === pendingPowerOn.operation && ownOperation.kind === 'cycle') {
       return `The former leader may already have power-cycled outlet ${key}, so the outlet will not be turned off again.`
     }
@@ -32,9 +33,10 @@ function checkFormerLeader({ state, host, ownOperation, now }: GuardContext): st
 function checkSeenByOtherInstance({ state, host, purpose }: GuardContext): string | undefined {
   const isResponding = (observation: SharedVerdict | undefined) => {
     // The power failure plan has just shut the host down, and other instances need a few probe rounds to declare it
-    // down. Therefore only the result of their latest round counts.
+    // down. So check only whether the host replied in their latest probe round.
     if (purpose === 'ups') return observation?.answerMs !== undefined
-    // The kernel of a host that hangs during a reboot may still reply.
+    // During an update, ignore replies that come only from the kernel, because a host that hangs while rebooting may
+    // still send them.
     if (purpose === 'update') return observation?.verdict === 'up'
     return observation?.verdict === 'up' || (observation?.verdict === 'wedged' && host.onWedged !== 'cycle')
   }

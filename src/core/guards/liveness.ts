@@ -80,8 +80,8 @@ function checkBootGrace({ state, now, host, record }: GuardContext): string | un
   const until = record.bootGraceUntil
   if (until === undefined) return undefined
   if (isReached(until, now)) return undefined
-  // A deadline from an earlier boot is unreliable if the clock was set back, so the grace period is counted from the
-  // start of this process.
+  // A deadline stored before the watchdog's machine last booted is unreliable, because the clock may have been set
+  // back. In that case, measure the grace period from the start of this process.
   const remainingMs =
     until.bootId === now.bootId ? elapsedMs(now, until) : host.bootGraceMs - processUptimeMs(state, now)
   if (remainingMs <= 0) return undefined
@@ -89,8 +89,8 @@ function checkBootGrace({ state, now, host, record }: GuardContext): string | un
 }
 
 /**
- * A host that may have just regained power after a blackout gets the same time to boot as one that the watchdog turned
- * on.
+ * Blocks recovery while a host may still be booting after a blackout. The host gets the same boot grace period as a
+ * host that the watchdog turned on.
  */
 function checkBootingAfterBlackout({ state, now, host, liveHostState }: GuardContext): string | undefined {
   const lastReplyAt = getLastReplyTime(host, liveHostState)
@@ -103,8 +103,9 @@ function checkBootingAfterBlackout({ state, now, host, liveHostState }: GuardCon
 }
 
 /**
- * Gives the node's network rescue service time to restore a lost IP address. This does not apply to a host whose kernel
- * still replies, because that host has its address, or while the host is being power-cycled.
+ * Delays recovery so that the node's network rescue service has time to restore a lost IP address. There is no delay if
+ * the host's kernel still replies, because the host then still has its address, or if the power cycle is already in
+ * progress.
  */
 function checkNetworkRescue({ now, host, liveHostState, ownOperation }: GuardContext): string | undefined {
   if (host.rescueWaitMs === undefined || liveHostState?.verdict !== 'down' || ownOperation !== undefined)

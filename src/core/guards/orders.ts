@@ -15,7 +15,8 @@ export const operatorRequestGuards: readonly Guard[] = [
 ]
 
 /**
- * Blocks old requests, because the situation may have changed while a device was unreachable or the watchdog was down.
+ * Blocks a power cut whose request has expired. The situation may have changed while the request was delayed by an
+ * unreachable power device or by the watchdog being down.
  */
 function checkRequestAge({ state, ownOperation, now }: GuardContext): string | undefined {
   if (ownOperation === undefined) return undefined
@@ -26,8 +27,8 @@ function checkRequestAge({ state, ownOperation, now }: GuardContext): string | u
 }
 
 /**
- * Blocks the power cut of a recovery test unless the test is still waiting for this particular cut. The host had no
- * running guests when the cut was requested, but that may have changed after a restart or a delay.
+ * Blocks the power cut of a recovery test if the test has ended or its preconditions may no longer be met. The host had
+ * no running guests when the cut was requested, but that may have changed after a watchdog restart or a delay.
  */
 function checkRecoveryTestCut(context: GuardContext): string | undefined {
   const { state, host, ownOperation } = context

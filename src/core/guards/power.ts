@@ -47,7 +47,10 @@ export const powerGuards: readonly Guard[] = [
   { code: 'boot-grace', purposes: ['ups'], check: checkAlreadyBooting },
 ]
 
-/** Blocks if a host that was verified off draws power again, which means that it is already booting. */
+/**
+ * Blocks the power cut if a host that was confirmed to be off during a power failure is drawing power again, which
+ * means that it is already booting.
+ */
 function checkAlreadyBooting({ state, host }: GuardContext): string | undefined {
   if (activePowerOutage(state)?.hosts[host.name]?.offAt === undefined || state.policy.standbyWatts === 0)
     return undefined
@@ -78,8 +81,8 @@ function checkProtectedOutlet({ state, host, ownOperation }: GuardContext): stri
 }
 
 function checkRunsWatchdog({ state, host, purpose }: GuardContext): string | undefined {
-  // The `peers-unknown` guard blocks automatic cycles of a host that is not matched to a node. Operators bypass that
-  // guard, so they need this check.
+  // A host that is not matched to a node could be the node that runs the watchdog. The `peers-unknown` guard blocks
+  // automatic power cycles of such a host, but operator requests bypass that guard, so they are checked here.
   for (const { unmatched, ownNodeWithoutHost: node } of purpose === 'operator'
     ? Object.values(getClusterFeeds(state).peers)
     : []) {
@@ -110,8 +113,8 @@ function checkDeviceReachable({ state, host, ownOperation }: GuardContext): stri
 }
 
 /**
- * Allows one power operation at a time, with a pause in between. Starting a host after a power failure interrupts
- * nothing, so such a start skips the pause and may overlap with other starts.
+ * Allows only one power operation at a time, with a pause between power cycles. Starting a host after a power failure
+ * does not interrupt any running workload, so such a start skips the pause and may overlap with other starts.
  */
 function checkCycleInFlight({ state, now, host, ownOperation, purpose }: GuardContext): string | undefined {
   const isStart = purpose === 'ups' && activePowerOutage(state)?.hosts[host.name]?.offAt !== undefined
@@ -131,8 +134,9 @@ function checkCycleInFlight({ state, now, host, ownOperation, purpose }: GuardCo
 }
 
 /**
- * Reports whether another host may be started while this operation turns its outlets on. That is allowed on a different
- * device, or on the same device once it has accepted the ON.
+ * Reports whether the host with the outlets `refs` may be started while the given operation is turning its own outlets
+ * on. This is allowed if they use different power devices, or if the shared device has already accepted the operation's
+ * ON commands.
  */
 export function allowsConcurrentStart(
   { phase, aborted, outlets }: PowerOperation,
@@ -144,8 +148,8 @@ export function allowsConcurrentStart(
 }
 
 /**
- * Reports whether an operation will cut no more power but may remain unfinished, because turning the outlet on keeps
- * failing or a device timer still has to be disarmed.
+ * Reports whether an unfinished operation has no more outlets to turn off. Such an operation is either repeatedly
+ * failing to turn an outlet on, or still has to disarm a timer on the power device.
  */
 function hasFinishedCutting({ phase, kind }: PowerOperation): boolean {
   return phase === 'stuck' || (kind === 'off' && phase === 'holding')
@@ -160,8 +164,8 @@ function checkMappingSuspect({ record }: GuardContext): string | undefined {
 }
 
 /**
- * Blocks if the primary power device and every usable fallback have an outlet conflict. For a running operation, only
- * the outlets that it uses are checked.
+ * Returns the message for an outlet conflict of type `code`, but only if the host has no usable power device (primary
+ * or fallback) without a conflict. For a running operation, only the outlets that it uses are checked.
  */
 function outletConflictMessage(
   { state, host, purpose, ownOperation }: GuardContext,

@@ -15,8 +15,8 @@ export const stormGuards: readonly Guard[] = [{ code: 'storm', purposes: RECOVER
 
 /**
  * Returns the hosts of a cluster that are down, hung or in an unknown state, or that missed the last probe round. It
- * excludes hosts that are off, shut down, locked out, or controlled by another feature such as maintenance. A single
- * missed round counts, because in a mass failure the hosts rarely fail in the same round.
+ * excludes hosts that are off, shut down, locked out, or controlled by another feature such as maintenance. One missed
+ * round is enough, because the hosts in a mass failure rarely reach the failure threshold in the same round.
  */
 export function unresponsiveHostNames(state: State, cluster: string): string[] {
   const names: string[] = []
@@ -30,7 +30,8 @@ export function unresponsiveHostNames(state: State, cluster: string): string[] {
     if (hasUnresolvableName(liveState)) unresolvableNames.push(host.name)
     names.push(host.name)
   }
-  // A single unresolvable name is probably a typo. Several suggest a DNS outage, which counts as a mass failure.
+  // A single unresolvable host name is probably a typo, so that host is excluded. Several suggest a DNS outage, which
+  // is treated as a mass failure.
   return unresolvableNames.length === 1 ? names.filter((name) => name !== unresolvableNames[0]) : names
 }
 
@@ -55,7 +56,10 @@ export function createUnresponsiveHostLookup(state: State): UnresponsiveHostLook
   }
 }
 
-/** Returns how many hosts of a cluster may be down at once without counting as a mass failure (a storm). */
+/**
+ * Returns the maximum number of hosts in a cluster that may be down at once. Any more are treated as a mass failure (a
+ * storm).
+ */
 export function stormLimit(state: State, cluster: string): number {
   const count = getPolicyIndex(state.policy).clusters.get(cluster)?.length ?? 0
   return Math.max(1, Math.floor((count - 1) / 2))
@@ -66,7 +70,10 @@ function checkMassFailure(context: GuardContext): string | undefined {
   return summary.names.length <= summary.limit || isCanary(context) ? undefined : buildStormMessage(summary).sentence
 }
 
-/** The message is built once and shared by all dead hosts of a cluster. */
+/**
+ * Builds the message of the mass failure guard. It is memoized, because all dead hosts of a cluster share the same
+ * message.
+ */
 const buildStormMessage = memoizeByIdentity((summary: UnresponsiveSummary) => ({
   sentence: `${describeUnresponsive(summary)}. A shared cause, such as the network, is likely.`,
 }))
@@ -76,8 +83,8 @@ function describeUnresponsive({ names, limit }: UnresponsiveSummary): string {
 }
 
 /**
- * If many hosts stay down for a long time although the network and mains power are fine, one of them is power-cycled as
- * a test.
+ * Reports whether this host is the canary. If many hosts stay down for a long time although the network and mains power
+ * are fine, one of them, the canary, is power-cycled as a test.
  */
 function isCanary(context: GuardContext): boolean {
   const round = getRoundState(context.state)
@@ -86,8 +93,8 @@ function isCanary(context: GuardContext): boolean {
 }
 
 /**
- * Caches the host chosen for a test power cycle in each cluster, because the guards of every dead host need it within
- * one decision.
+ * Caches the host chosen for a test power cycle in each cluster. Without the cache, the same search would be repeated
+ * for every dead host during one decision.
  */
 const canaryCache = new WeakMap<UnresponsiveHostLookup, Map<string, string | undefined>>()
 

@@ -3,11 +3,15 @@ import { elapsedMs, type Instant } from '../time.ts'
 import { type GuestMonitorUpdate, recordPageFaults, recordRunState, resetIfProcessChanged } from './resets.ts'
 
 const MINUTE_MS = 60_000
-/** The agent logs every call inside the guest, so an active VM is queried only this often. */
+/**
+ * The interval between routine calls to the guest agent of an active VM. It is long because the agent logs every call
+ * inside the guest.
+ */
 const ROUTINE_AGENT_POLL_MS = 5 * MINUTE_MS
 const MIN_MISSED_PINGS = 3
 /**
- * If a VM stays active this long while its guest agent does not respond, the agent has stopped and the VM is not hung.
+ * If a VM still shows activity after its guest agent has been unresponsive for this long, the agent is assumed to have
+ * stopped, and the VM is not considered hung.
  */
 const AGENT_STOPPED_AFTER_MS = 10 * MINUTE_MS
 
@@ -80,7 +84,10 @@ export function recordAgentPing(
  */
 export type ProbeReplies = { readonly responded: readonly string[]; readonly unresponsive: readonly string[] }
 
-/** Records probe results. A missing reply counts only if the address used to reply, since a firewall may block it. */
+/**
+ * Records the results of probing a VM's addresses. The VM is marked as failing its probes only if the addresses that
+ * used to reply have all stopped replying. Other addresses are ignored, because a firewall may block probes to them.
+ */
 export function recordProbeReplies(
   { record, observations }: GuestMonitorState,
   { responded, unresponsive }: ProbeReplies,
@@ -97,7 +104,10 @@ export function inactiveMs({ observations }: GuestMonitorState, now: Instant): n
   return observations.inactiveSince === undefined ? 0 : elapsedMs(observations.inactiveSince, now)
 }
 
-/** Reports whether a VM whose agent used to respond has shown no activity for a minute. It may just be idle. */
+/**
+ * Reports whether a VM has shown no activity for at least a minute and its guest agent has responded before. Such a VM
+ * may be hung or merely idle.
+ */
 export function isPossiblyHung(monitor: GuestMonitorState, now: Instant): boolean {
   return monitor.record.run.agentAnswered === true && inactiveMs(monitor, now) >= MINUTE_MS
 }

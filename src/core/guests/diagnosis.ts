@@ -22,7 +22,7 @@ export type WatchdogFacts = {
 
 export type Diagnosis = { readonly verdict: WatchdogVerdict; readonly sentence: string }
 
-/** Determines whether the watchdog would expire if the guest hung now. */
+/** Determines whether the VM's watchdog device would expire if the guest hung now. */
 export function diagnoseVmWatchdog(facts: WatchdogFacts): Diagnosis {
   const { settings, sample, boot, error = '' } = facts
   if (sample.state === 'watchdog') return { verdict: 'paused', sentence: pausedVmAdvice(sample.vmid) }
@@ -78,7 +78,10 @@ export function isSameDevice(a: WatchdogDevice | undefined, b: WatchdogDevice | 
   return a?.model === b?.model && a?.action === b?.action
 }
 
-/** Explains when a pending change takes effect and what downtime it causes. Returns undefined if nothing is pending. */
+/**
+ * Explains when a pending change to a VM's watchdog device takes effect and what downtime it causes. Returns undefined
+ * if no change is pending.
+ */
 export function restartAdvice(guest: GuestModel, { current, next }: WatchdogSettings): string | undefined {
   if (isSameDevice(current, next)) return undefined
   return (

@@ -138,7 +138,7 @@ export function nodeStatus(overrides: Partial<NodeStatus> = {}): NodeStatus {
 }
 
 function nodeRow(node: string, online: boolean): NodeRow {
-  // An offline node can still be reported as healthy by HA.
+  // `haState` is always `online`, because HA can still report an offline node as healthy.
   const base = { node, online, haState: 'online', uptimeS: online ? 500_000 : 0, cpuRatio: 0, cpus: 4, level: '' }
   return { ...base, memoryBytes: 1, memoryMaxBytes: 2, diskBytes: 1, diskMaxBytes: 2 }
 }
@@ -179,7 +179,10 @@ export function storage(node: string, name: string, overrides: Partial<StorageRo
 }
 
 let taskCounter = 0
-/** Builds a task, which is running unless `more` sets an end. `by` is the user at the end of the UPID. */
+/**
+ * Builds a task, which is running unless `overrides` sets `endS`. `overrides.by` sets the user, who also appears in the
+ * task ID (UPID).
+ */
 export function task(
   type: string,
   node: string,

@@ -28,7 +28,7 @@ export function buildClusterFacts(
   }
 }
 
-/** Runs all checks of a cluster that need no readings. */
+/** Runs the cluster checks on `facts`, without fetching any additional readings. */
 export function evaluateClusterRules(
   facts: ClusterFacts,
   open: readonly OpenAlert[],
@@ -49,7 +49,7 @@ export function evaluateClusterFindings(
   return evaluateClusterRules(buildClusterFacts(buildClusterViews(spec), externalFacts), open, occurrenceIds).findings
 }
 
-/** Returns `NAME SUBJECT` for each condition that is true. */
+/** Returns the alert name and subject, separated by a space, of each finding whose alert condition is true. */
 export function activeAlertKeys(findings: readonly AlertObservation[]): string[] {
   return findings.filter(({ holds }) => holds).map(({ name, subject }) => `${name} ${subject}`)
 }
