@@ -51,10 +51,7 @@ export function decide(state: State, input: Input, now: Instant, stepUpdates?: D
   return draft.toDecision()
 }
 
-/**
- * Records an input in the state. This is the only step of `decide` that also runs on an instance that is not the
- * leader.
- */
+/** Records an input in the state. It is called by both `decide` and `decideAsNonLeader`. */
 export function observe(draft: Draft, input: Input): void {
   switch (input.kind) {
     case 'started':
