@@ -26,7 +26,7 @@ export type Failover = {
   readonly guest: GuestModel
   /**
    * With `fails`, the guest ends up in HA's `error` state on another node. With `no-node`, HA finds no eligible node
-   * and starts the guest only when its original node is back. `missingDataObstacle` means that data needed for the prediction is
+   * and starts the guest only when its original node is back. `unread` means that data needed for the prediction is
    * missing.
    */
   readonly outcome: 'restarts' | 'uncertain' | 'unread' | 'fails' | 'no-node'
@@ -34,7 +34,9 @@ export type Failover = {
   readonly target?: string
   /** A clause that explains the outcome. Undefined if the outcome is `restarts`. */
   readonly reason?: string
-  /** The nodes that could run the guest, if HA would instead choose a node on which it fails to start. */
+  /**
+   * The nodes that could run the guest. Set only if the outcome is `fails` because of the node that HA would choose.
+   */
   readonly viableNodes?: readonly string[]
   readonly replica?: ReplicationModel
   /**
@@ -120,8 +122,8 @@ class HaRecoverySimulation {
     const commonObstacles = listCommonObstacles(this.#site, guest, this.#lostStorages)
     const fatalObstacle = commonObstacles.find(({ kind }) => kind === 'fails')
     if (fatalObstacle !== undefined) return { guest, outcome: 'fails', reason: fatalObstacle.reason }
-    // The other schedulers weigh CPU and memory usage in Rust code that is not modelled here, so the prediction assumes
-    // that they may choose any allowed node.
+    // Only the basic scheduler is modelled. HA's other schedulers weigh CPU and memory usage (in Rust code), so the
+    // prediction assumes that they may choose any allowed node.
     const attempt = (node: string) => this.#attemptStart(guest, node, preferredCandidates)
     const result = isExact
       ? attempt(firstChoice)
@@ -139,8 +141,8 @@ class HaRecoverySimulation {
   }
 
   /**
-   * Marks a failover as uncertain if an affinity rule ties the guest to a partner that may not start. If HA relocates
-   * the partner, it moves the guest too, even to a node on which the guest cannot start.
+   * Marks a failover as uncertain if an affinity rule ties the guest to another guest that may not start. If HA
+   * relocates that other guest, it moves both, even to a node on which the first guest cannot start.
    */
   applyAffinityRisk(failover: Failover, failovers: readonly Failover[]): Failover {
     const { guest, outcome } = failover
@@ -266,8 +268,8 @@ function mergeAttempts(attempts: readonly StartAttempt[]): StartAttempt {
 }
 
 /**
- * Returns an obstacle for each storage that would fail with the node because the node or one of its guests serves that
- * storage.
+ * Returns an obstacle for each storage that may become unavailable if `node` fails. This covers storages that the node
+ * or one of its guests serves, and Ceph pools that depend on the node.
  */
 function findLostStorages(site: FailoverContext, node: string): ReadonlyMap<string, Obstacle> {
   const lost = new Map<string, Obstacle>()

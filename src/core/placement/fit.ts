@@ -40,13 +40,16 @@ export function availableMemoryBytes(node: PlacementNode, guestBytes: number, ma
   return (node.memoryBytes * maxPercent) / 100 - node.overheadMemoryBytes - guestBytes
 }
 
-/** Describes which of the storages are not active on a node. The text is meant to follow the node's name. */
+/**
+ * Returns a phrase such as `lacks storage nas`, to follow the node's name, or undefined if all of `storages` are active
+ * on the node.
+ */
 export function describeStorageShortage(storages: readonly string[], target: PlacementNode): string | undefined {
   const missing = storages.filter((name) => !target.storages.some(({ storage }) => storage === name))
   return missing.length === 0 ? undefined : `lacks storage ${formatList(missing)}`
 }
 
-/** Describes how much memory a node lacks. The text is meant to follow the node's name. */
+/** Returns a phrase such as `lacks 512 MiB of memory`, to follow the node's name, or undefined if there is enough. */
 export function describeMemoryShortage(neededBytes: number, freeBytes: number): string | undefined {
   return freeBytes >= neededBytes
     ? undefined

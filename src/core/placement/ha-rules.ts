@@ -6,7 +6,10 @@ export type HaConstraints = {
   readonly priorities?: ReadonlyMap<string, number>
   /** Whether the resource may run only on the nodes in `priorities`. */
   readonly isStrict: boolean
-  /** The resources that must run on the same node, and those that must not. */
+  /**
+   * The service IDs of the resources that must run on the same node as this resource. `antiAffinitySids` lists the
+   * resources that must run on a different node.
+   */
   readonly affinitySids: readonly string[]
   readonly antiAffinitySids: readonly string[]
   /** The number of other nodes that HA tries after the resource has failed to start. */

@@ -10,8 +10,8 @@ import { describeStorageShortage, type PlacementNode } from './fit.ts'
  */
 export type Obstacle = {
   /**
-   * `fatalObstacle` means that the start is certain to fail. `uncertainObstacle` means that the result depends on something that the API
-   * does not expose. `missingDataObstacle` means that the necessary data has not been read.
+   * `fails` means that the start is certain to fail. `doubt` means that the result depends on something that the API
+   * does not expose. `unread` means that the necessary data has not been read.
    */
   readonly kind: 'fails' | 'doubt' | 'unread'
   /** A clause that describes the obstacle. */
@@ -32,8 +32,8 @@ export const missingDataObstacle = (reason: string): Obstacle => ({ kind: 'unrea
 const REPLICATING_TYPES = ['zfspool', 'btrfs']
 
 /**
- * Lists the obstacles that apply whichever node HA chooses. `lost` holds an obstacle for each storage that fails
- * together with the guest's node.
+ * Lists the obstacles that apply whichever node HA chooses. `lostStorages` holds an obstacle for each storage that
+ * fails together with the guest's node.
  */
 export function listCommonObstacles(
   site: FailoverContext,
@@ -143,7 +143,8 @@ function findStorageObstacle(
   if (targetStorage === undefined) return fatalObstacle(`${target.node} ${shortage}`, true)
   if (targetStorage.active === undefined)
     return missingDataObstacle(`the state of storage ${storage} on ${target.node} is unknown`)
-  // A migration only warns about a shared storage that is offline (`prepare` in PVE/QemuMigrate.pm).
+  // An offline shared storage does not block relocation, because Proxmox only warns about it during a migration
+  // (`prepare` in PVE/QemuMigrate.pm).
   return fatalObstacle(`storage ${storage} is not active on ${target.node}`, !targetStorage.shared)
 }
 
@@ -155,8 +156,8 @@ function findBridgeObstacle(
 ): Obstacle | undefined {
   const nodeBridges = site.bridges.get(node)
   if (nodeBridges?.includes(bridge) === true || site.bridgesInUse.has(`${node}/${bridge}`)) return undefined
-  // Proxmox hides bridges that the token may not see. An unlisted bridge therefore counts as missing only if the token
-  // can see the same bridge on the guest's current node.
+  // Proxmox hides bridges that the API token has no permission to see. An unlisted bridge is therefore treated as
+  // missing only if the token can see the same bridge on the guest's current node.
   const isVisible = nodeBridges !== undefined && site.bridges.get(guest.node)?.includes(bridge) === true
   return isVisible
     ? fatalObstacle(`${node} lacks the bridge ${bridge}`)

@@ -16,11 +16,13 @@ export type Plan = {
   readonly at: Instant
   readonly mode: 'dry-run' | 'act'
   readonly hosts: readonly HostPlan[]
-  /** The events that the next step would report. */
+  /** The events that the next decision would report. */
   readonly tells: readonly Event[]
-  /** Descriptions of the effects that would run after the next step. */
+  /** Descriptions of the side effects that the next decision would trigger. */
   readonly does: readonly string[]
-  /** Milliseconds until the next scheduled decision, or undefined if it would wait for the next round. */
+  /**
+   * Milliseconds until the next scheduled decision, or undefined if the watchdog would wait for the next probe round.
+   */
   readonly againInMs?: number
 }
 
@@ -28,7 +30,7 @@ export type HostPlan = {
   readonly host: string
   readonly verdict: Verdict
   readonly sentence: string
-  /** The guards that block a power cycle. The list is empty for a healthy host. */
+  /** The safety guards that block a power cycle. The list is empty for a healthy host. */
   readonly refusals: readonly Hold<GuardCode>[]
   readonly next: Explanation['next']
 }

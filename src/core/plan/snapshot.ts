@@ -20,7 +20,10 @@ export function createStateSnapshot(state: State, at: Instant): StateSnapshot {
   return { format: SNAPSHOT_FORMAT_NAME, version: SNAPSHOT_FORMAT_VERSION, at, state }
 }
 
-/** Returns a snapshot as `state export` writes it, with the stored names that every version can read. */
+/**
+ * Returns a snapshot in the format that `state export` writes. The state is converted to the field names used in
+ * storage, so that every version can read it.
+ */
 export function toExportedSituation(state: State, at: Instant): object {
   return { ...createStateSnapshot(state, at), state: toStoredState(state) }
 }

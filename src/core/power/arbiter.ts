@@ -88,11 +88,12 @@ function abortOperation(draft: Draft, operation: PowerOperation, code: string, s
  */
 function convertOperation(draft: Draft, operation: PowerOperation, kind: 'off' | 'on', request: PowerRequest): void {
   if (kind === 'off' && resolveTargetPolicy(draft.state, operation.target)?.mappingHash !== operation.mappingHash) {
-    // These outlets no longer belong to the target. They are turned back on, and a new operation turns the target's
-    // current outlets off.
+    // The target's outlet mapping has changed since the operation began. Abort the operation, which turns the old
+    // outlets back on. A new operation then turns the target's current outlets off.
     return abortOperation(draft, operation, 'outranked', describeRequest(request))
   }
-  // A request for a power cycle is used only once, so the cycle must not resume when the request that replaced it ends.
+  // End the replaced power cycle request. It is valid for only one cycle, and must not start another when the
+  // higher-priority request ends.
   if (draft.state.requests[operation.request.id]?.goal === 'cycle') endRequest(draft, operation.request.id)
   const mustTurnOffAgain = kind === 'off' && (operation.phase === 'all-on' || operation.phase === 'stuck')
   draft.put('operations', operation.id, {
@@ -139,7 +140,10 @@ export function findHostPolicy(state: State, target: string): HostPolicy | undef
   return getPolicyIndex(state.policy).host(target)
 }
 
-/** Returns the host that the guards are checked against. A bare outlet is represented as a host without probes. */
+/**
+ * Returns the host policy that the safety guards use for a target. A target that is an outlet is represented as a host
+ * without probes.
+ */
 export function resolveTargetPolicy(state: State, target: string): HostPolicy | undefined {
   if (!target.startsWith(OUTLET_PREFIX)) return findHostPolicy(state, target)
   return {
@@ -177,7 +181,10 @@ function beginOperation(draft: Draft, request: PowerRequest): void {
   createOperation(draft, request, level, refs)
 }
 
-/** Returns the target's outlets that are known to be off, on request or by hand. These are the outlets to turn on. */
+/**
+ * Returns the target's outlets that are known to be off, either on request or because they were switched off manually.
+ * A power-on request turns these outlets on.
+ */
 function listOffOutlets(state: State, target: string, host: HostPolicy | undefined): DeviceRef[] {
   const hostOutletKeys = new Set(host?.levels.flat().map(outletKey))
   return Object.values(state.outlets)
@@ -238,8 +245,8 @@ export function createOperation(
 }
 
 /**
- * Reports whether the host appears dead. An operator who power-cycles a dead host would not want the power cut if the
- * host has just come back.
+ * Reports whether the host appears dead. If it does, a power cycle requested by an operator is preceded by a final
+ * probe, because the operator would not want to cut power to a host that has just come back.
  */
 function appearsDead(draft: Draft, target: string): boolean {
   const liveHost = draft.state.hostsNow[target]
@@ -295,7 +302,7 @@ function reportOrphanedOutlet(draft: Draft, key: string, by: string): void {
 }
 
 /**
- * The lifetime of a request to turn a host on. It can expire safely, because the resulting power operation retries
- * indefinitely.
+ * The lifetime of a request to turn a host on. The request can expire safely, because the resulting power operation
+ * retries indefinitely.
  */
 export const POWER_ON_REQUEST_TTL_MS = 3_600_000

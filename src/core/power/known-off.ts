@@ -6,8 +6,8 @@ import type { State } from '../state/types.ts'
 import { intentionallyOffPredicate } from './outlets.ts'
 
 /**
- * Returns a predicate for hosts that are known to be off: on request, by hand, or after a clean shutdown. The outlets
- * are scanned once, so it is cheap to call for many hosts.
+ * Returns a predicate for hosts that are known to be off: turned off on request, switched off manually, or shut down
+ * cleanly. The outlets are scanned only once, so the predicate is cheap to call for many hosts.
  */
 export function knownOffPredicate(state: State): (host: HostPolicy) => boolean {
   const isOffOnPurpose = intentionallyOffPredicate(state)
@@ -18,7 +18,10 @@ export function knownOffPredicate(state: State): (host: HostPolicy) => boolean {
     peers[host.cluster]?.cleanStops[host.name]?.kind === 'shut-down'
 }
 
-/** All of the host's outlets must be off, because it can run on any one of them. */
+/**
+ * Reports whether all of the host's primary outlets were turned off manually. Any one of them is enough to keep the
+ * host running.
+ */
 function isTurnedOffManually(state: State, { levels: [primaryOutlets = []] }: HostPolicy): boolean {
   const offKeys = outletsTurnedOffManually(state.outlets)
   return offKeys.size > 0 && primaryOutlets.length > 0 && primaryOutlets.every((ref) => offKeys.has(outletKey(ref)))

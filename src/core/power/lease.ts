@@ -4,15 +4,15 @@ import { elapsedMs } from '../time.ts'
 import { createRequest } from './requests.ts'
 
 /**
- * A lease on a host expires unless the update or power failure plan renews it, so that a lost plan cannot block
- * recovery forever.
+ * The lifetime of a lease on a host. The rolling update or power failure plan that holds the lease must keep renewing
+ * it, so that an abandoned lease cannot block recovery forever.
  */
 const TTL_MS = 15 * 60_000
 const RENEW_AFTER_MS = 5 * 60_000
 
 /**
- * Creates a lease that keeps other features from switching a host, or renews the existing one when that is due. Call it
- * in every decision.
+ * Creates a lease that keeps other features from switching a host's power, or renews `lease` if its renewal is due. The
+ * lease holder must call this function in every decision.
  */
 export function acquireOrRenewLease(
   draft: Draft,
@@ -26,7 +26,10 @@ export function acquireOrRenewLease(
   draft.scheduleWakeIn(RENEW_AFTER_MS)
 }
 
-/** A lease from an earlier boot is renewed at once, because its age is unknown. */
+/**
+ * Reports whether a lease is due for renewal. A lease that was last renewed before the watchdog's machine rebooted is
+ * always due, because its age is unknown.
+ */
 function needsRenewal({ until }: PowerRequest, { now }: Draft): boolean {
   if (until === 'release' || !('renewedAt' in until)) return true
   return until.renewedAt.bootId !== now.bootId || elapsedMs(until.renewedAt, now) >= RENEW_AFTER_MS

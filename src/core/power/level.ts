@@ -5,8 +5,8 @@ import type { State } from '../state/types.ts'
 import { findOutletConflict, type OutletConflict } from './outlet-conflicts.ts'
 
 /**
- * Returns the host's fallback levels of power devices, starting at `from`, in which every device responded to its last
- * poll.
+ * Returns the indexes of the host's outlet levels (primary, then fallbacks) whose power devices all responded to their
+ * last poll. Levels before `from` are skipped.
  */
 export function reachableLevels(state: State, host: HostPolicy, from: number): number[] {
   const levels: number[] = []
@@ -32,8 +32,8 @@ export function firstUsableDeviceLevel(
 }
 
 /**
- * Returns an outlet conflict on the given fallback level, if there is one. A name mismatch does not block an operator,
- * who may have checked the cable.
+ * Returns an outlet conflict on the given fallback level, if there is one. A name mismatch blocks only automatic
+ * requests, because an operator may have checked the cabling.
  */
 export function findLevelConflict(
   state: State,

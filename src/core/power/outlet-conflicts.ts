@@ -13,8 +13,8 @@ export type OutletConflict = {
 }
 
 /**
- * The inputs of the check: the configured hosts, the outlet names on the devices, and the outlets that are already
- * proven.
+ * The state needed to detect outlet conflicts: the configured hosts, the outlet names on the devices, and the outlets
+ * that have been proven to power their hosts.
  */
 export type OutletFacts = Pick<State, 'policy' | 'pins' | 'hosts'>
 
@@ -89,8 +89,8 @@ function describeOutletRange(outlets: readonly string[]): string {
 }
 
 /**
- * Reports the outlet conflicts of all hosts. If `since` gives an earlier record of a device, only new conflicts on that
- * device are reported.
+ * Emits an event for each outlet conflict of every host. If `baseline` is given, only that device is checked, and
+ * conflicts that already existed with its earlier record `baseline.pin` are skipped.
  */
 export function reportOutletConflicts(
   draft: Draft,
@@ -172,7 +172,10 @@ export function matchHostsByAlias(policy: Policy, alias: string): string[] {
   return found
 }
 
-/** The configuration and the device records are immutable, so the result is cached for each pair of them. */
+/**
+ * Caches the results of `hostsByOutlet`. Policies and device records are immutable, so a result stays valid as long as
+ * both are the same objects.
+ */
 const hostsByOutletCache = new WeakMap<
   PinnedDeviceIdentity,
   { readonly policy: Policy; readonly table: ReadonlyMap<string, readonly string[]> }

@@ -16,7 +16,9 @@ const FAULT_MESSAGES: Readonly<Record<OutletFaultKind, readonly [effect: string,
   'ignores-commands': ['has no timer to turn it back on', 'Test it with `proxmox-watchdog outlets verify`.'],
 }
 
-/** Returns the faults that one reading shows. An unknown state is a fault, whatever the driver. */
+/**
+ * Returns the faults that an outlet reading shows. The state `unknown` is treated as a fault for every device driver.
+ */
 export function listOutletFaults(
   ref: DeviceRef,
   host: string,
@@ -30,7 +32,10 @@ export function listOutletFaults(
   })
 }
 
-/** Returns the faults of the outlets that feed hosts after a check of the device, and reports those that are new. */
+/**
+ * Returns the faults in a device's latest readings, by outlet, and emits an event for each new fault. Outlets that
+ * power no host are ignored.
+ */
 export function observeFaults(
   draft: Draft,
   before: LiveDeviceState,
@@ -43,8 +48,8 @@ export function observeFaults(
     const ref = { device: before.device, outlet }
     const host = getPolicyIndex(draft.state.policy).hostsOnOutlet(outletKey(ref))[0]?.name
     if (host === undefined) continue
-    // A smart-home hub or a BMC may briefly report an unknown state after a command, so only two such readings in a row
-    // count as a fault.
+    // A smart-home hub or a BMC may briefly report an unknown state after a command, so an unknown state is treated as
+    // a fault only if the previous reading was unknown too.
     const wasUnknown = before.readings[outlet]?.state === 'unknown'
     const faults = listOutletFaults(ref, host, reading).filter(({ code }) => wasUnknown || code !== 'outlet-unreadable')
     if (faults.length === 0) continue
@@ -58,12 +63,12 @@ export function observeFaults(
   return found
 }
 
-/** Returns why the device's protection has turned the outlet off, or undefined if it does not report that. */
+/** Returns the reason why the device's protection turned the outlet off, or undefined if the reading shows no trip. */
 export function getTripCause(reading: TimedOutletReading | undefined): string | undefined {
   return reading?.faults?.find(({ kind }) => kind === 'tripped')?.cause
 }
 
-/** Describes who turned off an outlet that the watchdog did not turn off, such as `by someone else`. */
+/** Describes how an outlet was turned off outside the watchdog: `by someone else`, or by the device's protection. */
 export function describeTurnOffCause(record: Pick<OutletRecord, 'tripped'> | undefined): string {
   return record?.tripped === undefined ? 'by someone else' : `by the device’s protection (${record.tripped})`
 }

@@ -14,14 +14,14 @@ import { matchHostsByAlias, reportOutletConflicts } from './outlet-conflicts.ts'
 import { describeTurnOffCause, getTripCause, observeFaults } from './outlet-faults.ts'
 import { endRequest } from './requests.ts'
 
-/** The time for which an outlet must exceed its power limit before that is reported. */
+/** How long an outlet must exceed its power limit before a `high-power` event is emitted. */
 const HIGH_POWER_AFTER_MS = 300_000
 /**
  * The number of consecutive failures before a device is reported as unreachable. Refused credentials are reported at
  * once.
  */
 const REPORT_AFTER_FAILURES = 2
-/** Readings below this count as zero, because meters show a few tenths of a watt without a load. */
+/** Power readings below this value are treated as zero, because meters show a few tenths of a watt without a load. */
 const NO_LOAD_WATTS = 1
 /** The maximum assumed age of a meter reading. Meters give no timestamp, and some refresh only every few minutes. */
 const METER_LAG_MS = 15 * 60_000
@@ -142,7 +142,10 @@ function keepPolledOutlets(
   )
 }
 
-/** Drops polled readings that are older than the reading that a switching command has already returned. */
+/**
+ * Drops polled readings that are older than the stored reading of the same outlet. This happens if a switching command
+ * returned a newer reading while the poll was in progress.
+ */
 function dropStaleReadings(
   storedReadings: Readonly<Record<string, TimedOutletReading>>,
   polledReadings: Readonly<Record<string, TimedOutletReading>>,
@@ -274,8 +277,8 @@ export function markMappingSuspect(draft: Draft, host: string, sentence: string)
 }
 
 /**
- * Records changes to an outlet that the watchdog did not make. Such an outlet was switched by a person, or tripped the
- * device's protection.
+ * Records an outlet state change that the watchdog did not make, which means that the outlet was switched manually or
+ * the device's protection tripped.
  */
 function recordExternalSwitch(draft: Draft, ref: DeviceRef, reading: TimedOutletReading): void {
   const key = outletKey(ref)
@@ -353,8 +356,8 @@ function observeMapping(
 }
 
 /**
- * Reports whether a meter may still show a value from before the host started. Waiting for a newer value is harmless:
- * even if the configured outlet is wrong, it draws no power and so feeds no other machine.
+ * Reports whether a power meter may still show a value from before the host started. Waiting for a newer value is safe:
+ * even if the configured outlet is the wrong one, it draws no power, so switching it would affect no other machine.
  */
 function meterMayLag({ state, now }: Draft, { name }: HostPolicy): boolean {
   const { bootGraceUntil, backAt, outage } = getHostRecord(state, name)

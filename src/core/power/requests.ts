@@ -23,7 +23,7 @@ export function requestsForTarget(state: State, target: string): readonly PowerR
   return byTarget.get(target) ?? onAll
 }
 
-/** Indexes the requests by target, in order. Requests for all hosts are included under every target. */
+/** Indexes the requests by target, preserving their order. Requests for all hosts are included under every target. */
 const requestsByTarget = memoizeByCollection((requests: State['requests']) => {
   const byTarget = new Map<string, PowerRequest[]>()
   const onAll: PowerRequest[] = []
@@ -88,8 +88,8 @@ export function expireRequests(draft: Draft): void {
 }
 
 /**
- * Reports whether a request from an earlier boot has used up its duration since this process started. This guards
- * against a clock that was set back.
+ * Reports whether this process has been running for the full duration of a request that dates from an earlier boot.
+ * This ensures that the request expires even if the wall clock was set back.
  */
 function hasOutlivedDuration(draft: Draft, request: PowerRequest, end: Instant): boolean {
   if (end.bootId === draft.now.bootId) return false

@@ -14,7 +14,7 @@ import { stripClusterName, withShortGuestNames } from './format.ts'
 import { listAlertHosts } from './subjects.ts'
 import type { ProblemAlert, ProblemContext } from './types.ts'
 
-/** A finding is listed before its alert fires, unless the alert's delay is longer than this (as for the tag alert). */
+/** A pending alert is listed as a problem before it fires, unless its delay (`forMs`) is longer than this limit. */
 const MAX_PENDING_MS = 5 * 60_000
 
 /** The approximate time that a recovered host needs to rejoin its cluster and start its guests. */
@@ -42,7 +42,7 @@ export function toProblemAlert(incident: Incident, site: ProblemContext | undefi
 
 /**
  * Returns the alerts whose condition is currently true, oldest first. Alerts that have no incident on this instance are
- * taken from the state. These are findings that have not fired yet and, on a follower, the leader's alerts.
+ * taken from the state. These are pending alerts and, on a follower, the leader's alerts.
  */
 export function listCurrentAlerts(site: ProblemContext, firing: readonly Incident[]): readonly ProblemAlert[] {
   const context = new AlertContext(new Draft(site.state, site.now), site.state, false)
@@ -60,7 +60,9 @@ export function listCurrentAlerts(site: ProblemContext, firing: readonly Inciden
   return [...alerts.values()].sort((a, b) => a.startsMs - b.startsMs)
 }
 
-/** Reports whether a finding is a transient one that is expected just after a host has recovered. */
+/**
+ * Reports whether a pending alert is likely to be transient, because it concerns a host that has only just recovered.
+ */
 function isTransientAfterRecovery(site: ProblemContext, { isPending, name, labels }: ProblemAlert): boolean {
   if (isPending !== true || findCorrelationRule(name)?.by.includes('host') !== true) return false
   return listAlertHosts(site, labels).some((host) => hasRecentlyRecovered(site, host))

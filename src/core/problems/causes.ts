@@ -65,7 +65,9 @@ export function listCauses(site: ProblemContext, alerts: readonly ProblemAlert[]
   return causes
 }
 
-/** Describes a cause that several alerts report, such as a storage that is inactive on two nodes. */
+/**
+ * Merges several alerts that report the same cause, such as a storage that is inactive on two nodes, into that cause.
+ */
 function combineAlertsIntoCause(cause: Cause, alerts: readonly ProblemAlert[]): Cause {
   const together = findCorrelationRule(alerts[0]?.name)?.together
   if (together !== undefined)
@@ -107,7 +109,8 @@ function determineRole(
   if (rule === undefined || isReportedCause) return cause.isGroup ? 'worse' : 'cause'
   if (cause.expects?.includes(name ?? '') === true) return 'effect'
   if (state.alerts[`${rule.repeats}/${labels.host}`]?.state === 'firing') return 'effect'
-  // An operator who acknowledged a warning or planned the work does not expect a critical consequence.
+  // Escalate a consequence that is more severe than its cause, or that is unexpectedly critical during planned work. An
+  // operator who acknowledged the cause or planned the work would not anticipate it.
   const isUnexpected = cause.planned
     ? severity === 'critical' && rule.expected !== true
     : severityRank(severity) > severityRank(cause.severity)
@@ -123,18 +126,19 @@ function findCause(
   for (const selector of by) {
     const explains = buildCauseMatcher(site, selector, labels)
     const allowedLeadMs = ({ kind }: Cause) => {
-      // The start of a power failure or an update is known exactly.
+      // The start time of a power failure or an update is known exactly, so no margin for detection delay is needed.
       const isExact = (kind === 'power' || kind === 'update') && selector !== kind
       return isExact || (selector === 'host' && showsHostAlive) ? 0 : MAX_ALERT_LEAD_MS
     }
-    // A reboot is reported separately, unless the host was reported as down.
+    // An alert about a reboot (role `why`) is attached only to a host failure. Any other reboot is reported separately.
     const found = causes.filter(
       (cause) =>
         explains(cause) &&
         startsMs >= (cause.firstMs ?? cause.sinceMs) - allowedLeadMs(cause) &&
         (role !== 'why' || isFailedHost(cause)),
     )
-    // A change in the cluster is attributed to the node that was lost most recently.
+    // If several causes match a cluster-wide alert, choose the most recent node loss. Otherwise, choose the first
+    // match.
     if (found.length > 0) return found.reduce((a, b) => (selector === 'cluster' && b.sinceMs > a.sinceMs ? b : a))
   }
   return undefined
@@ -144,7 +148,10 @@ function isFailedHost({ kind, planned }: Cause): boolean {
   return (kind === 'host' || kind === 'storm') && !planned
 }
 
-/** The set is cached because a storm can involve thousands of hosts, each with its own alerts. */
+/**
+ * Returns the hosts of a cause as a set. The set is cached because a mass outage can involve thousands of hosts, each
+ * with its own alerts.
+ */
 const getCauseHostSet = memoizeByIdentity(({ hosts }: Cause) => new Set(hosts))
 
 function buildCauseMatcher(site: ProblemContext, selector: CauseSelector, labels: Labels): (cause: Cause) => boolean {

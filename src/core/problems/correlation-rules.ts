@@ -24,14 +24,18 @@ export type CorrelationRule = {
   /** The kind of problem that the alert starts if no existing cause explains the alert. */
   readonly opens?: Extract<ProblemKind, 'host' | 'storm' | 'storage' | 'power' | 'unknown'>
   /**
-   * Set for a critical consequence that is normal during planned work. Any other critical consequence means that the
-   * work has failed.
+   * Set if the alert is normal during planned work even though it is critical. Any other critical alert caused by
+   * planned work means that the work has failed.
    */
   readonly expected?: true
-  /** Set if the host itself reports the alert, which shows that it was still running when the alert began. */
+  /**
+   * Set if the alert is based on data from the host itself. The host was then still running when the alert began, so a
+   * later failure of that host cannot be the cause.
+   */
   readonly showsHostAlive?: true
   /**
-   * Alerts and causes with the same milestone report the same development, so only the first triggers a notification.
+   * The name of the escalation that the alert represents. If several alerts or the cause itself reach the same
+   * milestone, only the first triggers a notification.
    */
   readonly milestone?: string
   /** The name of an equivalent alert. While that alert fires for the same host, this one triggers no notification. */
@@ -160,7 +164,7 @@ const ALERT_CAUSE_SELECTORS = Object.values(CORRELATION_RULES).flatMap(({ by }) 
   by.filter((selector) => typeof selector !== 'string'),
 )
 
-/** Reports whether an alert with these labels is named in the table as the cause of another. */
+/** Reports whether `CORRELATION_RULES` lists an alert with these labels as a possible cause of another alert. */
 export function canCauseOtherAlerts(labels: Labels): boolean {
   return ALERT_CAUSE_SELECTORS.some((selector) => matchesAlertSelector(selector, labels))
 }

@@ -24,7 +24,7 @@ type CauseDetails = Omit<Cause, 'id' | 'kind'>
 const PLANNED_WORK = { planned: true, severity: 'info' } as const
 
 /**
- * Returns the causes for failed hosts and for planned work on individual hosts and outlets. The hosts in `taken` are
+ * Returns the causes for failed hosts and for planned work on individual hosts and outlets. `excludedHosts` are
  * skipped, because the power failure plan or an update has taken them over.
  */
 export function listHostCauses(site: ProblemContext, excludedHosts: ReadonlySet<string>): readonly Cause[] {
@@ -94,7 +94,7 @@ function describeFailure(site: ProblemContext, host: HostPolicy, liveHost: LiveH
   }
 }
 
-/** The guards that keep blocking a power cycle until a person acts. */
+/** The safety guards that keep blocking a power cycle until an operator intervenes. */
 const PERSISTENT_GUARDS: ReadonlySet<GuardCode> = new Set([
   'unmapped',
   'dry-run',
@@ -231,8 +231,8 @@ function describeRunningOperation(
 }
 
 /**
- * Describes a reboot, a shutdown or maintenance that an operator started in Proxmox. A reboot or a shutdown counts only
- * until its grace period expires.
+ * Describes a reboot, a shutdown or maintenance that an operator started in Proxmox. A reboot or a shutdown is treated
+ * as planned work only until its grace period expires.
  */
 function describeCleanStop(
   { state, now }: ProblemContext,
@@ -276,8 +276,8 @@ function listOutletCauses(
 }
 
 /**
- * Merges the causes of hosts that failed together in a storm. A host that was already down before the storm remains a
- * separate problem.
+ * Merges the causes of hosts that failed together in a mass outage into one `storm` cause per cluster. A host that was
+ * already down before the mass outage remains a separate problem.
  */
 function mergeStormCauses({ state }: ProblemContext, causes: readonly Cause[]): readonly Cause[] {
   let merged = causes
@@ -338,7 +338,7 @@ export function listExpectedGuests(site: ProblemContext, host: string, cluster: 
   )
 }
 
-/** Describes what has become of the guests of a failed host. */
+/** Returns the consequences of a host failure for its guests: moved by HA, waiting to be moved by HA, or down. */
 export function describeGuestEffects(site: ProblemContext, host: string, cluster: string): readonly Consequence[] {
   const node = hostToNodeName(site, cluster, host)
   const formerGuests = (site.formerGuests?.[`host/${host}`] ?? []).flatMap(

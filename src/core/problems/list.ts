@@ -26,8 +26,8 @@ export function listProblems(site: ProblemContext, firing: readonly Incident[]):
 }
 
 /**
- * Ranks a problem for sorting. A power failure comes first, unless an outlet is stuck off. Planned work comes after
- * failures and before informational problems.
+ * Ranks a problem for sorting, with higher values first. A power failure outranks everything except an emergency (an
+ * outlet that is stuck off). Planned work comes after failures and before informational problems.
  */
 function rankProblem({ kind, planned, severity, silenced }: Problem): number {
   if (kind === 'power') return severityRank('critical') + 0.5
@@ -39,7 +39,10 @@ export function isUrgentRole({ role }: Pick<ProblemMember, 'role'>): boolean {
   return role === 'worse' || role === 'person'
 }
 
-/** The notice about a failed step is sent once and never resolves, so it is treated as current for this long. */
+/**
+ * How long an urgent one-time alert (status `notice`), such as a failed shutdown step, is treated as current. Such an
+ * alert never resolves, so it needs a time limit.
+ */
 const NOTICE_TTL_MS = 10 * 60_000
 
 /** Reports whether an alert in a problem requires an immediate notification and is still current. */
@@ -71,7 +74,8 @@ export function toProblem(cause: Cause, allMembers: readonly ProblemMember[], no
     ...filterAlertsByRole(firing, 'cause'),
     ...filterAlertsByRole(firing, 'step'),
   ]
-  // A single acknowledgement covers the whole problem until the problem gets worse.
+  // The lead alert determines whether the problem is acknowledged. An unacknowledged urgent alert takes precedence, so
+  // one acknowledgement covers the whole problem only until the problem gets worse.
   const leadAlert =
     urgentAlerts.findLast(
       ({ acknowledgedBy, id, status }) => !acknowledgedBy && id !== undefined && status === 'firing',
@@ -80,15 +84,16 @@ export function toProblem(cause: Cause, allMembers: readonly ProblemMember[], no
     leadCandidates.find(({ id }) => id !== undefined) ??
     leadCandidates[0]
   const orderedAlerts = new Set([...(leadAlert === undefined ? [] : [leadAlert]), ...members.map(({ alert }) => alert)])
-  // The state does not keep the description of every alert.
+  // A cause derived from an alert may have no `detail`, because the state does not keep the description of every alert.
+  // In that case, use the description of a firing alert that reports the cause.
   const isAlertOnly = cause.labels !== undefined && doing === undefined
   const describedAlert = isAlertOnly
     ? filterAlertsByRole(firing, 'cause').find(({ description }) => description !== title)
     : undefined
   const detail = cause.detail ?? (describedAlert?.description || undefined)
   const action = operatorAlert?.description || cause.action
-  // The watchdog cannot repair a problem that it knows only from an alert. A finding that has not fired yet may still
-  // clear by itself.
+  // The watchdog cannot repair a problem that it knows only from an alert, so an operator is needed. This applies only
+  // once an alert has fired, because a pending alert may still clear by itself.
   const hasFired = firing.some(({ alert }) => alert.isPending !== true)
   const isUnattended = isAlertOnly && severity !== 'info' && hasFired
   return {

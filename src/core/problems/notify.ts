@@ -10,7 +10,10 @@ import type { Problem, ProblemMember } from './types.ts'
 
 // This file decides how to notify a channel about a problem: with a new message, with an edit, or not at all.
 
-/** An event that has been routed to the channel. `isUnmuted` marks the reminder at the end of a silence. */
+/**
+ * An alert event that has been routed to the notification channel. `isUnmuted` marks the reminder that is sent when a
+ * silence expires.
+ */
 export type MemberEvent = { readonly incident: number; readonly kind: AlertEventKind; readonly isUnmuted?: boolean }
 
 export type NotificationContext = {
@@ -41,8 +44,8 @@ export type ProblemText = {
 }
 
 /**
- * Describes how sending a message changes the channel's `ChannelRecord`. It is plain data, because a partly sent
- * message is stored.
+ * Describes how to send a message and how to update the `ChannelRecord` afterwards. It must be serializable, because a
+ * partly sent message is stored.
  */
 export type ProblemSendOptions = {
   /**
@@ -76,7 +79,8 @@ export function nextProblemMessage(context: NotificationContext): ProblemMessage
   const text = buildProblemText(context)
   const news = listDevelopmentKeys(context)
   const ref = channelRecord?.refs.at(-1)
-  // Record the acknowledgement, so that a post is not withdrawn for an acknowledgement that it already shows.
+  // Record that this message shows the acknowledgement. Otherwise, the acknowledgement would later appear to be new,
+  // and a channel that cannot edit messages would withdraw the message.
   const acknowledgement = text.acknowledgedBy === undefined ? [] : [`acknowledged-${text.leadIncidentId}`]
   const sending = {
     news: [...news, ...acknowledgement],
@@ -108,7 +112,8 @@ export function nextProblemMessage(context: NotificationContext): ProblemMessage
 
 function mustPost(context: NotificationContext, text: ProblemText, developmentKeys: readonly string[]): boolean {
   const { record, events, channelRecord, editSupport } = context
-  // If the cause is gone and all events for this channel are resolutions, wait for the final summary.
+  // Send the first post, unless the cause has cleared and all events are resolutions. In that case, the channel
+  // receives only the final summary.
   if (channelRecord === undefined) return events.some(({ kind }) => kind !== 'resolved' || record.goneMs === undefined)
   if (text.isReminder) return true
   if (!events.some(({ kind }) => START_EVENT_KINDS.includes(kind))) return false
@@ -125,7 +130,10 @@ function isCauseHidden({ record, members }: NotificationContext): boolean {
   return !members.some(isPrimaryAlert) && (record.cause.planned || record.members.some(isPrimaryAlert))
 }
 
-/** Returns a key for each development of the problem that requires a new post. */
+/**
+ * Returns a key for each significant change in the problem, such as a milestone or an urgent alert. A key that has not
+ * been posted to the channel yet triggers a new post.
+ */
 function listDevelopmentKeys(context: NotificationContext): readonly string[] {
   const { record, members } = context
   const isHidden = isCauseHidden(context)
@@ -211,7 +219,9 @@ function formatBullets(sentences: readonly string[]): readonly string[] {
   return truncateLines([...new Set(sentences)]).map((sentence) => `• ${sentence}`)
 }
 
-/** Returns a digest that ignores the passing of time, so that a countdown alone causes no edit. */
+/**
+ * Returns a digest of a message's content. Countdowns are left out, so that the passing of time alone causes no edit.
+ */
 function computeMessageDigest(
   { record: { cause }, nowMs }: NotificationContext,
   { title, lines, severity, acknowledgedBy }: ProblemText,

@@ -13,8 +13,8 @@ import type { Cause, Consequence, ProblemContext } from './types.ts'
 type Progress = Pick<Cause, 'doing' | 'due' | 'action'>
 
 /**
- * Returns the cause for the current power failure, if any. It counts as a failure while the site runs on battery, and
- * as planned work once mains power has returned.
+ * Returns the cause for the current power failure, if any. The cause is treated as a failure while the site runs on
+ * battery, and as planned work once mains power has returned.
  */
 export function findPowerFailureCause(site: ProblemContext): Cause | undefined {
   const { state, now } = site
@@ -52,7 +52,8 @@ export function findPowerFailureCause(site: ProblemContext): Cause | undefined {
       ...describeRestartProgress(site, outage),
     }
   }
-  // After a forced shutdown, the plan runs even if the UPS is on mains power.
+  // `batteries` may be empty here: after a forced shutdown, the power failure plan runs even if the UPS is on mains
+  // power.
   const isStopping = listHostsInSteps(outage, 'stopping-guests', 'shutting-down').length > 0
   const batteryTitle = isStopping ? 'Power failure: hosts are being shut down' : common.title
   const title = batteries.length === 0 ? 'The power failure plan is running' : batteryTitle

@@ -6,7 +6,7 @@ import type { AlertRole, Cause } from './types.ts'
 export type ProblemRecord = {
   /** A key that is unique among the stored records. It is never less than the ID of the problem's first incident. */
   readonly key: number
-  /** The cause as it was last seen. */
+  /** The most recent snapshot of the problem's cause. */
   readonly cause: Cause
   /** The problem's incidents. `left` is set if an incident outlasted the cause and is now reported separately. */
   readonly members: readonly { readonly id: number; readonly role: AlertRole; readonly left?: true }[]
@@ -25,7 +25,7 @@ export type ResolutionSummary = {
   readonly atMs: number
   readonly title: string
   readonly lines: readonly string[]
-  /** False if something was not restored, in which case the summary is sent as a warning. */
+  /** Whether everything returned to normal. If false, the summary is sent as a warning. */
   readonly isClean: boolean
 }
 
@@ -35,7 +35,7 @@ export type ChannelRecord = {
   readonly refs: readonly string[]
   /** The entries of `refs` whose text has been replaced with a pointer to a newer message. */
   readonly superseded?: readonly string[]
-  /** The keys of the developments that have already been posted. */
+  /** Keys that identify the milestones, alerts and acknowledgements that have already been posted. */
   readonly news: readonly string[]
   /** The severity and the time of the last post. */
   readonly severity: AlertSeverity
@@ -43,7 +43,7 @@ export type ChannelRecord = {
   /** A digest of the newest message's content, and the time at which that message last changed. */
   readonly shown: string
   readonly shownMs: number
-  /** The digest for which an update was last queued. */
+  /** The digest of the most recently queued message update. It is cleared when a message has been sent. */
   readonly queued?: string
   readonly ended?: true
 }

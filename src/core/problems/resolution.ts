@@ -51,8 +51,9 @@ export function buildResolutionSummary(
 }
 
 /**
- * Returns the description of the problem's final report. If there is no such report, it uses the last alert with the
- * role `cause` or `step` that is no longer firing.
+ * Returns the description of the alert that reports the end of a power failure, update or recovery test. If there is
+ * none, it falls back to the last `cause` or `step` alert that is no longer firing, and then to the last resolved
+ * alert.
  */
 function finalDescription(members: readonly ProblemMember[]): string {
   const report = members.findLast(
@@ -80,7 +81,8 @@ function isCleanEnd(
   if (isCauseFiring(members)) return false
   if (kind === 'update')
     return !members.some(({ alert }) => RUN_REPORT_ALERTS.includes(alert.name) && alert.severity !== 'info')
-  // During a power failure, the host has not recovered. The power failure plan has merely taken it over.
+  // If an unplanned host problem ends during a power failure, the host has not recovered. The power failure plan has
+  // merely taken the host over.
   if (kind === 'host') return planned || activePowerOutage(state) === undefined
   if (kind !== 'power') return true
   return Object.values(state.powerOutages).every(

@@ -4,7 +4,10 @@ import type { RebootVerdict } from '../reboots/types.ts'
 import type { State } from '../state/types.ts'
 import type { Instant } from '../time.ts'
 
-/** `host` also covers planned work on a single host. `alert` is used for an alert that no other cause explains. */
+/**
+ * The kinds of problem. `storm` is a mass outage, `host` also covers planned work on a single host, and `alert` is used
+ * for an alert that no other cause explains.
+ */
 export const PROBLEM_KINDS = ['power', 'storm', 'host', 'update', 'storage', 'unknown', 'pause', 'alert'] as const
 export type ProblemKind = (typeof PROBLEM_KINDS)[number]
 
@@ -14,11 +17,11 @@ export type ProblemContext = {
   readonly now: Instant
   readonly clusters: readonly ClusterModel[]
   /**
-   * The guests that were on a failed host, keyed by problem ID, in the form `main/qemu/100`. Proxmox does not record
-   * where a guest ran before.
+   * The guests that were on each failed host, in the form `main/qemu/100`, keyed by problem ID. The watchdog tracks
+   * them because Proxmox does not record where a guest ran before HA moved it.
    */
   readonly formerGuests?: Readonly<Record<string, readonly string[]>>
-  /** Returns the verdict of the `why` analysis on the last reboot of a node. */
+  /** Returns the time of a node's last reboot and its cause, as the `why` command determines it. */
   readonly lastReboot?: (
     cluster: string,
     node: string,
@@ -40,7 +43,7 @@ export type ProblemAlert = {
   readonly summary: string
   readonly description: string
   readonly startsMs: number
-  /** Set for a finding whose alert has not fired yet, and may never do so. */
+  /** True if the alert's condition is met but the alert has not fired yet. It may clear without ever firing. */
   readonly isPending?: boolean
   readonly muted?: Incident['muted']
   readonly acknowledgedBy?: string
@@ -60,7 +63,7 @@ export type ProblemMember = { readonly alert: ProblemAlert; readonly role: Alert
 
 export type Consequence = { readonly sentence: string; readonly severity: AlertSeverity; readonly alert?: number }
 
-/** The time of the next expected event. `what` is the first word of a text such as "back in about 12 min". */
+/** The next expected event and its time. `what` selects the wording, such as `back` in "back in about 12 min". */
 export type ExpectedEvent = { readonly what: 'back' | 'ends' | 'done' | 'starting' | 'restart'; readonly atMs: number }
 
 /** The fields shared by `Cause` and `Problem`. `title` and `doing` have no full stop. Times are wall-clock times. */
@@ -75,7 +78,7 @@ type ProblemBase = {
   readonly detail?: string
   readonly doing?: string
   readonly due?: ExpectedEvent
-  /** The information or instruction for the operator. */
+  /** Tells the operator what to do, or why the watchdog will not act. If set, the problem needs an operator. */
   readonly action?: string
   readonly sinceMs: number
   readonly host?: string
@@ -89,8 +92,8 @@ export type Cause = ProblemBase & {
   /** The hosts whose alerts this cause explains. An outlet without a host is written as `outlet:DEVICE/OUTLET`. */
   readonly hosts?: readonly string[]
   /**
-   * If a host has failed several times in a row, the start of the first failure. This cause also explains the
-   * consequences of the earlier failures.
+   * The start time of the first failure, if a host has failed several times in a row. Alerts that were caused by the
+   * earlier failures are attributed to this cause too.
    */
   readonly firstMs?: number
   /** The alerts that are expected at this stage of planned work, although they would usually escalate a problem. */

@@ -21,8 +21,8 @@ const STEP_PROGRESS_LABELS: Readonly<Record<HostStep, (host: string) => string>>
 }
 
 /**
- * Returns the cause for the active rolling update, if any. The update counts as planned work unless it has stopped or a
- * reboot is hanging.
+ * Returns the cause for the active rolling update, if any. The update is treated as planned work unless it has stopped
+ * or a host has not come back from its reboot.
  */
 export function findUpdateCause({ state, now }: ProblemContext): Cause | undefined {
   const run = activeUpdateRun(state)
@@ -50,7 +50,8 @@ export function findUpdateCause({ state, now }: ProblemContext): Cause | undefin
     const title = `${current.host} has not come back from its reboot during the update`
     return { ...common, planned: false, severity: 'critical', title, doing: 'Power-cycling it' }
   }
-  // The total time cannot be estimated until the first host is done, but the deadline of a reboot is known.
+  // The remaining time of the update cannot be estimated until the first host is done. Until then, show the reboot
+  // deadline while a host is booting.
   const rebootDeadlineAtMs = (current?.since.wallMs ?? 0) + (state.policy.updates?.rebootDeadlineMs ?? 0)
   const expectedReturn = current?.step === 'booting' ? ({ what: 'back', atMs: rebootDeadlineAtMs } as const) : undefined
   const remainingMs = estimateRemainingMs(run, state.policy.updates?.canary?.host, now)

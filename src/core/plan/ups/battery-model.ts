@@ -43,7 +43,7 @@ export class BatteryModel {
     return this.#capacityMs <= 0 ? 0 : Math.max(0, Math.min(100, (this.#remainingMs / this.#capacityMs) * 100))
   }
 
-  /** Advances time by `ms`. `runs` reports whether a host draws power. */
+  /** Discharges or recharges the battery for `ms` milliseconds. `isRunning` reports whether a host draws power. */
   advance(ms: number, isRunning: (host: string) => boolean): void {
     if (this.#remainingMs === undefined || this.#capacityMs === undefined) return
     if (this.onBattery) this.#remainingMs = Math.max(0, this.#remainingMs - ms * this.#loadRatio(isRunning))

@@ -28,7 +28,10 @@ export class ForecastRun {
   readonly #startTime: Instant
   readonly #policy: UpsPolicy
   readonly #watchdogHost: string | undefined
-  /** The readings from before the simulation, which give the power draw of a host after it has been restarted. */
+  /**
+   * The state of the power devices before the simulation. Their readings supply the simulated power draw of each
+   * running host.
+   */
   readonly #devices: State['devicesNow']
   #bootedAtMs = 0
   #bootCount = 0

@@ -24,7 +24,7 @@ import type {
 } from './types.ts'
 
 const HORIZON_MS = 24 * 3_600_000
-/** By default, mains is assumed to return this long after the plan's last action. */
+/** By default, mains power is assumed to return this long after the simulated shutdown has finished. */
 const MAINS_RETURN_DELAY_MS = 5 * 60_000
 const TIMELINE_EVENT_PATTERN = /^(?:power-|ups-low|cycle-failed|switched-on|cycle-done)/
 
@@ -52,8 +52,8 @@ export function forecastOutage(state: State, at: Instant, assumptions: ForecastA
 }
 
 /**
- * Returns the state in mode `act`, because dry-run would not show the results of the actions. Alerts are cleared, since
- * a simulation notifies no one.
+ * Returns a copy of the state in `act` mode, because a dry run would not show the results of the actions. Alerts are
+ * cleared, since a simulation sends no notifications.
  */
 function withActMode(state: State): State {
   const meta = { ...getMeta(state) }
@@ -76,7 +76,7 @@ type SimulationResult = {
   readonly emptyAtMsByUps: Readonly<Record<string, number>>
 }
 
-/** Simulates the failure, the shutdown, the return of mains and the restart. */
+/** Simulates the power failure, the shutdown of the hosts, the return of mains power and the restart of the hosts. */
 function simulateOutage(
   run: ForecastRun,
   activeOutage: PowerOutage | undefined,
@@ -116,7 +116,7 @@ function isShutdownComplete(run: ForecastRun, outage: PowerOutage | undefined): 
   )
 }
 
-/** Reports whether any of the UPSes is on battery. Hosts on other UPSes stay up. */
+/** Reports whether any of the UPSes in `units` is on battery. A host whose UPSes all have mains power stays up. */
 function isOnFailedUps(run: ForecastRun, units: readonly string[]): boolean {
   return run.batteries.some(({ unit, onBattery }) => onBattery && units.includes(unit))
 }
@@ -177,7 +177,7 @@ function buildForecastTimeline(
     mainsRestoredAtMs === undefined
       ? []
       : [{ afterMs: mainsRestoredAtMs, code: 'supposed', sentence: 'Mains power returns (assumed).' }]
-  // At equal times, an assumed event is listed before the plan's reaction to it.
+  // The sort is stable, so an assumed event stays ahead of the plan's reaction to it if both have the same time.
   return [...emptyBatteryEntries, ...powerLossEntries, ...mainsReturnEntries, ...planEntries].sort(
     (a, b) => a.afterMs - b.afterMs,
   )
@@ -226,7 +226,10 @@ function describeAssumptions(
   ]
 }
 
-/** Returns, for each cluster, the votes left after each stage and the way in which HA can release its watchdogs. */
+/**
+ * Returns, for each cluster, the quorum votes left after each shutdown stage and the method by which HA can be made to
+ * release its watchdogs.
+ */
 function buildClusterForecasts(state: State, policy: UpsPolicy): readonly ForecastCluster[] {
   return Object.values(state.powerSites).map((site) => {
     const { ha } = site

@@ -7,7 +7,7 @@ import type { UpsPolicy } from '../../state/ups-policy.ts'
 import type { Instant } from '../../time.ts'
 import { bootDurationKey, guestDurationKey, measuredMs, nodeDurationKey } from '../../ups/timing/measured-durations.ts'
 
-/** The assumed time from power-on to the first reply, for a host whose boot has not been measured. */
+/** The assumed time from power-on to the first probe reply, for a host whose boot time has not been measured. */
 export const ASSUMED_BOOT_MS = 3 * 60_000
 const COMMAND_MS = 1_000
 const HA_COMMAND_DURATION_MS = 15_000
@@ -33,8 +33,8 @@ export class SiteModel {
   readonly #sites = new Map<string, PowerPlanCluster>()
   readonly #guests = new Map<string, SimulatedGuest[]>()
   /**
-   * The time at which all LRMs of each cluster have released their watchdogs. A cluster has no entry while HA manages
-   * its services.
+   * For each cluster, the time at which all HA local resource managers (LRMs) have released their watchdogs. A cluster
+   * has no entry while HA is managing its services.
    */
   readonly #haReleasedAtMs = new Map<string, number>()
   /** The hosts that lost power while running because their battery ran out. */
@@ -91,7 +91,9 @@ export class SiteModel {
     return this.powerLosses.find((candidate) => candidate.host === host)?.atMs
   }
 
-  /** When mains returns, boots a host that had lost power, as its firmware is assumed to do. */
+  /**
+   * Boots a host that lost power when its battery ran out. The firmware is assumed to do this when mains power returns.
+   */
   bootAfterBlackout(host: string, nowMs: number): void {
     if (this.powerLostAtMs(host) !== undefined && !this.isRunning(host)) this.boot(host, nowMs)
   }
@@ -112,7 +114,7 @@ export class SiteModel {
     }
   }
 
-  /** Returns the time of the next scheduled change. */
+  /** Returns the time at which the next host or guest changes state, or infinity if no change is scheduled. */
   nextMs(): number {
     const hosts = [...this.#hosts.values()].map(({ changesAtMs = Number.POSITIVE_INFINITY }) => changesAtMs)
     const guests = [...this.#guests.values()].flat().map(({ startsAtMs = Number.POSITIVE_INFINITY }) => startsAtMs)
@@ -172,7 +174,7 @@ export class SiteModel {
     return [...this.#sites.values()].map((site) => this.#simulatedCluster(site, at, nowMs))
   }
 
-  /** Returns the simulated membership view of each cluster. */
+  /** Returns the simulated membership and quorum status of each cluster. */
   peers(at: Instant, nowMs: number): Readonly<Record<string, ClusterPeerStatus>> {
     const views: Record<string, ClusterPeerStatus> = {}
     for (const [cluster, view] of Object.entries(getClusterFeeds(this.#state).peers)) {
@@ -228,7 +230,10 @@ export class SiteModel {
     simulatedHost.changesAtMs = nowMs + COMMAND_MS + this.#shutdownDurationMs(host)
   }
 
-  /** Starts booting a host after an ON or a Wake-on-LAN packet. It responds once its boot time has passed. */
+  /**
+   * Starts booting a host, for example after its outlet is turned on or it receives a Wake-on-LAN packet. The host
+   * responds once its boot time has passed.
+   */
   boot(host: string, nowMs: number): void {
     const simulatedHost = this.#hosts.get(host)
     if (simulatedHost === undefined) return
@@ -292,7 +297,9 @@ function succeedAfter(afterMs: number, apply: () => void): SimulatedAction {
   }
 }
 
-/** The state of a guest is not reported while its node is offline or lacks quorum. */
+/**
+ * Returns a guest as Proxmox would report it: `running` is omitted while the guest's node is offline or lacks quorum.
+ */
 function toReportedGuest(
   { startsAtMs: _, running, ...guest }: SimulatedGuest,
   nodes: PowerPlanCluster['nodes'],

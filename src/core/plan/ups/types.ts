@@ -31,7 +31,10 @@ export type Forecast = {
 
 export type ForecastTimelineEntry = {
   readonly afterMs: number
-  /** The code `supposed` marks an assumed external event, as opposed to one that the plan reports. */
+  /**
+   * The code `supposed` marks an assumed external event, such as the return of mains power. All other codes are events
+   * that the watchdog would report.
+   */
   readonly code: EventCode | 'supposed'
   readonly sentence: string
   readonly host?: string
@@ -43,7 +46,10 @@ export type UpsForecast = {
   readonly chargePercent?: number
   readonly runtimeMs?: number
   readonly watts?: number
-  /** The load of each host, in watts if it is metered. `restRatio` is the share of the remaining load. */
+  /**
+   * Each host's share of the UPS load, and its power draw in watts if it is metered. `restRatio` is the share that is
+   * not attributed to any host.
+   */
   readonly loads: readonly { readonly host: string; readonly watts?: number; readonly ratio: number }[]
   readonly restRatio: number
   /** The battery charge at the time when mains power returns. */
@@ -60,7 +66,7 @@ export type ForecastHost = ShutdownEstimate & {
   readonly backAfterMs?: number
 }
 
-/** The votes that a cluster has left after each stage. */
+/** The forecast for one cluster, including the quorum votes that it has left after each shutdown stage. */
 export type ForecastCluster = {
   readonly cluster: string
   readonly ha: 'nothing-managed' | 'disarm' | 'ignore' | 'none'
