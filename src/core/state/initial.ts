@@ -49,7 +49,7 @@ export function getMeta(state: State): Meta {
   return state.meta.meta ?? { key: 'meta', epoch: 0, nextId: 1 }
 }
 
-/** Returns the effective mode. After the state was lost, it is dry-run regardless of the configuration. */
+/** Returns the configured mode, or `dry-run` if that mode was forced because the stored state was lost. */
 export function getEffectiveMode(state: State): 'dry-run' | 'act' {
   return getMeta(state).forcedDryRun === undefined ? state.policy.mode : 'dry-run'
 }

@@ -2,8 +2,8 @@
 const derivedValueCache = new WeakMap<object, Map<unknown, unknown>>()
 
 /**
- * Caches what `work` computes from one collection of a state, until that collection changes. This keeps per-host
- * queries from scanning all requests, operations or outlets.
+ * Memoizes `compute`, a function of one state collection, until that collection changes. This keeps per-host queries
+ * from scanning all requests, operations or outlets.
  */
 export function memoizeByCollection<Rows extends object, Result>(
   compute: (rows: Rows) => Result,
@@ -23,7 +23,7 @@ export function invalidateCollectionCache(rows: object): void {
   derivedValueCache.delete(rows)
 }
 
-/** Caches what `work` computes from an object that never changes, such as a policy or a row. */
+/** Memoizes `compute` by the identity of its argument, which must be immutable, such as a policy or a row. */
 export function memoizeByIdentity<Key extends object, Result extends object>(
   compute: (key: Key) => Result,
 ): (key: Key) => Result {

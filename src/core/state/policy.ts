@@ -12,7 +12,7 @@ export type Policy = {
   readonly failureThreshold: number
   /** The time that an outlet stays off in a power cycle, from the verified OFF to the ON. */
   readonly offHoldMs: number
-  /** The time that a host gets to boot after an ON. */
+  /** The time that a host is given to boot after its outlet is turned on. */
   readonly bootGraceMs: number
   readonly startupGraceMs: number
   readonly maxCyclesPerOutage: number
@@ -21,23 +21,23 @@ export type Policy = {
   /** The minimum time between the end of one power cycle and the start of the next, across all hosts. */
   readonly cycleSpacingMs: number
   readonly onWedged: 'alert' | 'cycle'
-  /** An alert is raised if a guard blocks the recovery of a dead host for longer than this. */
+  /** An alert is raised if a safety guard blocks the recovery of a dead host for longer than this. */
   readonly heldAlertAfterMs: number
   /**
-   * An unresponsive host that draws at most this many watts counts as shut down rather than hung. A value of 0 disables
-   * this check.
+   * An unresponsive host that draws at most this many watts is treated as shut down rather than hung. A value of 0
+   * disables this check.
    */
   readonly standbyWatts: number
   /**
-   * If too many hosts have been down for this long although the reference targets respond, one host is power-cycled as
-   * a test.
+   * The duration of a mass outage (too many hosts of a cluster down at once) after which one host is power-cycled as a
+   * test, provided that the reference targets respond.
    */
   readonly stormCanaryAfterMs: number
-  /** The poll interval of the power devices, so that a broken one is noticed before it is needed. */
+  /** The interval at which power devices are polled, so that a broken device is detected before it is needed. */
   readonly deviceCheckMs: number
   /**
-   * Overrides the deadline for sending an OFF command, for when the watchdog's clock runs faster than that of the
-   * devices.
+   * Overrides `OFF_SEND_DEADLINE_MS`. It is set only if the watchdog runs on an accelerated clock while the devices run
+   * in real time.
    */
   readonly offLeavesWithinMs?: number
   readonly hosts: readonly HostPolicy[]
@@ -63,7 +63,9 @@ export type HostPolicy = {
    * name or address.
    */
   readonly node?: string
-  /** The host's probes, such as `icmp` or `https:8006`, each with what a reply proves about the host. */
+  /**
+   * The host's probes, such as `icmp` or `https:8006`. `proves` is the part of the host that a reply shows to be alive.
+   */
   readonly channels: readonly { readonly name: string; readonly proves: 'kernel' | 'userland' | 'none' }[]
   /**
    * The host's outlets, grouped into levels. The outlets of one level are switched together, and each later level is a
@@ -74,7 +76,10 @@ export type HostPolicy = {
   readonly wakeOnLan?: WakeOnLan
   /** Whether the watchdog runs on this host or in one of its guests. */
   readonly runsHere: boolean
-  /** The time that a node with network rescue gets to restore its network after it goes down. */
+  /**
+   * If network rescue is enabled for this host, the time that the host is given to restore its own network after it
+   * goes down.
+   */
   readonly rescueWaitMs?: number
   /** The effective settings for this host, which may override the defaults. */
   readonly offHoldMs: number
@@ -90,7 +95,10 @@ export type ReferencePolicy = {
   readonly name: string
   readonly address: string
   readonly channels: readonly string[]
-  /** Whether this reference target was added automatically. It is then used only if no other target could respond. */
+  /**
+   * Whether this is a fallback reference target that was added automatically. It is used only if no reference targets
+   * are configured and at most one host is expected to be running.
+   */
   readonly standsIn?: true
 }
 
@@ -98,7 +106,8 @@ export type DevicePolicy = {
   readonly name: string
   readonly driver: string
   /**
-   * The longest time that one switching command can take. After that, an ambiguous command can no longer take effect.
+   * The longest time that one switching command can take. After this time, a command whose outcome is unknown can no
+   * longer take effect.
    */
   readonly slowestCommandMs: number
   readonly outlets: readonly OutletPolicy[]

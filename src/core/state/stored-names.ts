@@ -1,8 +1,9 @@
 import { isRecord } from '../json.ts'
 import type { DurableCollectionName, DurableCollections } from './types.ts'
 
-// Released versions read the same database, etcd keys and exported states, so these keep their original names. Adding
-// an entry here renames a field in the code only. Changing or removing a stored name breaks existing installations.
+// Released versions read the same database, etcd keys and exported states, so stored collections and fields keep their
+// original names. Adding an entry here renames a field in the code only. Changing or removing a stored name breaks
+// existing installations.
 
 /** The stored name of each collection that has a different name in the code. */
 export const STORED_COLLECTION_NAMES = {
@@ -11,8 +12,8 @@ export const STORED_COLLECTION_NAMES = {
 } as const satisfies { readonly [C in DurableCollectionName]?: string }
 
 /**
- * The stored name of each field that has a different name in the code. Paths use the code's names, and `*` stands for
- * every item of a list or every value of a record.
+ * The stored name of each field that has a different name in the code. The paths consist of the names used in the code,
+ * and `*` matches every item of a list or every value of a record.
  */
 export const STORED_FIELD_NAMES = {
   hosts: {
@@ -74,8 +75,9 @@ type FieldPath<T> = T extends readonly (infer Item)[]
     : never
 
 /**
- * The renames at one level of a row. The two names of a field are swapped, so if a stored row has an unknown field with
- * the code's name, that field is preserved and is not mistaken for the renamed one.
+ * The field renames at one nesting level of a row. `swaps` maps the name used in the code to the stored name and vice
+ * versa. If a stored row has an unknown field that happens to have the name used in the code, the swap preserves that
+ * field and keeps it from being mistaken for the renamed one.
  */
 type Renames = { readonly swaps: Map<string, string>; readonly children: Map<string, Renames> }
 
@@ -101,7 +103,10 @@ const BREADCRUMB_RENAMES = buildRenames({ operation: 'intent' })
 
 type Direction = 'to-stored' | 'from-stored'
 
-/** Returns a renamed copy with the same order of fields. A value with an unexpected shape is returned unchanged. */
+/**
+ * Returns a copy of `value` with its fields renamed and their order preserved. A value with an unexpected shape is
+ * returned unchanged.
+ */
 function translate(value: unknown, renames: Renames | undefined, direction: Direction): unknown {
   if (renames === undefined) return value
   const itemRenames = renames.children.get('*')
@@ -120,17 +125,23 @@ export function toStoredCollection(collection: string): string {
   return COLLECTION_SWAPS.get(collection) ?? collection
 }
 
-/** Returns the code's name of a stored collection. An unknown collection never gets the name of a known one. */
+/**
+ * Returns the name that the code uses for a stored collection. The names are swapped in both directions, so an unknown
+ * stored collection cannot collide with a known one.
+ */
 export function fromStoredCollection(storedName: string): string {
   return COLLECTION_SWAPS.get(storedName) ?? storedName
 }
 
-/** Converts a row to its stored form. `collection` is the code's name. */
+/** Converts a row to its stored form. `collection` is the name used in the code, not the stored name. */
 export function toStoredRow(collection: string, row: unknown): unknown {
   return translate(row, ROW_RENAMES.get(collection), 'to-stored')
 }
 
-/** Converts a stored row to the form that the code uses, without validating it. `collection` is the code's name. */
+/**
+ * Converts a stored row to the form that the code uses, without validating it. `collection` is the name used in the
+ * code, not the stored name.
+ */
 export function fromStoredRow(collection: string, storedRow: unknown): unknown {
   return translate(storedRow, ROW_RENAMES.get(collection), 'from-stored')
 }

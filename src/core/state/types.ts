@@ -29,28 +29,38 @@ export type HostRecord = {
   readonly outage?: Outage
   /** Blocks further power cycles until an operator clears it or the host stays healthy. */
   readonly lockout?: { readonly at: Instant; readonly sentence: string }
-  /** The start times of up to 32 cycles, newest last, for the 24-hour limit. */
+  /**
+   * The start times of up to 32 power cycles, newest last. They are used to enforce the limit on cycles per 24 hours.
+   */
   readonly cycleTimes: readonly Instant[]
   readonly bootGraceUntil?: Instant
   /** The time of the host's first reply after its outlet was last turned on. */
   readonly backAt?: Instant
   /** Set while Wake-on-LAN packets are sent to a host that was turned on and has not replied yet. */
   readonly waking?: { readonly since: Instant; readonly purpose: 'recovery' | 'operator'; readonly sentAt?: Instant }
-  /** The reason why the outlet mapping is not trusted. A verified cycle or an operator clears it. */
+  /**
+   * The reason why the host's configured outlets are suspected to be wrong. The field is cleared by an operator, or by
+   * a power cycle that verifies the outlets.
+   */
   readonly mappingSuspect?: { readonly at: Instant; readonly sentence: string }
-  /** If the host does not come back from its last power cycle, its outlet mapping is marked suspect for this reason. */
+  /** The reason to record in `mappingSuspect` if the host does not come back from its last power cycle. */
   readonly mappingDoubt?: string
   readonly mappingVerifiedAt?: Instant
-  /** The outlets, as `DEVICE/OUTLET`, that a supervised cycle or a recovery has proven to power the host. */
+  /** The outlets, as `DEVICE/OUTLET`, that a verification power cycle or a recovery has proven to power the host. */
   readonly provenOutlets?: readonly string[]
   /** The most recent tests and recoveries that brought the host back, newest last. */
   readonly proofs?: readonly RecoveryProof[]
-  /** Set while a supervised cycle waits for the host to respond again. */
+  /**
+   * Set after a power cycle that verifies the host's outlets, while the watchdog waits for the host to respond again.
+   */
   readonly verifying?: {
     readonly operation: string
     readonly outlets?: readonly string[]
     readonly stoppedResponding: boolean
-    /** The times at which the outlets were verified off and turned on. `since` is when they were verified on. */
+    /**
+     * `offAt` is when the outlets were confirmed to be off, `onAt` is when they were turned on, and `since` is when
+     * they were confirmed to be on.
+     */
     readonly offAt?: Instant
     readonly onAt?: Instant
     readonly since: Instant
@@ -77,7 +87,7 @@ export type Outage = {
   readonly cycledBy?: readonly string[]
   /** The time at which the last power cycle turned the outlets on. */
   readonly onAt?: Instant
-  /** The time from the host's last reply until it counted as down, measured at its most recent failure. */
+  /** The time from the host's last reply until it was declared down, measured at its most recent failure. */
   readonly noticeMs?: number
 }
 
@@ -95,11 +105,11 @@ export type PinnedDeviceIdentity = {
 /** The stored state of one outlet. */
 export type OutletRecord = {
   readonly key: string
-  /** The time since which the outlet has been off without the watchdog having turned it off. */
+  /** The time at which the outlet was first found off, if the watchdog did not turn it off. */
   readonly manuallyOffSince?: Instant
   /**
-   * The reason why the device's protection turned the outlet off. It is kept until the outlet is on again, because a
-   * device stops reporting it after cooling down.
+   * The reason why the device's built-in protection turned the outlet off. The reason is kept until the outlet is on
+   * again, because a device stops reporting the fault once it has cooled down.
    */
   readonly tripped?: string
   /** The request that keeps the outlet off. The outlet is turned on again when the request ends. */
@@ -118,18 +128,21 @@ export type Meta = {
   readonly key: 'meta'
   readonly epoch: number
   readonly nextId: number
-  /** The boot ID at the watchdog's last start, and the time of that boot if it was a reboot. */
+  /**
+   * The boot ID of the watchdog's machine when the watchdog last started. `rebootedAt` is the machine's boot time, and
+   * is set only once the boot ID has changed.
+   */
   readonly lastBootId?: string
   readonly rebootedAt?: Instant
   readonly lastCycleEndedAt?: Instant
   readonly forcedDryRun?: string
   /** The last reported number of nodes in each Proxmox cluster. */
   readonly clusterSizes?: Readonly<Record<string, number>>
-  /** Whether proven outlets are recorded. It is undefined in a state from an older version. */
+  /** Whether `migrateProvenOutlets` has run on this state. It is undefined in a state written by an older version. */
   readonly recordsProvenOutlets?: boolean
   /**
-   * The outlets that former leaders may still turn on, and the times of recent takeovers. Both are used only with
-   * several instances.
+   * The outlets that former leaders may still turn on. This field and `takeovers`, the times of recent leader changes,
+   * are used only if several watchdog instances run.
    */
   readonly inheritedPowerOns?: Readonly<Record<string, InheritedPowerOn>>
   readonly takeovers?: readonly Instant[]
@@ -137,7 +150,10 @@ export type Meta = {
 
 const emptyCollection = <Row>(): Record<string, Row> => ({})
 
-/** The durable collections and the types of their rows. Every other list of them is derived from this one. */
+/**
+ * The durable collections and the types of their rows. All other lists of durable collections are derived from this
+ * object.
+ */
 const DURABLE_COLLECTIONS = {
   hosts: emptyCollection<HostRecord>(),
   requests: emptyCollection<PowerRequest>(),
@@ -153,7 +169,7 @@ const DURABLE_COLLECTIONS = {
   updateRuns: emptyCollection<UpdateRun>(),
   /** Node watchdogs that are disarmed or have to be armed again, by `CLUSTER/NODE`. */
   disarms: emptyCollection<DisarmRow>(),
-  /** The record of each VM's resets, which is used to enforce the reset limits, by `CLUSTER/qemu/VMID`. */
+  /** The reset history of each VM, keyed by `CLUSTER/qemu/VMID`. It is used to enforce the reset limits. */
   guestRecords: emptyCollection<GuestRecord>(),
   meta: emptyCollection<Meta>(),
 }
@@ -162,7 +178,7 @@ export type DurableCollections = typeof DURABLE_COLLECTIONS
 export type DurableCollectionName = keyof DurableCollections
 export const DURABLE_COLLECTION_NAMES = Object.keys(DURABLE_COLLECTIONS) as readonly DurableCollectionName[]
 
-/** Returns an object that has `make(name)` under the name of each durable collection. */
+/** Returns an object that maps the name of each durable collection to `make(name)`. */
 export function mapDurableCollections<T>(make: (name: DurableCollectionName) => T): Record<DurableCollectionName, T> {
   return Object.fromEntries(DURABLE_COLLECTION_NAMES.map((name) => [name, make(name)])) as Record<
     DurableCollectionName,
@@ -179,14 +195,19 @@ export type LiveHostState = {
   readonly latest: Readonly<Record<string, Evidence>>
   readonly verdict: Verdict
   readonly verdictSince: Instant
-  /** The number of consecutive rounds without a reply. */
+  /** The number of consecutive probe rounds without a reply. */
   readonly failures: number
   readonly unknownRounds: number
-  /** The number of consecutive rounds in which the kernel replied but the userland did not. */
+  /** The number of consecutive probe rounds in which the host's kernel replied but its userland did not. */
   readonly wedgedRounds: number
-  /** The time since which the host has failed its probes while its peers see it as a member. */
+  /**
+   * The time since which the host has been failing its probes although the other nodes report it as a cluster member.
+   */
   readonly contradictedSince?: Instant
-  /** The send times of the last probe that got any reply, and of the last that got a reply from the userland. */
+  /**
+   * The time at which the last probe that got a reply was sent. `lastUserlandLifeAt` is the same for replies from the
+   * host's userland.
+   */
   readonly lastLifeAt?: Instant
   readonly lastUserlandLifeAt?: Instant
   readonly healthySince?: Instant
@@ -216,7 +237,9 @@ export type ProbeRoundState = {
   readonly key: 'now'
   readonly round: number
   readonly at: Instant
-  /** The start time of this process. Anything from before the start is at least as old as the process. */
+  /**
+   * The start time of this process. It gives a lower bound for the age of anything that an earlier process recorded.
+   */
   readonly startedAt: Instant
   readonly graceFrom: Instant
   readonly lastTickAt: Instant
@@ -234,7 +257,10 @@ export type ProbeRoundState = {
   readonly pair?: MultiInstanceStatus
 }
 
-/** The data that other components supply for the guards. A component that is not configured supplies nothing. */
+/**
+ * The cluster data that components outside the core supply for the safety guards. There is no data from a component
+ * that is not configured.
+ */
 export type ClusterFeeds = {
   /**
    * The reported status of each Proxmox cluster, by the cluster name in the hosts' configuration. A cluster has no
@@ -257,18 +283,29 @@ export type ClusterPeerStatus = {
   readonly quorate: boolean
   /** The hosts that are nodes of the cluster, whether online or offline. */
   readonly nodes: readonly string[]
-  /** The node of each host whose name differs from its node's. */
+  /**
+   * The Proxmox node name of each host, keyed by host name. Hosts that have the same name as their node are omitted.
+   */
   readonly nodeNames?: Readonly<Record<string, string>>
-  /** Hosts that may be nodes but are not matched to one, each with a sentence that says what to configure. */
+  /**
+   * The hosts that may be cluster nodes but could not be matched to a node. Each value is a message that explains what
+   * to configure.
+   */
   readonly unmatched?: Readonly<Record<string, string>>
-  /** The node that runs the watchdog's guest, if it may be one of the unmatched hosts. */
+  /**
+   * The node that runs the watchdog's guest, if no host is matched to that node. It is set only if there are
+   * `unmatched` hosts, because it may be one of them.
+   */
   readonly ownNodeWithoutHost?: string
   /** The hosts that the nodes with quorum report as cluster members. */
   readonly members: readonly string[]
   /** A description of any disagreement between the nodes about the state of the cluster. */
   readonly viewsDisagree?: string
   readonly haBusy?: string
-  /** The nodes that are being fenced, for which an HA transition is the expected result of their failure. */
+  /**
+   * The hosts that HA is fencing. HA activity is the expected result of their failure, so the `ha-transition` safety
+   * guard does not apply to them.
+   */
   readonly fencedNodes: readonly string[]
   readonly costsQuorum: readonly string[]
   readonly storageTrouble?: string
@@ -282,11 +319,13 @@ export type ClusterPeerStatus = {
   readonly inMaintenance: readonly string[]
   /** The hosts that run a guest with one of the watchdog's own addresses. */
   readonly carriesUs: readonly string[]
-  /** The boot time of each host according to its own uptime, and when that was read. */
+  /**
+   * The boot time of each host, calculated from the uptime that the host reports. `readAt` is when the uptime was read.
+   */
   readonly boots?: Readonly<Record<string, { readonly at: Instant; readonly readAt: Instant }>>
   /** The number of nodes in the cluster, including those that are not configured as hosts. */
   readonly size?: number
-  /** The reports of the other nodes about each host that is a node. A host's report about itself is excluded. */
+  /** What the other nodes report about each host that is a cluster node. A host's report about itself is excluded. */
   readonly words?: Readonly<Record<string, PeerReports>>
 }
 
@@ -298,18 +337,21 @@ export type PeerReports = {
   /** The nodes that saw the host as a member at their last poll. */
   readonly seenBy: readonly string[]
   /**
-   * The unreachable nodes and QDevice that could have quorum among themselves if none of the reporting nodes has
-   * quorum. The field is undefined until their votes are known.
+   * The votes of the unreachable nodes and the QDevice. If none of the reporting nodes has quorum, these voters may
+   * have formed a quorum of their own. The field is undefined until their votes are known.
    */
   readonly elsewhere?: UnreachableVotes
 }
 
-/** The votes that may be cast in a partition that no responding node can see. */
+/** The quorum votes that may be on the other side of a network partition from the responding nodes. */
 export type UnreachableVotes = {
   readonly neededVotes: number
   /** The votes of configured hosts, by name. */
   readonly hosts: Readonly<Record<string, number>>
-  /** The hosts that had long been offline, or were shut down cleanly. */
+  /**
+   * The hosts that are assumed to be off, because they were shut down cleanly or were already offline before the
+   * cluster lost quorum.
+   */
   readonly awayBefore: readonly string[]
   /** The votes of the QDevice and of nodes that are not configured as hosts, by name. */
   readonly others: Readonly<Record<string, number>>
@@ -372,8 +414,8 @@ export type DevicePoll =
 /** An input to the core. */
 export type Input =
   /**
-   * The process has started. `unreadBreadcrumbs` is set if there are too many files that record turned-off outlets to
-   * read at start-up, and `lastId` is the highest operation ID among those files.
+   * The process has started. `unreadBreadcrumbs` is set if there are too many breadcrumb files (records of outlets that
+   * were turned off) to read at start-up. Its `lastId` is the highest operation ID among those files.
    */
   | {
       readonly kind: 'started'
@@ -382,14 +424,17 @@ export type Input =
       readonly unreadBreadcrumbs?: { readonly lastId: number }
     }
   /**
-   * Delivers, in batches, the files that record turned-off outlets if there were too many to read at start-up. The
-   * first batch arrives once all have been read.
+   * A batch of breadcrumb files (records of outlets that were turned off). This input is used if there were too many
+   * files to read at start-up. The first batch arrives once all of the files have been read.
    */
   | { readonly kind: 'marks-found'; readonly breadcrumbs: readonly FoundBreadcrumb[] }
   /** A new configuration. `readdressedHosts` lists the hosts whose address or probes have changed. */
   | { readonly kind: 'configured'; readonly policy: Policy; readonly readdressedHosts?: readonly string[] }
   | { readonly kind: 'round'; readonly round: number; readonly evidence: readonly Evidence[] }
-  /** The results of a probe outside the rounds, such as the final probe before an OFF or a mapping check. */
+  /**
+   * The results of a probe outside the regular probe rounds, such as the final probe before an OFF command or a check
+   * of the outlet mapping.
+   */
   | { readonly kind: 'probed'; readonly evidence: readonly Evidence[] }
   | DevicePoll
   /**
@@ -416,7 +461,8 @@ export type Input =
     }
   | { readonly kind: 'store'; readonly ok: boolean; readonly sentence: string }
   /**
-   * An event from outside the core that has to be reported and stored, such as a refused configuration or a late round.
+   * An event from outside the core that has to be reported and stored, such as a rejected configuration or a late probe
+   * round.
    */
   | {
       readonly kind: 'noted'
@@ -424,22 +470,23 @@ export type Input =
       readonly sentence: string
       readonly host?: string
       readonly guest?: string
-      /** Overrides the default severity of the code. */
+      /** Overrides the default severity of the event code. */
       readonly severity?: Severity
     }
   /**
-   * Another component reports the state of one of its alerts. Repeating the same state has no effect. Components report
-   * again after a start, and alerts that they do not mention stay unchanged.
+   * A report from a component outside the core on the state of one of its alerts. Repeating the same state has no
+   * effect. Components report their alerts again after the watchdog starts, and any alert that is not reported keeps
+   * its state.
    */
   | {
       readonly kind: 'observed'
       readonly name: ObservedAlertName
-      /** The subject of the alert, such as a channel. It is empty if the alert has only one instance. */
+      /** The subject of the alert, such as a notification channel. It is empty if the alert has only one instance. */
       readonly subject: string
       readonly holds: boolean
       /** Additional labels for the alert. They do not change while the alert is firing. */
       readonly labels?: Readonly<Record<string, string>>
-      /** A message that says why the alert fires or how it ended. It never contains a secret. */
+      /** A message that says why the alert is firing or why it was resolved. It never contains a secret. */
       readonly sentence: string
     }
   | { readonly kind: 'service-changes'; readonly changes: readonly ServiceChange[] }
@@ -480,13 +527,15 @@ export type OperatorRequest = { readonly by: string } & (
 )
 
 /**
- * An effect that the engine runs after the commit. `probe` probes hosts outside the rounds, and results in a `probed`
- * input.
+ * A side effect that the engine runs after the state changes are committed. The `probe` effect probes hosts outside the
+ * regular probe rounds, and results in a `probed` input.
  */
 export type Effect =
   | { readonly kind: 'command'; readonly command: Command }
   | { readonly kind: 'probe'; readonly hosts: readonly string[] }
-  /** A cluster action, which is sent only after the commit and results in an `action-result` input. */
+  /**
+   * A cluster action. It is sent only after the state changes are committed, and results in an `action-result` input.
+   */
   | { readonly kind: 'action'; readonly action: PlanAction }
   | { readonly kind: 'update-action'; readonly action: UpdateAction }
   | ({ readonly kind: 'wake-on-lan'; readonly host: string } & WakeOnLan)
@@ -504,7 +553,10 @@ export type Decision = {
   readonly state: State
   readonly changes: readonly Change[]
   readonly events: readonly Event[]
-  /** The alert updates and notices to add to the inbox in the same transaction, in order. */
+  /**
+   * The alert updates and informational alerts to add to the inbox, in order. They are stored in the same transaction
+   * as `changes`.
+   */
   readonly incoming: readonly InboxItem[]
   readonly effects: readonly Effect[]
   /** The time of the next decision, unless an input arrives earlier. */
@@ -513,7 +565,7 @@ export type Decision = {
 
 export type Takeover = {
   readonly name: string
-  /** The previous leader, or undefined for the first one. */
+  /** The name of the previous leader, or undefined if this instance is the first leader. */
   readonly from?: string
   readonly leaseMs: number
   readonly breadcrumbs: readonly FoundBreadcrumb[]

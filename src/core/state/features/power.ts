@@ -7,7 +7,7 @@ export type RequestPurpose = (typeof REQUEST_PURPOSES)[number]
 
 export type PowerGoal = 'on' | 'off' | 'cycle' | 'hands-off'
 
-/** The expiry of a request. With `release`, it lasts until its owner ends it. */
+/** When a power request expires. A request with the value `release` lasts until its owner releases it. */
 export type RequestExpiry =
   | { readonly at: Instant }
   | { readonly renewedAt: Instant; readonly ttlMs: number }
@@ -39,13 +39,13 @@ export type PowerRequest = {
   readonly madeAt: Instant
   /** Whether the operator allows a protected outlet to be switched for this request. */
   readonly overridesProtected?: boolean
-  /** Whether this is a supervised cycle that verifies which outlet powers the host. */
+  /** Whether this is an operator's or a test's power cycle that verifies that the configured outlet powers the host. */
   readonly verifiesMapping?: boolean
   /** Overrides the configured time between OFF and ON, for an operator's cycle. */
   readonly holdMs?: number
 }
 
-/** Identifies an outlet of a power strip, or the chassis of a BMC, for which `outlet` is empty. */
+/** Identifies an outlet of a power strip, or the chassis that a BMC controls. For a BMC, `outlet` is empty. */
 export type DeviceRef = { readonly device: string; readonly outlet: string }
 
 export function outletKey(ref: DeviceRef): string {
@@ -97,7 +97,10 @@ export type OutletProgress = {
   readonly timerArmed?: 'yes' | 'refused' | 'disarmed'
   /** The time until which an OFF that was sent may still take effect. */
   readonly offMayLandUntil?: Instant
-  /** The time at which the first OFF command was committed. From then on, the watchdog must turn the outlet back on. */
+  /**
+   * The time at which the first OFF command was committed to the journal. From then on, the outlet may be off, so the
+   * watchdog is responsible for turning it back on.
+   */
   readonly offCommittedAt?: Instant
   readonly offConfirmedAt?: Instant
   readonly onSentAt?: Instant
@@ -110,14 +113,20 @@ export type OutletProgress = {
 
 export type OperationPhase = 'checking' | 'all-off' | 'holding' | 'all-on' | 'stuck'
 
-/** The durable record of switching one target. It is removed when it finishes; its events remain in the history. */
+/**
+ * The stored record of a power cycle, power-off or power-on of one target. The record is removed when the operation
+ * finishes, but its events remain in the history.
+ */
 export type PowerOperation = {
   readonly id: string
   readonly target: string
   readonly kind: 'cycle' | 'off' | 'on'
   readonly purpose: RequestPurpose
   readonly reason: string
-  /** The level of power devices in use: 0 is the first choice, and each further level is a fallback. */
+  /**
+   * The index into the host's `levels` of the outlets being switched. 0 is the primary set of outlets, and higher
+   * indexes are fallbacks.
+   */
   readonly level: number
   readonly outage?: string
   readonly epoch: number
@@ -135,7 +144,8 @@ export type PowerOperation = {
   readonly holdMs: number
   readonly allOffAt?: Instant
   /**
-   * The time at which a restarted process first found the outlets off. They stay off for at most `holdMs` from then.
+   * The time at which the watchdog first found the outlets off after it restarted. The outlets stay off for at most
+   * `holdMs` from then.
    */
   readonly holdSeenAt?: Instant
   readonly mustBeOnBy?: Instant
@@ -146,8 +156,8 @@ export type PowerOperation = {
     readonly alive?: boolean
     readonly sentence?: string
     /**
-     * Whether the OFF command that followed this probe had no effect, so that the host must be probed again before a
-     * retry.
+     * Whether the OFF command that followed this probe had no effect. If so, the host must be probed again before the
+     * command is retried.
      */
     readonly spent?: boolean
   }
@@ -163,8 +173,8 @@ export type PowerOperation = {
    */
   readonly othersAlive?: readonly string[]
   /**
-   * The other hosts that have missed one probe since the power cut. They are probed again before they count as
-   * affected.
+   * The hosts other than the target that have missed one probe since the power cut. They are probed again before they
+   * are considered to have lost power too.
    */
   readonly othersUnresponsive?: readonly string[]
   readonly mappingProbes?: number
@@ -172,7 +182,10 @@ export type PowerOperation = {
   readonly onFailureReported?: boolean
 }
 
-/** Reports whether a request or an operation is the power cut of a recovery test, which cuts a running host. */
+/**
+ * Reports whether a request or an operation belongs to a recovery test, which deliberately cuts the power to a running
+ * host.
+ */
 export function isRecoveryTestCut({
   purpose,
   verifiesMapping,
@@ -185,7 +198,10 @@ export const OFF_SEND_DEADLINE_MS = 5_000
 
 export type CommandOp = 'identify' | 'read' | 'arm' | 'disarm' | 'off' | 'on'
 
-/** One command to a device. It is committed before it is sent, so that a restart knows what may have been sent. */
+/**
+ * One command to a power device. It is committed to the journal before it is sent, so that after a restart the watchdog
+ * knows which commands may have reached the device.
+ */
 export type Command = {
   readonly id: string
   readonly operation: string
@@ -217,7 +233,7 @@ export type CommandResult =
 
 export type OutletFaultKind = ReportedFault['kind'] | 'unreadable'
 
-/** A reason why an outlet cannot be relied on, although its device responds. */
+/** A fault that makes an outlet unreliable even though its power device responds. */
 export type OutletFault = {
   readonly code: `outlet-${OutletFaultKind}`
   readonly sentence: string

@@ -1,8 +1,11 @@
 import type { Instant } from '../../time.ts'
 
-/** The measured durations of a recovery or of its test, in milliseconds. Each is undefined if it was not measured. */
+/**
+ * The durations measured during a real recovery or a recovery test, in milliseconds. A field is undefined if it was not
+ * measured.
+ */
 export type RecoveryTimes = {
-  /** The time from the host's last reply until it counted as down. Only a real recovery measures this. */
+  /** The time from the host's last reply until it was declared down. This is measured only in a real recovery. */
   readonly noticeMs?: number
   /** The time from power-on until the host responded. */
   readonly bootMs?: number
@@ -10,7 +13,9 @@ export type RecoveryTimes = {
   readonly readyMs?: number
   /** The total time for which the host was unreachable. A test keeps the outlet off for less time than a recovery. */
   readonly downMs?: number
-  /** The time that it took to move the guests away, and to move them back. */
+  /**
+   * `drainMs` is the time taken to move the guests off the host, and `returnMs` is the time taken to move them back.
+   */
   readonly drainMs?: number
   readonly returnMs?: number
 }
@@ -25,12 +30,15 @@ export type RecoveryProof = RecoveryTimes & {
   readonly outlets: readonly string[]
 }
 
-/** A `recovery-test` cuts the host's power. A `load-test` only watches the meters while the host's CPUs are busy. */
+/**
+ * The kind of test. A `recovery-test` cuts the host's power. A `load-test` only reads the outlets' power meters while
+ * it puts load on the host's CPUs.
+ */
 export type ProofKind = 'recovery-test' | 'load-test'
 
 export type ProofOptions = {
   readonly host: string
-  /** Whether to move the guests away first. A recovery test always moves them. */
+  /** Whether to move the guests off the host before the test. A recovery test always moves them. */
   readonly drain?: boolean
   /** Whether to run only the load test, which does not cut power. */
   readonly byLoad?: boolean
@@ -38,17 +46,20 @@ export type ProofOptions = {
   readonly acceptRisk?: boolean
 }
 
-/** The watts of each metered outlet at one moment, by `DEVICE/OUTLET`. */
+/** The power draw in watts of each metered outlet at one moment, keyed by `DEVICE/OUTLET`. */
 export type MeterSample = Readonly<Record<string, number>>
 
 /**
- * The progress of a test, which is stored in the host's entry in an update run. A test uses only update steps that
- * older versions support. If an instance with an older version takes over, it ignores this record, finds nothing to
- * install or reboot, and puts the host back into service.
+ * The progress of a recovery test or load test, which is stored in the host's entry in an update run. A test uses only
+ * update steps that older versions support. If an instance with an older version takes over, it ignores this record,
+ * finds nothing to install or reboot, and puts the host back into service.
  */
 export type ProofProgress = {
   readonly kind: ProofKind
-  /** The outlets under test. `mappingHash` is used to detect whether a reload has changed them or their devices. */
+  /**
+   * The outlets under test. `mappingHash` is used to detect whether a configuration reload has changed these outlets or
+   * their devices.
+   */
   readonly outlets: readonly string[]
   readonly mappingHash: string
   /** A rough estimate of when the host will be back in service. */
@@ -56,7 +67,10 @@ export type ProofProgress = {
   readonly acceptsRisk?: boolean
   /** The evidence that the outlets power this host. The power is never cut while this is undefined. */
   readonly evidence?: 'proven' | 'load' | 'accepted'
-  /** Set until the load test has a result. The samples alternate between idle and load, starting with idle. */
+  /**
+   * The progress of the load test, which is removed once the test has a result. The samples alternate between idle and
+   * under load, starting with idle.
+   */
   readonly load?: { readonly pulses: number; readonly samples: readonly MeterSample[] }
   readonly cut?: RecoveryTestCut
   /** The time at which Wake-on-LAN was first tried, because the host had not booted by itself. */
@@ -70,7 +84,10 @@ export type RecoveryTestCut = {
   readonly attempt: number
   readonly node: string
   readonly askedAt: Instant
-  /** The start counter of the watchdog process that checked the host. After a restart, the host is checked again. */
+  /**
+   * The epoch (start count) of the watchdog process that checked the host before requesting the power cut. If the
+   * watchdog restarts, the host is checked again.
+   */
   readonly epoch: number
   /** Whether the power operation has passed its checks, so that an OFF may have been sent. */
   readonly hasBegun?: boolean

@@ -1,10 +1,10 @@
 /**
- * This file defines what an update reads from a host and the actions that it runs there. Kernels are named as by `uname
- * -r`.
+ * This file defines the data that an update reads from a host and the actions that it runs there. Kernel versions are
+ * in the format of `uname -r`.
  */
 
 /**
- * The facts about a host that it can report without network access or the package lock. They are polled every few
+ * The facts that a host can report without using the network or taking the package lock. They are polled every few
  * seconds while the host upgrades or reboots.
  */
 export type HostFacts = {
@@ -17,11 +17,14 @@ export type HostFacts = {
   /** The Proxmox services that should be active but are not, such as `pve-cluster`. */
   readonly servicesDown: readonly string[]
   readonly problems: readonly HostProblem[]
-  /** The cluster storages that this host serves, and the types of storage service that it provides to any client. */
+  /**
+   * The storage that this host serves to other machines. Each entry is either the name of a cluster storage or a
+   * connection from a storage client, as `SERVICE to ADDRESS`.
+   */
   readonly servedStorages?: readonly string[]
-  /** The server addresses of the cluster's other storages, keyed by storage name. */
+  /** The server addresses of the cluster storages that this host does not serve, keyed by storage name. */
   readonly storageServers?: Readonly<Record<string, readonly string[]>>
-  /** The state of the upgrade unit, if it was queried. */
+  /** The state of the systemd unit that runs the upgrade, if it was queried. */
   readonly upgrade?: UpgradeUnit
 }
 
@@ -29,8 +32,8 @@ export type BootFacts = {
   readonly loader: 'grub' | 'systemd-boot' | 'unknown'
   readonly runningKernel: string
   /**
-   * The kernel that the host is configured to boot: the pinned one, or else the newest. `try-kernel` does not change
-   * it.
+   * The kernel that the host is configured to boot, which is the pinned kernel or else the newest one. The `try-kernel`
+   * action does not change this value.
    */
   readonly nextKernel: string
   /** Whether the administrator has pinned `nextKernel`. */
@@ -45,9 +48,12 @@ export type BootFacts = {
 }
 
 /**
- * A problem on a host. If `blocks` is `upgrade`, the host is not touched at all (half-configured packages, a full disk,
- * unattended-upgrades). `reboot` only prevents the reboot (a missing DKMS module for `nextKernel`, disabled
- * networking), and `nothing` is a warning (a held package). After an upgrade, both blocking kinds prevent the reboot.
+ * A problem found on a host. `blocks` specifies what the problem prevents:
+ * - `upgrade`: any change to the host. Examples are half-configured packages, a full disk and unattended-upgrades.
+ * - `reboot`: only the reboot. Examples are a missing DKMS module for `nextKernel` and disabled networking.
+ * - `nothing`: the problem is only a warning, such as a held package.
+ *
+ * If the upgrade has already run, both `upgrade` and `reboot` prevent the reboot.
  */
 export type HostProblem = {
   readonly code: string
@@ -57,12 +63,16 @@ export type HostProblem = {
 }
 
 /**
- * The state of the systemd unit that runs the upgrade. `missing` means that it never started, and `failed` includes an
- * interruption by a reboot. The result survives both the unit and a reboot.
+ * The state of the systemd unit that runs the upgrade. `missing` means that the unit never started. An upgrade that was
+ * interrupted by a reboot is reported as `failed`. The result remains available after the unit exits and after a
+ * reboot.
  */
 export type UpgradeUnit = {
   readonly state: 'missing' | 'running' | 'done' | 'failed'
-  /** The progress of apt while it runs, the reason after a failure, or the kept configuration files after a success. */
+  /**
+   * A message that depends on `state`: apt's progress if `running`, the error if `failed`, or the configuration files
+   * that were kept if `done`.
+   */
   readonly sentence?: string
 }
 
@@ -78,7 +88,7 @@ export type PendingUpgrade = {
   readonly problems: readonly HostProblem[]
 }
 
-/** The actions on a host. Each is idempotent and returns within seconds. */
+/** An action that an update runs on a host. Each action is idempotent and returns within seconds. */
 export type HostAction =
   /**
    * Enables or disables HA maintenance for `target`, which may be another node. It completes once the command is
@@ -86,7 +96,7 @@ export type HostAction =
    */
   | { readonly do: 'maintenance'; readonly target: string; readonly enable: boolean }
   /**
-   * Starts the upgrade in a systemd unit of this name, unless it was already started, and completes at once.
+   * Starts the upgrade in the systemd unit `unit`, unless it was already started, and returns without waiting for it.
    * `changedFiles` decides what happens to configuration files that both the administrator and the package changed.
    * Downloads are abandoned after `deadlineMs`, but dpkg is never killed.
    */
@@ -97,7 +107,7 @@ export type HostAction =
       readonly changedFiles: 'keep' | 'replace'
       readonly deadlineMs: number
     }
-  /** Makes `fallback` the default and `kernel` the one-shot entry, and reads both back. */
+  /** Configures the boot loader to boot `kernel` once and `fallback` by default, and reads both settings back. */
   | { readonly do: 'try-kernel'; readonly kernel: string; readonly fallback: string }
   /** Undoes `try-kernel` by removing the one-shot entry and making `nextKernel` the default again. */
   | { readonly do: 'end-trial' }
@@ -108,7 +118,7 @@ export type HostAction =
   | { readonly do: 'reboot'; readonly bootId: string }
   /**
    * Keeps every CPU busy for `seconds` at the lowest priority. The action completes as soon as the load has started.
-   * `pulse` numbers the loads of a test, starting at 1.
+   * `pulse` is the sequence number of this burst of load within the load test, starting at 1.
    */
   | { readonly do: 'load'; readonly seconds: number; readonly pulse: number }
   /** Writes the caches of the local file systems to disk before a power cut. It is refused while dpkg runs. */

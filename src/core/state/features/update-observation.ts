@@ -15,7 +15,10 @@ export type ObservationRequest = readonly {
   readonly migrationConstraints: boolean
 }[]
 
-/** One observation of the hosts and clusters. An update always decides from a fresh observation. */
+/**
+ * The state of the hosts and clusters, as read for a rolling update. An update bases every decision on a fresh
+ * observation.
+ */
 export type UpdateObservation = {
   /** The time at which the last host was read. The clusters are read after that. */
   readonly at: Instant
@@ -57,7 +60,7 @@ export type Volume = {
   readonly storage: string
   /** The content type that the volume's storage has to allow. */
   readonly content: 'images' | 'rootdir' | 'iso'
-  /** Whether a snapshot refers to the volume. The saved memory of a snapshot does not count. */
+  /** Whether a snapshot refers to the volume. This is false for a volume that only holds a snapshot's saved memory. */
   readonly hasSnapshot: boolean
   /** Whether the volume is replicated. It is false if the volume has `replicate=0`. */
   readonly replicates: boolean
@@ -69,7 +72,10 @@ export type QuorumMargin = {
   readonly expectedVotes: number
   readonly neededVotes: number
   readonly presentVotes: number
-  /** The number of additional nodes that can fail, whichever they are, without the cluster losing quorum. */
+  /**
+   * The number of further node failures that the cluster can tolerate without losing quorum, regardless of which nodes
+   * fail.
+   */
   readonly survivesFailures: number
   readonly qdevice: QDevice['state']
   /**
@@ -79,7 +85,7 @@ export type QuorumMargin = {
   readonly qdeviceVotes: number
   /** The votes that are missing because nodes are offline or the QDevice is not responding. */
   readonly missingVotes: number
-  /** Whether losing each online node would cost quorum. */
+  /** For each online node, whether the cluster would lose quorum without it. */
   readonly isQuorumCritical: Readonly<Record<string, boolean>>
   /**
    * The quorum margin of the nodes that still reach the QDevice. It is set only if some nodes have lost contact with
@@ -104,11 +110,11 @@ export type UpdateClusterState = {
     readonly busy?: string
     /** The resources that HA manages, with their requested states. */
     readonly services: readonly HaRequestedState[]
-    /** The nodes whose LRM may be holding the node's watchdog. */
+    /** The nodes whose HA local resource manager (LRM) may be keeping the node's watchdog armed. */
     readonly nodesHoldingWatchdog: readonly string[]
-    /** Whether HA can be disarmed as a whole, which needs pve-ha-manager 5.1.3. */
+    /** Whether HA can be disarmed for the whole cluster, which requires pve-ha-manager 5.1.3 or later. */
     readonly canDisarm: boolean
-    /** The reason why HA cannot be made to release the watchdogs at all, such as a missing privilege. */
+    /** The reason why there is no way to make HA release the nodes' watchdogs, such as a missing privilege. */
     readonly disarmBlocker?: string
   }
   /** One message for each node that is running a backup, migration or similar task. */
@@ -130,14 +136,14 @@ export type UpdateNode = {
   readonly online: boolean
   /** The uptime in seconds, or 0 if it is unknown. */
   readonly uptimeS: number
-  /** Whether the watchdog has a responding API endpoint on this node. */
+  /** Whether the watchdog has an API endpoint for this node and that endpoint responds. */
   readonly isResponding: boolean
   readonly inMaintenance: boolean
   readonly stopping: boolean
   /** Whether Proxmox is still starting the node's `onboot` guests. */
   readonly isStartingGuests: boolean
   readonly memoryBytes: number
-  /** The memory that the node uses apart from its guests, for its services, Ceph and the ZFS cache. */
+  /** The memory that the node uses for its own services, Ceph and the ZFS cache, excluding guests. */
   readonly overheadMemoryBytes: number
   /** The node's active storages. */
   readonly storages: readonly UpdateStorage[]
@@ -150,8 +156,8 @@ export type UpdateStorage = {
   /** The allowed content types, separated by commas. */
   readonly content?: string
   /**
-   * Whether the node itself has just reported the storage as active. `/cluster/resources` is no proof, because it
-   * repeats the last good reading for five minutes, even across a reboot.
+   * Whether the node itself has just reported the storage as active. The status in `/cluster/resources` is not
+   * reliable, because it repeats the last good reading for five minutes, even across a reboot.
    */
   readonly confirmed?: boolean
 }

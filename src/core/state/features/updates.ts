@@ -41,7 +41,10 @@ export type RunOptions = {
 
 export type UpdateOrder = { readonly by: string } & (
   | ({ readonly order: 'run' } & RunOptions)
-  /** Starts a test of one host. The order includes a fresh observation, so that it can be checked immediately. */
+  /**
+   * Starts a recovery test or load test of one host. The command includes a fresh observation, so that the test's
+   * preconditions can be checked immediately.
+   */
   | ({ readonly order: 'prove'; readonly observation: UpdateObservation } & ProofOptions)
   | { readonly order: 'pause' }
   | { readonly order: 'resume'; readonly now?: boolean }
@@ -58,8 +61,8 @@ export type UpdateRun = {
   readonly by: string
   readonly startedAt: Instant
   /**
-   * The start time in seconds, used in unit names on the hosts. `startedAt` is unsuitable, because another instance
-   * converts it to its own clock.
+   * The start time in Unix seconds, which is part of the systemd unit names on the hosts. The names cannot be derived
+   * from `startedAt`, because that value changes when another watchdog instance converts it to its own clock.
    */
   readonly startedS: number
   readonly securityOnly: boolean
@@ -76,7 +79,10 @@ export type UpdateRun = {
    */
   readonly turn: number
   readonly lastAction?: SentAction
-  /** Set while the run waits for a temporary condition. Its deadlines, if any, count from `since` and `briefSince`. */
+  /**
+   * Set while a temporary condition blocks the run. The deadline for the wait, if any, is measured from `since`.
+   * `briefSince` is the start of a wait that has the shorter limit `BRIEF_WAIT_MS`.
+   */
   readonly waiting?: {
     readonly code: string
     readonly sentence: string
@@ -119,7 +125,10 @@ export type HostUpdate = {
    * with them.
    */
   readonly result: 'not-updated' | 'incomplete' | 'updated' | 'up-to-date'
-  /** The result of the last check. `restartsCluster` is true if a package restarts corosync, HA or the network. */
+  /**
+   * The pending work that the last check for updates found. `restartsCluster` is true if upgrading one of the packages
+   * restarts corosync, HA or the network.
+   */
   readonly work?: {
     readonly at: Instant
     readonly packages: number
@@ -144,11 +153,14 @@ export type HostUpdate = {
   readonly noout?: 'requested' | 'set'
   readonly trial?: 'requested' | 'set'
   /**
-   * The method by which HA was asked to release the watchdogs in a two-node cluster without a QDevice. It is set before
-   * the action is sent, and removed once it is undone.
+   * The method used to make HA release the nodes' watchdogs in a two-node cluster without a QDevice. The field is set
+   * before the action is sent, and removed once HA has been restored.
    */
   readonly haRelease?: HaReleaseMethod & { readonly isUndoing?: true }
-  /** Whether an earlier run fell back to the running kernel, which stays the default until a newer one has booted. */
+  /**
+   * Whether an earlier run left the running kernel configured as the fallback. The fallback remains the boot default
+   * until a newer kernel has booted.
+   */
   readonly hadFallback?: boolean
   /** Whether the host has replied to probes since the update gave up waiting for it to boot. */
   readonly upSinceStop?: true
@@ -171,13 +183,13 @@ export type HostUpdate = {
     readonly survivor?: string
   }
   /**
-   * The uptimes of the other nodes in seconds, when they were first observed. They are cleared if the update stops or
-   * mains fails.
+   * The first observed uptime of each other node in seconds, which is used to detect that one of them has rebooted. The
+   * field is cleared if the update stops or mains power fails.
    */
   readonly uptimes?: Readonly<Record<string, number>>
   /** The boot ID of the canary host at the start of its observation period, which is used to detect a reboot. */
   readonly observedBootId?: string
-  /** The test of the host's recovery or outlet, if this run includes one. */
+  /** The progress of the host's recovery test or load test, if this run includes one. */
   readonly proof?: ProofProgress
   /** A problem that stops the run once this host is back in service. */
   readonly trouble?: Hold
@@ -203,7 +215,10 @@ export type Placement = {
 }
 
 export type GuestMove = Placement & {
-  /** The guest's progress. `left` means that it could not be restored, which the host's notes explain. */
+  /**
+   * The guest's progress. `left` means that the guest could not be moved back or restarted, and the reason is in the
+   * host's `notes`.
+   */
   readonly step: 'leaving' | 'away' | 'back' | 'left'
   /** The number of times that the guest reappeared on the host after being moved away. */
   readonly returns: number
@@ -214,7 +229,8 @@ export type UpdateActionPayload =
   | ClusterActionByKind<'migrate-guest' | 'stop-guest' | 'start-guest' | 'ceph-flags' | 'quiet-ha' | 'arm-ha' | 'wake'>
 
 /**
- * An update action together with its stored ID. If there is no result after `limitMs`, the outcome counts as unclear.
+ * An update action together with its stored ID. If no result arrives within `limitMs`, the outcome is treated as
+ * unknown.
  */
 export type UpdateAction = {
   readonly id: string
@@ -227,16 +243,25 @@ export type UpdateAction = {
 /** The last action that an update sent. Actions run one at a time, so a single record is enough. */
 export type SentAction = ActionAttempt & {
   readonly id: string
-  /** A description of the action in the imperative. */
+  /** A description of the action for use in messages, phrased as an imperative. */
   readonly what: string
-  /** The guest and source node of a migration, so that its attempts are counted together even if the target changes. */
+  /**
+   * For a migration, the guest and its source node. Attempts with the same subject are counted together, even if the
+   * target node changes.
+   */
   readonly subject?: string
-  /** The start counter of the watchdog process that sent the action. A later process never receives the result. */
+  /**
+   * The epoch (start count) of the watchdog process that sent the action. If the watchdog has restarted since then, the
+   * result will never arrive.
+   */
   readonly epoch: number
   /** The time at which the action finished, or was sent if it has no result yet. */
   readonly at: Instant
   readonly result?: ActionResult
 }
 
-/** A weekly window in local time. `opens` is in minutes since Monday 00:00. */
+/**
+ * A weekly update window in local time. `opens` lists its start times in minutes since Monday 00:00, and `minutes` is
+ * its length.
+ */
 export type UpdateWindow = { readonly text: string; readonly opens: readonly number[]; readonly minutes: number }

@@ -65,7 +65,10 @@ export type UpsReading = {
   readonly sentence?: string
 }
 
-/** The state of a Proxmox cluster, limited to what the power failure plan needs. Hosts have their configured names. */
+/**
+ * The state of a Proxmox cluster, limited to what the power failure plan needs. Hosts are identified by their names in
+ * the watchdog's configuration.
+ */
 export type PowerPlanCluster = {
   readonly cluster: string
   readonly at: Instant
@@ -112,7 +115,10 @@ export type PowerPlanGuest = {
   readonly running?: boolean
   readonly tags: readonly string[]
   readonly onboot: boolean
-  /** The order from the `startup` setting. As in Proxmox, guests without one start last and stop first. */
+  /**
+   * The `order` value of the guest's `startup` setting. As in Proxmox, guests without an order start last and stop
+   * first.
+   */
   readonly order?: number
   readonly upMs?: number
   readonly downMs?: number
@@ -127,9 +133,9 @@ export type PowerPlanGuest = {
 }
 
 export type PowerPlanHaState = {
-  /** Whether no node can fence itself, because HA manages nothing or is disarmed in a mode other than `freeze`. */
+  /** True if no node can fence itself, because HA manages no resources or is disarmed in a mode other than `freeze`. */
   readonly quiet: boolean
-  /** The nodes whose LRM may hold the watchdog. */
+  /** The nodes whose HA local resource manager (LRM) may be keeping the node's watchdog armed. */
   readonly holding?: readonly string[]
   readonly disarmed?: boolean
   /** The method for making HA release the watchdogs. If it is `none`, `why` gives the reason. */

@@ -20,15 +20,16 @@ export type StoredUpsState = {
   readonly restoredAt?: Instant
   readonly low: boolean
   /**
-   * The state of the UPS's forced shutdown flag. `latched` means that the flag was already set at the first poll, so it
-   * is only reported. `ordered` means that the flag appeared later, so the hosts are shut down.
+   * The state of the UPS's forced shutdown (FSD) flag. `latched` means that the flag was already set at the first poll,
+   * in which case the watchdog only reports it. `ordered` means that the flag appeared later, in which case the
+   * watchdog shuts the hosts down.
    */
   readonly fsd: 'none' | 'latched' | 'ordered'
   readonly chargePercent?: number
   readonly runtimeMs?: number
   /**
-   * The sensors that have ever reported a non-zero value. If any other sensor reads zero, the UPS is assumed to lack
-   * that sensor.
+   * The sensors that have reported a non-zero value at least once. A reading of zero from a sensor that is not listed
+   * here is taken to mean that the UPS does not have that sensor.
    */
   readonly tells?: readonly ('charge' | 'volts')[]
 }
@@ -42,7 +43,10 @@ export type LiveUpsState = {
   readonly heard?: UpsReading
   /** The time since which no poll has shown the power source. */
   readonly silentSince?: Instant
-  /** The charge when the UPS began to report `OL DISCHRG`, which can mean either mains or battery. */
+  /**
+   * The time and battery charge when the UPS began to report `OL DISCHRG`. That status is ambiguous: the UPS may be on
+   * mains or on battery.
+   */
   readonly discharging?: { readonly at: Instant; readonly chargePercent: number }
   /** The ongoing problems that have been reported, so that each is reported only once. */
   readonly told: readonly (
@@ -66,9 +70,9 @@ export type PowerOutage = {
    * An outage that is `over` is kept for the history.
    */
   readonly phase: 'on-battery' | 'returning' | 'over'
-  /** Whether the steps are only reported, because the mode is dry-run. */
+  /** Whether the plan runs in dry-run mode, in which its steps are reported but not carried out. */
   readonly dryRun: boolean
-  /** The time and the reason, if all remaining hosts have to shut down at once. */
+  /** Set if all remaining hosts must shut down immediately. It records when and why that was decided. */
   readonly urgent?: {
     readonly at: Instant
     readonly code: 'low-battery' | 'forced-shutdown'
@@ -77,30 +81,30 @@ export type PowerOutage = {
   readonly mainsBackAt?: Instant
   readonly returningAt?: Instant
   readonly endedAt?: Instant
-  /** The number of times that mains failed again during the restart. */
+  /** The number of times that mains power failed again while hosts and guests were being restarted. */
   readonly relapses: number
   readonly units: Readonly<Record<string, UpsOutageUsage>>
   readonly stages: readonly StageProgress[]
   readonly hosts: Readonly<Record<string, HostProgress>>
   readonly clusters: Readonly<Record<string, ClusterProgress>>
-  /** The progress of each guest, keyed like `main/qemu/100`. */
+  /** The progress of each guest, by a key such as `main/qemu/100`. */
   readonly guests: Readonly<Record<string, GuestProgress>>
-  /** The messages about this power failure, oldest first and at most 200. */
+  /** Up to 200 messages about this power failure, oldest first. */
   readonly timeline: readonly { readonly at: Instant; readonly sentence: string }[]
   readonly notBackReported?: boolean
 }
 
 export type UpsOutageUsage = {
   readonly unit: string
-  /** The time on battery before `since`, or in total if `since` is undefined. It restarts when mains fails again. */
+  /**
+   * The time spent on battery before `since`, or the total time if `since` is undefined. It is reset to zero if mains
+   * power fails again while hosts and guests are being restarted.
+   */
   readonly onBatteryMs: number
-  /** The time on battery before mains last failed again. */
+  /** The time on battery that had accumulated before `onBatteryMs` was last reset. */
   readonly earlierMs?: number
   readonly since?: Instant
-  /**
-   * The time spent on battery before `since`, or the total time if `since` is undefined. The count restarts when mains
-   * power fails again.
-   */
+  /** The energy drawn from the battery, in watt-milliseconds. */
   readonly wattMs: number
   readonly meteredAt?: Instant
   readonly lowestChargePercent?: number
@@ -110,8 +114,8 @@ export type UpsOutageUsage = {
 }
 
 /**
- * The progress of one stage. It has a copy of the stage's configuration, so that a reload does not change a running
- * plan.
+ * The progress of one shutdown stage. It includes a copy of the stage's configuration, so that a configuration reload
+ * does not change a running plan.
  */
 export type StageProgress = {
   readonly name: string
@@ -122,7 +126,10 @@ export type StageProgress = {
    */
   readonly postponedToMs?: number
   readonly begunAt?: Instant
-  /** The time at which the UPS last reported being on battery, if the stage began while it was not responding. */
+  /**
+   * The time at which the UPS last reported being on battery. It is set only if the UPS was not responding when the
+   * stage began.
+   */
   readonly lastOnBatteryAt?: Instant
   readonly why?: string
   /**
@@ -131,7 +138,8 @@ export type StageProgress = {
   readonly committedAt?: Instant
   readonly finishedAt?: Instant
   /**
-   * The reason why the stage is delayed until the last stage, which happens if it would cost quorum while HA is armed.
+   * The reason why this stage is deferred until the last stage. A stage is deferred if shutting down its hosts would
+   * make the cluster lose quorum while HA is armed.
    */
   readonly deferred?: string
 }
@@ -140,8 +148,8 @@ export type OutageHostStep =
   /** The power failure plan has taken no action on the host. */
   | 'running'
   /**
-   * The host's stage has begun. The host is waiting for HA to be disarmed, for the Ceph flags to be set, and for
-   * earlier hosts to shut down.
+   * The host's shutdown stage has begun. The host is waiting for HA to be disarmed, for the Ceph flags to be set, and
+   * for earlier hosts to shut down.
    */
   | 'preparing'
   | 'stopping-guests'
@@ -157,7 +165,7 @@ export type HostProgress = {
   readonly cluster: string
   readonly node: string
   readonly hostPlan: UpsHostPolicy
-  /** The index of the host's stage, or -1 if it has none and runs until the battery is empty. */
+  /** The index of the host's shutdown stage, or -1 if the host is in no stage and runs until the battery is empty. */
   readonly stage: number
   /**
    * The host's load before the failure, in percent of its UPS's capacity. It is undefined if no UPS reported its load.
@@ -171,7 +179,7 @@ export type HostProgress = {
   readonly attempt: ActionAttempt
   readonly shutdownAt?: Instant
   readonly offAt?: Instant
-  /** The time of the last probe outside the regular rounds. */
+  /** The time at which the host was last probed outside the regular probe rounds. */
   readonly lookedAt?: Instant
   readonly startBegunAt?: Instant
   /** The index of the start method that is being tried, and when it began. */
@@ -187,14 +195,17 @@ export type HostProgress = {
 export type ClusterProgress = {
   readonly cluster: string
   /**
-   * The progress of disarming HA. `free` means that there was nothing to disarm. `refused` means that it failed, and
-   * the plan continues as far as is safe.
+   * The progress of disarming and rearming HA. `free` means that there was nothing to disarm. `refused` means that
+   * disarming failed, in which case the plan continues as far as is safe.
    */
   readonly ha: 'armed' | 'quieting' | 'quiet' | 'free' | 'refused' | 'arming' | 'rearmed'
   readonly haMethod?: 'disarm' | 'ignore'
   readonly haServices: readonly HaRequestedState[]
   readonly haSince?: Instant
-  /** The time since which HA has ignored its services. The LRMs may still hold their watchdogs. */
+  /**
+   * The time at which HA began to ignore its services. The nodes' local resource managers (LRMs) may keep their
+   * watchdogs armed for a while after that.
+   */
   readonly haFollowedAt?: Instant
   readonly haAttempt: ActionAttempt
   readonly ceph: 'clear' | 'setting' | 'set' | 'clearing'
@@ -225,8 +236,8 @@ export type GuestProgress = {
   readonly step: 'to-stop' | 'stopping' | 'stopped' | 'left' | 'to-start' | 'starting' | 'running' | 'given-up'
   readonly attempt: ActionAttempt
   /**
-   * Set if the guest cannot be shut down or started for now. This is reported and retried, while the other guests
-   * continue.
+   * Set if the guest cannot currently be shut down or started. The problem is reported and the action is retried, while
+   * the plan continues with the other guests.
    */
   readonly heldUp?: 'stop' | 'start'
   readonly stopAskedAt?: Instant
@@ -234,5 +245,8 @@ export type GuestProgress = {
   readonly startedAt?: Instant
 }
 
-/** Up to five measured durations, newest last. The key is like `guest:main/qemu/100`, `node:pve2` or `boot:pve2`. */
+/**
+ * Up to five measured durations, newest last. `key` identifies what was measured, such as `guest:main/qemu/100`,
+ * `node:pve2` or `boot:pve2`.
+ */
 export type MeasuredDurations = { readonly key: string; readonly tookMs: readonly number[] }
