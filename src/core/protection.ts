@@ -19,7 +19,10 @@ export type ProtectionGap = {
   readonly command: string
 }
 
-/** The details of the installation that are not part of the state. */
+/**
+ * The facts about the configuration and the running process that are needed to find protection gaps but are not in
+ * `State`.
+ */
 export type Installation = {
   readonly hasProxmox: boolean
   readonly channelCount: number

@@ -17,7 +17,8 @@ import { addMs, elapsedMs } from './time.ts'
 type StartedInput = Extract<Input, { kind: 'started' }>
 
 /**
- * Resumes the work of an earlier process. Its commands are discarded, and outlets that it turned off will be turned on.
+ * Resumes the work of the previous watchdog process. Device commands that were in flight are discarded, and outlets
+ * that were left off in the middle of a power cycle are turned back on.
  */
 export function resumeAfterRestart(
   draft: Draft,
@@ -42,7 +43,10 @@ export function resumeAfterRestart(
   draft.scheduleWakeIn(0)
 }
 
-/** Records a reboot of the watchdog's machine. The monotonic clock counts from boot, which gives the boot time. */
+/**
+ * Records a reboot of the watchdog's machine. The monotonic clock starts at zero at boot, so the boot time is the
+ * current time minus the monotonic time.
+ */
 function recordMachineBoot(draft: Draft): void {
   const { now } = draft
   const { lastBootId } = getMeta(draft.state)
@@ -54,8 +58,9 @@ function recordMachineBoot(draft: Draft): void {
 }
 
 /**
- * Processes the files that record turned-off outlets (breadcrumbs) if there were too many to read at start-up. In the
- * meantime, those outlets may have been wrongly recorded as turned off by hand, which is corrected here.
+ * Processes the breadcrumb files, which record turned-off outlets, when there were too many to read at start-up. While
+ * the files were unread, their outlets may have been wrongly recorded as turned off manually, so that flag is cleared
+ * first.
  */
 export function handleLateBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
   const { startedAt, marksUnread } = getRoundState(draft.state)
@@ -84,13 +89,13 @@ function describeUnfinishedWork(state: State, openOperations: readonly PowerOper
 }
 
 /**
- * Resumes a power operation. One that had not switched anything is dropped, so that recovery decides again from fresh
- * probe results.
+ * Resumes a power operation after a restart. An operation that has not switched any outlet yet is dropped, so that it
+ * is decided again from fresh probe results.
  */
 function resumeOperation(draft: Draft, operation: PowerOperation): void {
   if (operation.phase === 'checking') {
     draft.put('operations', operation.id, undefined)
-    // A request to cycle does not survive a restart, because the situation may have changed.
+    // A power cycle request is dropped on restart, because the host's state may have changed in the meantime.
     if (operation.kind === 'cycle') endRequest(draft, operation.request.id)
     return
   }
@@ -120,8 +125,8 @@ function resumeOperation(draft: Draft, operation: PowerOperation): void {
 }
 
 /**
- * Skips the operation IDs that still occur in the files that record turned-off outlets (breadcrumbs). IDs restart after
- * the state is lost, and a new operation with the same ID would delete such a file.
+ * Advances the ID counter past the operation IDs in the breadcrumb files, which record turned-off outlets. The counter
+ * is reset when the state is lost, and a new operation that reused an ID would delete the old operation's file.
  */
 function reserveIds(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[], lastId: number): void {
   const { nextId } = getMeta(draft.state)
@@ -134,8 +139,8 @@ function reserveIds(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[], lastI
 }
 
 /**
- * Processes the files that record turned-off outlets (breadcrumbs). It removes the obsolete files, and turns on the
- * outlets that the others name.
+ * Processes the breadcrumb files, which record turned-off outlets. Files of active operations are skipped and obsolete
+ * files are removed. For each remaining file, the outlet is turned back on.
  */
 function processBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
   const activeIds = new Set(Object.keys(draft.state.operations))
@@ -230,8 +235,8 @@ function restoreFromBreadcrumb(draft: Draft, breadcrumb: FoundBreadcrumb): void 
 }
 
 /**
- * Prepares for shutdown. Cycles that have cut nothing are cancelled, and outlets that are off are turned on unless a
- * device timer will do that.
+ * Prepares for the watchdog process to exit. Power cycles that have not turned off an outlet yet are cancelled. Outlets
+ * that a power cycle has turned off are turned back on, unless the device's auto-on timer will do so.
  */
 export function prepareToStop(draft: Draft): void {
   draft.updateProbeRound({ stopping: true })
@@ -269,7 +274,8 @@ function allTimersArmed(operation: PowerOperation): boolean {
 }
 
 /**
- * Reports whether shutdown has to wait, because an outlet is still off in a cycle and no device timer will turn it on.
+ * Reports whether the watchdog must delay its exit, because a power cycle has not turned its outlets back on yet and no
+ * auto-on timer on the device will do so.
  */
 export function hasOutletsToRestore(state: State): boolean {
   return Object.values(state.operations).some(

@@ -3,8 +3,7 @@ import { memoizeByCollection } from '../state/memoize.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs, type Instant, isReached } from '../time.ts'
 
-// Returns the update that is in progress. These queries are separate because the update code is loaded only if updates
-// are configured.
+// These queries are kept apart from the update code, because that code is loaded only if updates are configured.
 
 export function activeUpdateRun(state: State): UpdateRun | undefined {
   return findActiveRun(state.updateRuns)
@@ -14,7 +13,7 @@ const findActiveRun = memoizeByCollection((runs: State['updateRuns']) =>
   Object.values(runs).find(({ ended }) => ended === undefined),
 )
 
-/** Returns the first host that has not finished updating, which is the only one that the update may change. */
+/** Returns the first host that has not finished updating. The update may change only this host. */
 export function currentHost(run: UpdateRun): HostUpdate | undefined {
   return run.hosts.find(({ step }) => step !== 'finished')
 }
@@ -32,7 +31,10 @@ export function hasUpdateStopped({ paused }: UpdateRun): boolean {
   return paused !== undefined && paused.by === undefined
 }
 
-/** Describes the changes that the run has made for its current host and not yet undone. */
+/**
+ * Describes the temporary changes, such as HA maintenance mode, that an update run has made for its current host and
+ * has not undone yet.
+ */
 export function changesToUndo(run: UpdateRun): readonly string[] {
   const current = currentHost(run)
   if (current === undefined) return []

@@ -8,7 +8,7 @@ export function isShutdownOver({ step }: HostProgress): boolean {
   return step === 'off' || step === 'not-off'
 }
 
-/** Reports whether a host is up and the plan has no pending work for it. */
+/** Reports whether a host is up and the power failure plan has no pending work for it. */
 export function isIdle({ step }: HostProgress): boolean {
   return step === 'running' || step === 'on'
 }
@@ -29,8 +29,8 @@ export function powerPlanActiveMessage(state: State, cluster: string): string | 
 }
 
 /**
- * Reports whether HA must stay disarmed, because the plan may break the cluster's quorum or is still starting its
- * nodes.
+ * Reports whether HA must stay disarmed, because the power failure plan may shut down enough nodes to lose quorum, or
+ * is still starting the nodes again.
  */
 export function planNeedsHaDisarmed(state: State, cluster: string): boolean {
   const outage = activePowerOutage(state)

@@ -5,7 +5,10 @@ import type { State } from '../state/types.ts'
 import { elapsedMs, type Instant } from '../time.ts'
 import { findUpsHostPolicy } from './supply.ts'
 
-/** A possible return of power. `description` describes it for a message, such as `UPS rack came back`. */
+/**
+ * An event that suggests that power was restored. `description` is a phrase for use in messages, such as
+ * `UPS rack came back`.
+ */
 export type PowerRestoration = { readonly at: Instant; readonly description: string }
 
 /** Returns the times at which a host may have regained power after a blackout that the watchdog did not observe. */

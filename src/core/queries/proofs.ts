@@ -11,7 +11,7 @@ export function getPrimaryOutletKeys({ levels }: HostPolicy): readonly string[] 
   return (levels[0] ?? []).map(outletKey)
 }
 
-/** Reports whether a test or a recovery has confirmed that the host's primary outlets power it. */
+/** Reports whether a test or a successful recovery has confirmed that the host is powered by its primary outlets. */
 export function arePrimaryOutletsProven(state: State, host: HostPolicy): boolean {
   return areOutletsProven(state, host, getPrimaryOutletKeys(host))
 }
@@ -22,8 +22,8 @@ function areOutletsProven(state: State, { name }: HostPolicy, outlets: readonly 
 }
 
 /**
- * Returns the newest proof of a host's recovery that still applies. A proof no longer applies once the host is moved to
- * other outlets, its outlet mapping is in doubt, or its power device was replaced.
+ * Returns the newest valid proof that a power cycle can recover the host. A proof becomes invalid when the host is
+ * moved to other outlets, its outlet mapping is marked as suspect, or its power device is replaced.
  */
 export function findLatestProof(state: State, host: HostPolicy): RecoveryProof | undefined {
   const { proofs, mappingVerifiedAt } = state.hosts[host.name] ?? {}
@@ -37,7 +37,10 @@ export function findLatestProof(state: State, host: HostPolicy): RecoveryProof |
   return [...legacyProofs, ...(proofs ?? [])].findLast(applies)
 }
 
-/** Reports whether a host has failed to boot by itself in a test, and has no newer proof of recovery. */
+/**
+ * Reports whether a host failed to boot by itself in a recovery test, and no later power cycle has proven that it can
+ * be recovered.
+ */
 export function hasFailedToBootInTest(state: State, name: string): boolean {
   const provedAt = state.hosts[name]?.proofs?.at(-1)?.at
   return Object.values(state.updateRuns).some(({ hosts }) => {
@@ -46,14 +49,17 @@ export function hasFailedToBootInTest(state: State, name: string): boolean {
   })
 }
 
-/** Returns the newest measurement of one duration, from any test or recovery of the host. */
+/**
+ * Returns the most recent value of the duration `time`, such as `bootMs`, that was measured in a test or recovery of
+ * the host.
+ */
 export function lastMeasuredMs(state: State, host: string, time: keyof RecoveryTimes): number | undefined {
   return state.hosts[host]?.proofs?.findLast((proof) => proof[time] !== undefined)?.[time]
 }
 
 /**
- * Returns the test of the active run's current host, if there is one. A finished test is still returned until the host
- * is back in service.
+ * Returns the recovery test or load test of the host that the active update run is working on, if there is one. A
+ * finished test is still returned until the host is back in service.
  */
 export function findActiveProof(state: State): { run: UpdateRun; host: HostUpdate; proof: ProofProgress } | undefined {
   const run = activeUpdateRun(state)
@@ -65,12 +71,15 @@ export function getRunKind({ isProof, hosts }: UpdateRun): 'update' | ProofKind 
   return (isProof && hosts[0]?.proof?.kind) || 'update'
 }
 
-/** Returns what a run is called in messages: `update`, `recovery test` or `load test`. */
+/** Returns the name that messages use for an update run: `update`, `recovery test` or `load test`. */
 export function getRunDisplayName(run: UpdateRun): string {
   return getRunKind(run).replace('-', ' ')
 }
 
-/** Describes what a host's test is doing, or returns undefined if the host is at an ordinary step of an update. */
+/**
+ * Describes the current stage of a host's recovery test or load test. Returns undefined if the host is at an ordinary
+ * update step.
+ */
 export function describeProofStage({ step, proof }: HostUpdate): string | undefined {
   if (proof === undefined) return undefined
   if (step === 'booting') return proof.cut?.onAt === undefined && !proof.outcome ? 'cutting the power' : 'booting'

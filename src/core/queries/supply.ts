@@ -6,18 +6,22 @@ import type { UpsHostPolicy, UpsPolicy, UpsUnitPolicy } from '../state/ups-polic
 import { elapsedMs, type Instant } from '../time.ts'
 
 /**
- * An unresponsive UPS that was last on mains blocks recovery for this long. A power failure would have become evident
- * by then, and a dead host that runs upsd must not block its own recovery.
+ * How long a UPS that stopped responding while on mains power blocks host recovery. A real power failure would be
+ * evident by then. The block must expire, because upsd may be running on the very host that needs to be recovered.
  */
 export const UNRESPONSIVE_UPS_BLOCK_MS = 10 * 60_000
 
-/** A battery is assumed to be empty after twice its reported runtime, or after a default time if it reported none. */
+/**
+ * The battery of an unresponsive UPS is assumed to be empty after twice its last reported runtime plus
+ * `EMPTY_MARGIN_MS`, but no sooner than `MIN_EMPTY_AFTER_MS`. If it reported no runtime, `DEFAULT_EMPTY_AFTER_MS`
+ * applies.
+ */
 const MIN_EMPTY_AFTER_MS = 30 * 60_000
 const DEFAULT_EMPTY_AFTER_MS = 2 * 3_600_000
 const EMPTY_MARGIN_MS = 10 * 60_000
 /**
- * The additional time that recovery waits after the battery has certainly run out, if no other UPS confirms that mains
- * is present.
+ * How much longer host recovery stays blocked after the battery of an unresponsive UPS must have run out, unless
+ * another UPS confirms that mains power is present.
  */
 const UNCONFIRMED_MAINS_WAIT_MS = 30 * 60_000
 
@@ -49,15 +53,16 @@ export function getStatusReading(liveUps: LiveUpsState | undefined): UpsReading 
   return readStatus === 'heard' || readStatus === 'unclear' ? liveUps?.reading : undefined
 }
 
-/** Reports whether the UPS says that its output is off, without saying whether mains is present. */
+/** Reports whether the UPS status shows that the output is off but does not indicate whether mains power is present. */
 export function reportsOutputOff(liveUps: LiveUpsState | undefined): boolean {
   return liveUps?.reading.hearing === 'unclear' && liveUps.reading.status.includes('OFF')
 }
 
 /**
- * Returns the power source of a UPS, which is unknown if it was never read. If it stops responding on battery, it
- * counts as on battery until the battery has certainly run out. If it stops responding on mains, it is unknown for as
- * long as a power failure may be starting.
+ * Returns the power source of a UPS, or `unknown` if the UPS has never been read. A UPS that stops responding while on
+ * battery is treated as on battery until the battery must have run out, and as `unknown` after that. A UPS that stops
+ * responding while on mains is `unknown` for `UNRESPONSIVE_UPS_BLOCK_MS`, in case a power failure is starting, and is
+ * then assumed to be on mains.
  */
 export function getPowerSource(state: State, unit: UpsUnitPolicy, now: Instant): UpsPowerSource {
   const row = state.upsUnits[unit.name]
@@ -73,10 +78,13 @@ export function getPowerSource(state: State, unit: UpsUnitPolicy, now: Instant):
 }
 
 /**
- * Returns why recovery no longer waits for a UPS whose state is unknown, or undefined if recovery still waits. The wait
- * must end, because upsd may run on the dead host, and any machine that outlasts the battery must be on mains power.
- * Another UPS can confirm that mains is present; otherwise this is assumed after a further delay. The wait is also
- * measured from the start of this process, because the clock may have jumped.
+ * Returns the reason why an unresponsive UPS no longer blocks host recovery. Returns undefined if the UPS still blocks
+ * recovery or its power source is known.
+ *
+ * The block must expire, because upsd may run on the dead host. Once the battery must have run out, any machine that is
+ * still running has to be on mains power. The block is then lifted as soon as another UPS reports mains power, or
+ * otherwise after `UNCONFIRMED_MAINS_WAIT_MS`. Because the clock may have jumped, this process must also have seen the
+ * UPS unresponsive for `UNRESPONSIVE_UPS_BLOCK_MS`.
  */
 export function getUpsUnblockReason(state: State, unit: UpsUnitPolicy, now: Instant): string | undefined {
   const silentSince = state.upsNow[unit.name]?.silentSince
@@ -100,8 +108,8 @@ function batteryEmptyAfterMs({ runtimeMs }: Partial<StoredUpsState> = {}): numbe
 }
 
 /**
- * Reports whether a UPS delivers mains power, so that a host with redundant supplies needs no other. A UPS that is off,
- * or has not responded within its `deadMs`, does not count.
+ * Reports whether a UPS delivers mains power, which is enough to keep a host with redundant power supplies running.
+ * Returns false if the UPS is off or has not responded within its `deadMs`.
  */
 function deliversMains(state: State, policy: UpsPolicy, name: string, now: Instant): boolean {
   const unit = findUpsUnitPolicy(policy, name)
@@ -145,8 +153,9 @@ export function isAnyUpsOnBattery(state: State, now: Instant): boolean {
 }
 
 /**
- * Returns the UPSes whose power source is unknown and that still block recovery. A UPS that reports `OFF` without
- * having been on battery is excluded: that has its own alert, and some models report it permanently.
+ * Returns the UPSes whose power source is unknown and that still block host recovery. A UPS that reports `OFF` without
+ * having been on battery is excluded, because a separate alert covers that case and some models report `OFF`
+ * permanently.
  */
 export function upsesInUnknownState(state: State, now: Instant): readonly string[] {
   const units = state.policy.ups?.units ?? []
@@ -157,10 +166,11 @@ export function upsesInUnknownState(state: State, now: Instant): readonly string
 }
 
 /**
- * Reports whether the return of mains power is confirmed. `said` means that a UPS that was on battery now reports `OL`.
- * `awaited` means that a UPS may still do so. `nobody` means that no confirmation is expected, because the UPSes stay
- * on bypass or have been unreachable for longer than their batteries last. In that case, upsd may run on a host that
- * has yet to be started.
+ * Returns whether a UPS has confirmed that mains power is back:
+ * - `said`: a UPS that was on battery now reports `OL`.
+ * - `awaited`: no UPS has confirmed it yet, but one still may.
+ * - `nobody`: no confirmation is expected, because the UPSes stay on bypass or have been unreachable for longer than
+ *   their batteries last. upsd may be installed on a host that has not been started yet.
  */
 export function getMainsConfirmation(
   state: State,

@@ -1,6 +1,6 @@
 import type { RebootCause } from './types.ts'
 
-/** Short advice for each cause. docs/reboots.md has details under the same names. */
+/** Short advice for each reboot cause. docs/reboots.md describes each cause in detail under the same name. */
 const ADVICE: Readonly<Record<RebootCause, string>> = {
   'quorum-loss-fence':
     'Check the corosync links and the votes. A second link or a QDevice helps the cluster keep quorum after a failure.',
@@ -32,8 +32,8 @@ const ADVICE: Readonly<Record<RebootCause, string>> = {
 }
 
 /**
- * Returns the advice for a reboot and the cause that the advice addresses. A hung network card takes precedence over
- * the event that ended the hang, unless that was a panic or a hardware error.
+ * Returns the advice for a reboot, and the cause that the advice is about. If the network card hung before the reboot,
+ * the advice is about the card, unless the reboot itself was caused by a panic or a hardware error.
  */
 export function getRebootAdvice({ cause, before }: { readonly cause: RebootCause; readonly before?: RebootCause }) {
   const addressedCause =

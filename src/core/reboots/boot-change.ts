@@ -4,9 +4,12 @@ export type BootObservation = {
   readonly uptimeS: number
 }
 
-/** Uptime is reported in whole seconds, and requests take time. */
+/** The tolerance for comparing uptimes, because uptime is reported in whole seconds and API requests take time. */
 const UPTIME_TOLERANCE_S = 10
-/** The uptime of a paused virtual machine falls behind the elapsed time, which does not mean that it rebooted. */
+/**
+ * How far the uptime may lag behind the elapsed time without indicating a reboot. A node that is a virtual machine lags
+ * like this when it is paused.
+ */
 const MAX_UPTIME_LAG_S = 60
 
 /**

@@ -10,11 +10,14 @@ const KERNEL_BANNER = /^Linux version \S/
 /** A fast filter for lines that may start a boot. Only these lines are parsed. */
 const POSSIBLE_BOOT_START = /Linux version |^\S*\[ *\d+\.\d{3,9}[\] ]|kernel: \[ *\d/
 
-/** Lines can be logged slightly out of order, so the uptime must drop by more than this to indicate a new boot. */
+/**
+ * A drop in uptime indicates a new boot only if it exceeds this tolerance, because lines can be logged slightly out of
+ * order.
+ */
 const REORDER_TOLERANCE_S = 10
 /** After a boot, rsyslog may log messages from programs for up to this long before it logs the first kernel message. */
 const MAX_KERNEL_BANNER_DELAY_MS = 2_000
-/** The minimum gap in the log between two boots. */
+/** The minimum time between the last log line of one boot and the first log line of the next. */
 const BOOT_GAP_MS = 3_000
 
 /** Splits the lines of consecutive boots into one non-empty list per boot, oldest first. */
@@ -55,11 +58,13 @@ class BootBoundaryDetector {
 const isKernelBanner = ({ identifier, message }: JournalLine) => identifier === KERNEL && KERNEL_BANNER.test(message)
 
 /**
- * Removes and returns the trailing lines of `boot` that belong to the next boot, whose first kernel line is `first`.
+ * Removes and returns the trailing lines of `boot` that belong to the next boot. These are lines that programs logged
+ * just before `firstKernelLine`, the first kernel message of that boot.
  */
 function extractNextBootLines(boot: string[], firstKernelLine: string): string[] {
   const bootStart = parseJournalLine(firstKernelLine)
-  // Only syslog interleaves boots, and only its lines have both a host and a kernel timestamp.
+  // Only syslog can log program messages before the first kernel message of a boot. A syslog line is recognized by
+  // having both a host name and a kernel timestamp.
   if (bootStart?.uptimeS === undefined || bootStart.host === undefined) return []
   let earlyLineCount = 0
   for (let index = boot.length - 1; index > 0; index -= 1) {
@@ -78,8 +83,8 @@ function extractNextBootLines(boot: string[], firstKernelLine: string): string[]
 /** The number of lines that are kept from the start and from the end of each boot. */
 const MAX_LINES = 4_000
 /**
- * The number of older log lines about HA and quorum that are kept. A line that is days old can still show that the
- * node's watchdog device was open.
+ * The maximum number of HA and quorum lines that are kept from the middle of a boot's log, which is otherwise
+ * discarded. A line that is days old can still show that the node's watchdog device was open.
  */
 const MAX_OLDER_HA_LINES = 2_000
 const HA_PROGRAM_PATTERN = /corosync|pmxcfs|pve-cluster|pve-ha-|watchdog-mux/

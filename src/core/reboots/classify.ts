@@ -32,7 +32,8 @@ export function classifyReboot(rawEvidence: RebootEvidence): RebootVerdict {
   const findings = withHungCard(listCandidateDiagnoses(evidence, tail), hang)
   // Prefer a cause that is certain to one that is only probable, regardless of its source.
   const best = findings.find(({ confidence }) => confidence === 'certain') ?? findings[0]
-  // A hung card does not reset a node by itself, so the verdict mentions it even if another cause ended the boot.
+  // A hung network card does not reset a node by itself, so the verdict mentions the hang even if the reboot had
+  // another cause.
   const toVerdict = (finding: RebootDiagnosis, before?: RebootCause) => {
     if (hungCard === undefined || (hungCard.diagnosis.confidence === 'possible' && best !== hang))
       return buildVerdict(evidence, finding, before === undefined ? {} : { before })
@@ -61,8 +62,8 @@ export function classifyReboot(rawEvidence: RebootEvidence): RebootVerdict {
 }
 
 /**
- * Appends a hung card as the last candidate cause. A probable hang also replaces `host-stall`, because tasks block
- * while they wait for the network.
+ * Appends the diagnosis of a hung network card as the last candidate cause. If the hang is probable, `host-stall` is
+ * removed from the candidates, because tasks that wait for a hung network card also show up as blocked.
  */
 function withHungCard(findings: readonly RebootDiagnosis[], hang: RebootDiagnosis | undefined) {
   if (hang === undefined) return findings
@@ -87,8 +88,8 @@ function listCandidateDiagnoses(evidence: RebootEvidence, tail: BootLogTail | un
 }
 
 /**
- * Upgrades a diagnosis to certain if the journal shows why the watchdog was not fed and the kernel confirms that it
- * fired.
+ * Raises the confidence of a diagnosis to `certain` if the journal shows why the node's watchdog was not fed and the
+ * kernel's last messages confirm that the watchdog fired.
  */
 function confirmWithKernelEvidence(finding: RebootDiagnosis, kernelDiagnosis: RebootDiagnosis): RebootDiagnosis {
   const isWatchdogExpiry = finding.cause === 'quorum-loss-fence' || finding.cause === 'ha-client-expired'
@@ -96,7 +97,7 @@ function confirmWithKernelEvidence(finding: RebootDiagnosis, kernelDiagnosis: Re
   return { ...finding, confidence: 'certain', lines: [...finding.lines, ...kernelDiagnosis.lines] }
 }
 
-/** Fills in whether HA was active on the node, using its journal or its peers. */
+/** Sets `haActive` to true if it is unknown and the journal of the node or of another node shows that HA was active. */
 function withInferredHaState(evidence: RebootEvidence, tail: BootLogTail | undefined): RebootEvidence {
   if (evidence.external.haActive !== undefined) return evidence
   const wasOpen = tail !== undefined && !tail.endMissing && wasWatchdogOpen(tail)
@@ -104,7 +105,7 @@ function withInferredHaState(evidence: RebootEvidence, tail: BootLogTail | undef
   return { ...evidence, external: { ...evidence.external, haActive: true } }
 }
 
-/** The causes that cannot be told apart from the journal, because its last 30 seconds never reach the disk. */
+/** The causes that can leave identical journals, because the last 30 seconds of the log never reach the disk. */
 const UNLOGGED_CAUSES: readonly RebootCause[] = ['power-loss', 'panic', 'hard-reset', 'watchdog-reset', 'host-stall']
 
 function buildUndeterminedVerdict(evidence: RebootEvidence, tail: BootLogTail | undefined): RebootVerdict {
@@ -126,7 +127,7 @@ function buildUndeterminedVerdict(evidence: RebootEvidence, tail: BootLogTail | 
   return buildVerdict(evidence, { cause: 'abrupt-undetermined', confidence: 'possible', lines }, { couldBe })
 }
 
-/** Returns the lines of the next boot that show that the previous one ended abruptly. */
+/** Returns the log lines of the current boot which show that the previous boot ended abruptly. */
 function findAbruptShutdownEvidence(evidence: RebootEvidence): EvidenceLine[] {
   return findEarlyBootMatches(evidence)
     .filter(({ kind }) => kind === 'recovered-disk' || kind === 'journal-unclean' || kind === 'pstore')

@@ -10,10 +10,16 @@ export type RebootWindow = {
   readonly untilMs: number
 }
 
-/** The journal may have been synced up to half a minute before a power cut, and clocks differ slightly. */
+/**
+ * How far before the reboot window to search for events. The journal on disk may end up to half a minute before a power
+ * cut, and the clocks of the node and the watchdog differ slightly.
+ */
 const MARGIN_BEFORE_REBOOT_MS = 90_000
 const MARGIN_AFTER_REBOOT_MS = 60_000
-/** Hosts that fail together are detected within one or two probe rounds of each other. */
+/**
+ * Hosts that are declared down within this time of each other are treated as having failed together. Simultaneous
+ * failures are detected at most one or two probe rounds apart.
+ */
 const SIMULTANEOUS_FAILURE_MS = 30_000
 
 const WATCHDOG_OFF_EVENTS: readonly EventCode[] = ['cycle-begun', 'outlets-off']

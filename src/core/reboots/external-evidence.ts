@@ -16,7 +16,8 @@ const NETCONSOLE_CAUSES: readonly (readonly [LogMatchKind, RebootCause, Confiden
 ]
 
 /**
- * Finds the cause in netconsole, which sends the kernel's last messages by UDP even if they never reach the journal.
+ * Determines the cause of a reboot from netconsole output. Netconsole sends kernel messages over UDP, so it captures
+ * those that never reach the journal.
  */
 export function diagnoseFromNetconsole({ external }: RebootEvidence): RebootDiagnosis | undefined {
   const matches = findNetconsoleMatches(external.netconsole ?? [])
@@ -50,8 +51,8 @@ export function diagnoseFromExternalEvidence({
 }
 
 /**
- * Only lines from this early in a boot count as evidence about the previous boot. Later ones refer to the current boot
- * or to a mounted snapshot.
+ * Only lines logged within this time after a boot are used as evidence about the previous boot. Later lines refer to
+ * the current boot or to a mounted snapshot.
  */
 const EARLY_BOOT_WINDOW_MS = 120_000
 
@@ -65,7 +66,10 @@ export function findEarlyBootMatches({ currentBoot }: RebootEvidence): readonly 
   })
 }
 
-/** Finds the cause in the kernel's last messages, which the node package reads from pstore at the next boot. */
+/**
+ * Determines the cause of a reboot from the kernel's last messages, which the proxmox-watchdog-node package reads from
+ * pstore at the next boot.
+ */
 export function diagnoseFromPstore(evidence: RebootEvidence): RebootDiagnosis | undefined {
   const match = findLastMatch(findEarlyBootMatches(evidence), 'pstore-panic', 'pstore-softdog')
   if (match === undefined) return undefined
@@ -73,7 +77,10 @@ export function diagnoseFromPstore(evidence: RebootEvidence): RebootDiagnosis | 
   return { cause, confidence: 'certain', lines: [{ source: 'current', text: match.line.text }] }
 }
 
-/** Detects hardware errors, which survive a reset in the processor (machine checks) and in the firmware (BERT). */
+/**
+ * Detects hardware errors that the kernel logs at the next boot. The processor (machine checks) and the firmware (BERT)
+ * keep their error records across a reset.
+ */
 export function detectHardwareError(evidence: RebootEvidence): RebootDiagnosis | undefined {
   const matches = findEarlyBootMatches(evidence)
   const fatalError = findLastMatch(matches, 'hardware-failed')

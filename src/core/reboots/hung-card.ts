@@ -10,10 +10,13 @@ import type { RebootDiagnosis } from './types.ts'
  */
 const HANG_EVIDENCE_WINDOW_MS = 120_000
 /**
- * If the driver's own reset does not fix the card, the next hang is reported within this time after the link comes up.
+ * If the driver resets a hung network card without success, it reports the next hang within this time after the link
+ * comes back up.
  */
 const HANG_RECURRENCE_WINDOW_MS = 30_000
-/** Fewer reports do not indicate a lasting hang, because many cards hang once or twice and then recover. */
+/**
+ * The number of hang reports that indicates a persistent hang. Many network cards hang once or twice and then recover.
+ */
 const MIN_PERSISTENT_HANG_REPORTS = 3
 
 /** Detects a network card that was hung when the boot ended. `sentence` names the card. */

@@ -10,7 +10,10 @@ export type JournalLine = {
   /** The host name. dmesg output has none. */
   readonly host?: string
   readonly identifier: string
-  /** Kernel messages have no PID, so a `kernel` line with a PID comes from a program. */
+  /**
+   * The PID of the program that logged the line. Kernel messages have none, so a `kernel` line with a PID was logged by
+   * a program.
+   */
   readonly pid?: number
   /** The message, without the kernel's timestamp. */
   readonly message: string
@@ -47,7 +50,7 @@ const STRICT_HOST_AND_PROGRAM = /^(?:(\S*[^\s:\]]) )?(kernel|[^\s:[]+(?=\[\d+\]:
 /** Matches the kernel timestamp that syslog keeps in front of a kernel message. */
 const KERNEL_TIMESTAMP = /^\[ *(\d+)\.\d+\](?:\[ *[TC]\d+\])? ?/
 
-/** A leap year is assumed, so that every date in the short format is valid. */
+/** The year that is assumed for timestamps without one. It is a leap year, so that 29 February is valid. */
 const PLACEHOLDER_YEAR = 2000
 const KERNEL = 'kernel'
 
@@ -140,8 +143,8 @@ function parseBracketedTimestamp(text: string): ParsedTimestamp | undefined {
 const parseNumericCaptures = (found: RegExpExecArray, from: number) => found.slice(from, from + 6).map(Number)
 
 /**
- * Matches terminal escape sequences for colours, links and cursor moves, also as `less`, `cat -v` and rsyslog show
- * them.
+ * Matches terminal escape sequences for colours, links and cursor movement, including the printable forms that `less`,
+ * `cat -v` and rsyslog convert them to.
  */
 const ESCAPE_SEQUENCES = /(?:\p{Cc}|\^\[|ESC|#033)\[[\d;:?]*[A-Za-z]|\p{Cc}\][^\p{Cc}]*\p{Cc}\\?|\p{Cc}(?:\(B|[=>])/gu
 const CONTROL_CHARACTERS = /[\p{Cc}\p{Zl}\p{Zp}\ufeff]+/gu
@@ -171,14 +174,14 @@ export function lastJournalLine(lines: readonly string[]): JournalLine | undefin
   return undefined
 }
 
-/** The length of the year that is assumed for the short format. */
+/** The length of `PLACEHOLDER_YEAR`, which is a leap year. */
 const YEAR_MS = 366 * 86_400_000
 export const HALF_YEAR_MS = YEAR_MS / 2
 
 /** Returns the milliseconds between two lines of a log. The result is negative if the clock went backwards. */
 export function msBetweenLines(from: JournalLine, to: JournalLine): number {
   const ms = to.timeMs - from.timeMs
-  // The short format has no year, so 1 January appears to be long before the preceding 31 December.
+  // Short timestamps have no year, so 1 January appears to be almost a year before the preceding 31 December.
   return ms < -HALF_YEAR_MS ? ms + YEAR_MS : ms
 }
 

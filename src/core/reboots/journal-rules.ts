@@ -5,22 +5,28 @@ import { KERNEL } from './patterns.ts'
 import type { Confidence, EvidenceLine, RebootDiagnosis, RebootEvidence } from './types.ts'
 
 /**
- * Log lines older than this cannot explain a reset, because the watchdog device fires ten seconds after a watchdog-mux
- * client expires.
+ * Only lines within this time of the end of the log can explain a reset, because the watchdog device fires ten seconds
+ * after a watchdog-mux client expires.
  */
 const FENCE_EVIDENCE_WINDOW_MS = 90_000
 /**
- * watchdog-mux warns ten seconds before a client expires. If the log continues for longer than this, the client
- * recovered.
+ * watchdog-mux warns ten seconds before a client expires. If the log continues for longer than this after the warning,
+ * the client must have recovered.
  */
 const EXPIRY_WARNING_WINDOW_MS = 15_000
-/** An active watchdog resets the node at most about 86 s after it loses quorum, and the last 30 s may not be synced. */
+/**
+ * How long before the end of the log a loss of quorum can still explain a reset. An active watchdog resets the node at
+ * most about 86 s after quorum is lost, and the last 30 s of the log may not have reached the disk.
+ */
 const QUORUM_LOSS_WINDOW_MS = 120_000
 const STALL_EVIDENCE_WINDOW_MS = 300_000
-/** The number of late log lines that may still follow the message `Journal stopped`. */
+/**
+ * A message such as `Journal stopped` marks the end of a boot only if it is within this many lines of the end of the
+ * log.
+ */
 const MAX_TRAILING_LINES = 3
 
-/** The rules that examine the boot's own log, ordered from conclusive evidence to mere warning signs. */
+/** The rules that diagnose a reboot from the previous boot's log, ordered from the most to the least conclusive. */
 export const JOURNAL_RULES: readonly ((tail: BootLogTail, evidence: RebootEvidence) => RebootDiagnosis | undefined)[] =
   [detectCleanStop, detectPanicOrSysrq, detectSelfFence, inferUnloggedSelfFence, detectStall]
 
@@ -30,8 +36,8 @@ function getIndirectEvidenceConfidence({ endMissing }: BootLogTail): Confidence 
 }
 
 /**
- * Detects a clean stop from the last log lines. The kernel logs `watchdog did not stop` in that case too, because
- * systemd takes over the watchdog device.
+ * Detects a clean reboot or shutdown from the last log lines. The kernel message `watchdog did not stop` does not rule
+ * one out, because it is also logged when systemd takes over the watchdog device during a shutdown.
  */
 function detectCleanStop(tail: BootLogTail, { currentBoot, external }: RebootEvidence): RebootDiagnosis | undefined {
   const journalStop = matchIfAtEndOfLog(tail, findLastMatch(tail.evidence, 'journal-stopped'))
@@ -59,8 +65,8 @@ function detectCleanStop(tail: BootLogTail, { currentBoot, external }: RebootEvi
 }
 
 /**
- * Returns the log line only if it is among the last ones, because journald logs the same message when it is merely
- * restarted.
+ * Returns `match` only if it is among the last lines of the log. An earlier stop message does not indicate a shutdown,
+ * because journald also logs it when it is restarted.
  */
 function matchIfAtEndOfLog({ lines }: BootLogTail, match: LogMatch | undefined): LogMatch | undefined {
   return match !== undefined && lines.length - match.index <= MAX_TRAILING_LINES ? match : undefined
@@ -170,7 +176,8 @@ function inferUnloggedSelfFence(tail: BootLogTail, { external }: RebootEvidence)
 }
 
 /**
- * Reports whether the log shows that the LRM left its watchdog open. The CRM's watchdog does not fire on quorum loss.
+ * Reports whether the log shows that the HA local resource manager (LRM) left its watchdog open. The cluster resource
+ * manager (CRM) is ignored, because its watchdog does not fire on quorum loss.
  */
 export function wasWatchdogOpen({ evidence }: BootLogTail): boolean {
   const lrmMatches = evidence.filter(({ line }) => line.identifier === 'pve-ha-lrm')

@@ -9,7 +9,7 @@ export type LiveJournalWarnings = {
   readonly isFenceAverted?: true
   /** True if watchdog-mux was restarted, which cancels any countdown of the previous process. */
   readonly muxRestarted?: true
-  /** The kind of stop and the line that shows it, if the node is being stopped cleanly. */
+  /** Set if the node is rebooting or shutting down cleanly. `line` is the log line that shows it. */
   readonly stop?: { readonly kind: 'rebooting' | 'shut-down'; readonly line: string }
 }
 
@@ -32,7 +32,10 @@ export type FenceWarning = {
 const IRREVERSIBLE_RESET_KINDS: readonly LogMatchKind[] = ['mux-expired', 'mux-client-died', 'mux-exit-active']
 const MUX_RESTART_KINDS: readonly LogMatchKind[] = ['mux-started', 'mux-exit-clean']
 
-/** Examines the journal lines since the last poll, which was at most a minute ago. */
+/**
+ * Scans a running node's journal for signs of an imminent reset or shutdown. `lines` are the lines logged since the
+ * last poll, which was at most a minute ago.
+ */
 export function scanLiveJournal(node: string, lines: readonly string[]): LiveJournalWarnings {
   const matches = findLogMatches(lines)
   const stop = detectStopInProgress(matches)
@@ -51,7 +54,7 @@ export function scanLiveJournal(node: string, lines: readonly string[]): LiveJou
   }
 }
 
-/** Returns `match`, or undefined if the log line `end` comes after it and so cancels it. */
+/** Returns `match`, or undefined if `cancellation` was logged after it. */
 function unlessCancelledBy(match: LogMatch | undefined, cancellation: LogMatch | undefined): LogMatch | undefined {
   return match !== undefined && cancellation !== undefined && cancellation.index > match.index ? undefined : match
 }
@@ -96,6 +99,7 @@ function detectStopInProgress(matches: readonly LogMatch[]): LiveJournalWarnings
   }
   const lrmStop = findLastMatch(matches, 'lrm-reboots', 'lrm-shuts-down', 'shutdown-asked')
   if (lrmStop === undefined) return undefined
-  // If the kind of stop is unknown, assume a shutdown, so that a node that was switched off on purpose is left alone.
+  // If the log does not show whether this is a reboot or a shutdown, assume a shutdown, so that a node that was shut
+  // down on purpose is not power-cycled.
   return { kind: lrmStop.kind === 'lrm-reboots' ? 'rebooting' : 'shut-down', line: lrmStop.line.text }
 }

@@ -29,8 +29,8 @@ function classifyMessage(identifier: string, message: string): LogMatchKind | un
 /** Matches the prefix of `[ 5401.1] text`, or of `[ 5401.1][ T1] text` if the kernel is built to log the caller. */
 const PLAIN_NETCONSOLE_PREFIX = /^\[\s*\d+\.\d+\](?:\[[^\]]*\])? ?/
 /**
- * Matches the prefix of `2,471,28773688,-;text`, with an optional kernel release. The first number is facility × 8 +
- * level.
+ * Matches the prefix of an extended netconsole line such as `2,471,28773688,-;text`, which may start with the kernel
+ * release. The first number is the syslog priority (facility × 8 + level).
  */
 const EXTENDED_NETCONSOLE_PREFIX = /^(?:[^,;\s]+,)?(\d+),\d+,\d+,[^;]*;/
 /** Priorities from this value upward come from programs that write to /dev/kmsg, not from the kernel. */

@@ -5,7 +5,10 @@ export type MembershipChanges = {
   /** The nodes that sent a leave message, as in a clean stop, and had not rejoined by the next poll. */
   readonly departed: readonly number[]
   readonly joined: readonly number[]
-  /** The nodes that left but are not yet known to have left cleanly. Pass them in with the next lines. */
+  /**
+   * The nodes that left but are not yet known to have left cleanly. Pass them as `previousPending` to the next call of
+   * `parseMembershipChanges`.
+   */
   readonly pending: readonly number[]
 }
 

@@ -53,8 +53,8 @@ export type LogPattern = {
 export const KERNEL = 'kernel'
 
 /**
- * The messages of corosync 3, pmxcfs, pve-ha-manager 3 to 5, watchdog-mux 4 and 5, systemd 247 and later, and the
- * kernel.
+ * The patterns for log messages from corosync 3, pmxcfs, pve-ha-manager 3 to 5, watchdog-mux 4 and 5, systemd 247 and
+ * later, and the kernel.
  */
 export const LOG_PATTERNS: readonly LogPattern[] = [
   {
@@ -146,7 +146,8 @@ export const LOG_PATTERNS: readonly LogPattern[] = [
     programPattern: /^kernel$/,
     messagePattern: /^nvme nvme\d+: (?:I\/O \d+ .*timeout|controller is down)/,
   },
-  // igb and igc log only the bus address, and older kernels log the port name after `NETDEV WATCHDOG:`.
+  // The message prefix varies: the igb and igc drivers log only the bus address, and older kernels log the port name
+  // after `NETDEV WATCHDOG:`.
   {
     kind: 'card-hang',
     programPattern: /^kernel$/,
@@ -201,9 +202,9 @@ export const LOG_PATTERNS: readonly LogPattern[] = [
     programPattern: /^systemd-fsck$/,
     messagePattern: /(?:: recovering journal$|not properly unmounted)/,
   },
-  // The first hex digit of a machine check status shows whether the error was uncorrected (2) and enabled for reporting
-  // (1). Other entries are ignored, because firmware leaves them at every boot (Linux 6.14, arch/x86/include/asm/mce.h,
-  // MCI_STATUS_UC and _EN).
+  // In the first hex digit of a machine check status, the bit with value 2 means that the error was uncorrected, and
+  // the bit with value 1 that reporting was enabled (Linux 6.14, arch/x86/include/asm/mce.h, MCI_STATUS_UC and
+  // MCI_STATUS_EN). Both must be set, because firmware leaves other entries behind at every boot.
   {
     kind: 'hardware-failed',
     programPattern: /^kernel$/,
@@ -233,7 +234,7 @@ export const LOG_PATTERNS: readonly LogPattern[] = [
     messagePattern: /corrupted or uncleanly shut down, renaming and replacing/,
   },
   { kind: 'pstore', programPattern: /^systemd-pstore$/, messagePattern: /^PStore dmesg-\S+ moved to / },
-  // The node package logs these lines after it reads pstore (deploy/node/lib/witnesses.sh).
+  // The proxmox-watchdog-node package logs these lines after it reads pstore (deploy/node/lib/witnesses.sh).
   {
     kind: 'pstore-panic',
     programPattern: /^proxmox-watchdog-node$/,

@@ -2,7 +2,10 @@ import type { Severity } from '../codes.ts'
 import type { RebootCause, RebootVerdict } from './types.ts'
 
 const EXPECTED_CAUSES: ReadonlySet<RebootCause> = new Set(['clean-reboot', 'clean-shutdown', 'update', 'own-cycle'])
-/** The causes that do not indicate a fault of the machine: its power was cut, it was reset, or there are no logs. */
+/**
+ * The reboot causes that are reported only as a warning, because they do not indicate a fault in the machine: its power
+ * was cut, it was reset, or there are no logs.
+ */
 const WARNING_CAUSES: ReadonlySet<RebootCause> = new Set(['power-loss', 'hard-reset', 'cannot-tell'])
 
 /** Reports whether the reboot was intentional, or was caused and already reported by the watchdog. */
@@ -10,7 +13,7 @@ export function isExpectedReboot({ cause }: Pick<RebootVerdict, 'cause'>): boole
   return EXPECTED_CAUSES.has(cause)
 }
 
-/** Returns the severity of the event for a reboot. */
+/** Returns the severity with which a reboot is reported. */
 export function getRebootSeverity({ cause }: Pick<RebootVerdict, 'cause'>): Severity {
   if (EXPECTED_CAUSES.has(cause)) return 'info'
   return WARNING_CAUSES.has(cause) ? 'warning' : 'critical'

@@ -1,4 +1,7 @@
-/** All causes of a reboot. The keys are stable, because they appear in labels and events. */
+/**
+ * The possible causes of a reboot, with their descriptions. The keys must not change, because they appear in labels and
+ * events.
+ */
 export const REBOOT_CAUSES = {
   'quorum-loss-fence': 'It lost quorum while HA was active, and its watchdog reset it (self-fence).',
   'ha-client-expired':
@@ -63,22 +66,25 @@ export type BootRecord = {
   readonly endMissing: boolean
 }
 
-/** Evidence from other sources about the time of the reboot. Sources that are not configured are omitted. */
+/**
+ * Evidence about a reboot from sources other than the node's own journal. Sources that are not configured are omitted.
+ */
 export type ExternalEvidence = {
   /** The power operation, if the watchdog cut the node's power between its last reply and its return. */
   readonly ownCycle?: { readonly operation: string; readonly reason: string }
-  /** The event message, if a person turned the node's outlet off or the power strip lost power. */
+  /** The event message, if the node's outlet was turned off manually or the power strip lost power. */
   readonly outletOff?: string
   /** The relevant UPS event, such as `ups1 shut its load off`. */
   readonly upsLost?: string
   /** The relevant event of the management controller, such as `Power Button pressed, Hard reset`. */
   readonly controller?: string
-  /** The other hosts that went down within the same half minute. */
+  /** The other hosts that went down within 30 seconds of this node. */
   readonly diedTogether?: readonly string[]
   /** Whether HA was active on the node when it was last seen. Undefined if unknown. */
   readonly haActive?: boolean
   /**
-   * The kernel releases from the API, such as `6.14.8-2-pve`. They are needed because a journal tail lacks the version.
+   * The kernel releases before and after the reboot, such as `6.14.8-2-pve`. They come from the Proxmox API, because
+   * the last lines of a journal do not include the kernel version.
    */
   readonly kernels?: { readonly before: string; readonly after: string }
   /** The lines that the HA manager on the surviving nodes logged about this node. */

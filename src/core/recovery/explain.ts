@@ -22,10 +22,16 @@ export type Explanation = {
   readonly next: { readonly sentence: string; readonly at?: Instant }
 }
 
-/** A state is immutable outside a decision, so its unresponsive hosts are counted once for all explanations. */
+/**
+ * Caches the unresponsive hosts of each state, so that they are counted once rather than for every explained host. This
+ * is safe because a state is modified only while a decision is being made.
+ */
 const unresponsiveCache = new WeakMap<State, UnresponsiveHostLookup>()
 
-/** Returns the cached unresponsive hosts of a state. Do not use it during a decision. */
+/**
+ * Returns a cached lookup of the unresponsive hosts in `state`. Do not call it during a decision, because the draft
+ * state is modified in place and the cache would become stale.
+ */
 export function cachedUnresponsiveHosts(state: State): UnresponsiveHostLookup {
   const unresponsive = unresponsiveCache.get(state) ?? createUnresponsiveHostLookup(state)
   unresponsiveCache.set(state, unresponsive)

@@ -19,11 +19,17 @@ import { elapsedMs, type Instant, isReached } from '../time.ts'
 import { trackStorms } from './storms.ts'
 import { advanceMappingVerification, recordRecoveryProof } from './verification.ts'
 
-/** A recovery request that is not carried out expires after this time, so that it cannot act on old probe results. */
+/**
+ * A recovery request expires this long after the host's off time and boot grace period would have elapsed, so that a
+ * host is not power-cycled on the basis of outdated probe results.
+ */
 const REQUEST_TTL_MS = 120_000
 const MAX_BACKOFF_ROUNDS = 16
 
-/** Opens and closes outages, and requests a power cycle for each dead host that no guard blocks. */
+/**
+ * Records the start and end of host outages, and requests a power cycle for each dead host unless a safety guard blocks
+ * it.
+ */
 export function recoverHosts(draft: Draft): void {
   const { state } = draft
   const hosts = state.policy.hosts.filter(({ name }) => !isHealthyWithoutRecord(state, name))
@@ -43,7 +49,10 @@ export function recoverHosts(draft: Draft): void {
   }
 }
 
-/** Reports whether a host is healthy and has no record to update. This is the fast path for most hosts. */
+/**
+ * Reports whether a host is healthy and has no stored record or blocked recovery to update. This is true of most hosts,
+ * so `recoverHosts` skips them.
+ */
 function isHealthyWithoutRecord(state: State, host: string): boolean {
   const liveState = state.hostsNow[host]
   return (
@@ -94,15 +103,18 @@ function handleRespondingHost(draft: Draft, host: HostPolicy, liveState: LiveHos
 }
 
 /**
- * Returns a suffix such as ` (2 power cycles)`. Zero is omitted, because cycles by an update or an operator are not
- * counted.
+ * Returns a message suffix such as ` (2 power cycles)`. Returns an empty string if the count is zero, because power
+ * cycles started by an update or an operator are not counted, so "0 power cycles" could be wrong.
  */
 export function formatCycleCountSuffix(state: State, host: string): string {
   const cycles = state.hosts[host]?.outage?.cycles ?? 0
   return cycles === 0 ? '' : ` (${formatCount(cycles, 'power cycle')})`
 }
 
-/** Reports whether the host has replied since its outlet was turned on. Earlier replies prove nothing. */
+/**
+ * Reports whether the host has replied to a probe since its outlet was turned on. An earlier reply does not show that
+ * the host has booted.
+ */
 function hasRepliedSincePowerOn(host: HostPolicy, graceUntil: Instant, { lastLifeAt }: LiveHostState): boolean {
   if (lastLifeAt === undefined) return false
   return lastLifeAt.bootId !== graceUntil.bootId || lastLifeAt.monoMs > graceUntil.monoMs - host.bootGraceMs
@@ -146,8 +158,8 @@ function handleDeadHost(
 }
 
 /**
- * Marks an outlet mapping as suspect if it was in doubt and the host has not booted in time. This runs before the host
- * can be power-cycled again.
+ * Marks a host's outlet mapping as suspect if the last power cycle may have switched the wrong outlet (`mappingDoubt`)
+ * and the host has not booted in time. This check runs before the host can be power-cycled again.
  */
 function resolveUncertainMapping(draft: Draft, host: HostPolicy, unresponsive: UnresponsiveHostLookup): void {
   const suspectReason = draft.state.hosts[host.name]?.mappingDoubt
@@ -193,8 +205,9 @@ function computeDetectionMs({
 }
 
 /**
- * Locks the host out and raises an alert once the host has reached the power cycle limit and has failed to boot after
- * the last cycle. Returns the updated refusals.
+ * Disables further power cycles of a host (a lockout) and raises an alert, once the host has reached the power cycle
+ * limit and has failed to boot after the last cycle. Returns `refusals`, with the lockout message in the `cycle-limit`
+ * entry if a lockout was set.
  */
 function lockOutAtLimit(
   draft: Draft,
@@ -226,7 +239,8 @@ function recordRefusals(
   const changed =
     codes.length !== liveState.refusals.length || liveState.refusals.some(({ code }, index) => code !== codes[index])
   const isExpectedHold = codes.length > 0 && codes.every((code) => code === 'unmapped' || code === 'dry-run')
-  // Repeatedly cancelled operations also count as blocked recovery, until power is cut or the host replies.
+  // Recovery is also treated as blocked while power cycles keep being cancelled. That lasts until power is actually cut
+  // or the host replies.
   const isBlocked = codes.length > 0 || liveState.abandoned !== undefined
   const refusedSince = isExpectedHold ? undefined : (liveState.refusedSince ?? (isBlocked ? draft.now : undefined))
   const blockedMs = refusedSince === undefined ? 0 : elapsedMs(refusedSince, draft.now)
@@ -304,11 +318,15 @@ function requestCycle(draft: Draft, host: HostPolicy, liveState: LiveHostState):
     blocks: [],
     until: { renewedAt: draft.now, ttlMs: host.offHoldMs + host.bootGraceMs + REQUEST_TTL_MS },
   })
-  // The operation starts at once, so that the guards prevent a second host from being cycled at the same time.
+  // Start the power operation immediately, so that the safety guards see it and prevent a second host from being
+  // power-cycled at the same time.
   arbitrateTarget(draft, host.name)
 }
 
-/** Reports a power cycle in dry-run mode, and repeats the report whenever a real cycle would have been retried. */
+/**
+ * In dry-run mode, emits an event for the power cycle that would have started. The event is repeated whenever a real
+ * power cycle would have been retried.
+ */
 function reportDryRunCycle(draft: Draft, host: HostPolicy): void {
   const { outage } = getHostRecord(draft.state, host.name)
   if (outage === undefined || outage.wouldCycles >= draft.state.policy.maxCyclesPerOutage) return

@@ -6,8 +6,8 @@ import { getPolicyIndex } from '../state/policy-index.ts'
 import { elapsedMs, type Instant } from '../time.ts'
 
 /**
- * Tracks how long each cluster has had too many unresponsive hosts, and reports when that starts and ends. `suspectHostCount` is
- * the number of hosts that may be unresponsive.
+ * Tracks mass outages (storms), in which too many hosts of a cluster are unresponsive at once, and emits an event when
+ * one starts or ends. `suspectHostCount` is an upper bound on the number of unresponsive hosts.
  */
 export function trackStorms(
   draft: Draft,
@@ -22,7 +22,7 @@ export function trackStorms(
   for (const cluster of getPolicyIndex(draft.state.policy).clusters.keys()) {
     const limit = stormLimit(draft.state, cluster)
     const since = round.storms[cluster]
-    // Counting is skipped in the usual case, in which too few hosts are unhealthy to exceed the limit.
+    // Usually too few hosts are unhealthy to exceed the limit, so there is no need to list the unresponsive ones.
     const names = suspectHostCount > limit ? unresponsive(cluster).names : []
     if (names.length > limit) {
       storms[cluster] = since ?? draft.now

@@ -15,9 +15,9 @@ type MappingVerification = NonNullable<HostRecord['verifying']>
 const MAX_STORED_PROOFS = 8
 
 /**
- * Evaluates a test power cycle. The outlet is proven to power the host if the host went down and came back, and no
- * other host was affected. Missed probes show that the host went down. If it came back between two probe rounds, its
- * uptime is used instead.
+ * Evaluates a test power cycle, which verifies a host's outlet mapping. The mapping is verified if the host went down
+ * and came back, and no other host was affected. Missed probes normally show that the host went down. If it rebooted
+ * between two probe rounds, its uptime is checked instead.
  */
 export function advanceMappingVerification(draft: Draft, host: HostPolicy, liveState: LiveHostState): void {
   const verifying = draft.state.hosts[host.name]?.verifying
@@ -37,8 +37,8 @@ export function advanceMappingVerification(draft: Draft, host: HostPolicy, liveS
 }
 
 /**
- * Records that these outlets are proven to power a host. Their names on the device are then no longer checked against
- * the host's name.
+ * Records that `outlets` are proven to power `host`. The outlet names on the power device are then no longer checked
+ * against the host's name.
  */
 function markOutletsProven(draft: Draft, host: string, outlets: readonly string[]): void {
   const { provenOutlets = [] } = getHostRecord(draft.state, host)
@@ -47,8 +47,9 @@ function markOutletsProven(draft: Draft, host: string, outlets: readonly string[
 }
 
 /**
- * Removes the proven outlets that a new proof contradicts: the host's former outlets, and its current outlets if they
- * were proven for another host. They would otherwise count as evidence again if an old configuration were restored.
+ * Removes the `provenOutlets` entries that a new proof contradicts. It checks `provenHost` and every host for which one
+ * of `outlets` was proven earlier, and keeps only the outlets that are still configured for that host. Otherwise, the
+ * stale entries would be trusted again if an old configuration were restored.
  */
 function removeStaleProvenOutlets(draft: Draft, provenHost: string, outlets: readonly string[]): void {
   for (const { host, provenOutlets = [] } of Object.values(draft.state.hosts)) {
@@ -61,7 +62,7 @@ function removeStaleProvenOutlets(draft: Draft, provenHost: string, outlets: rea
   }
 }
 
-/** Stores a proof of a host's recovery, which also proves its outlets. */
+/** Stores a proof that a power cycle recovers the host, and marks the outlets that were switched as proven. */
 export function recordProof(draft: Draft, host: string, proof: RecoveryProof): void {
   removeStaleProvenOutlets(draft, host, proof.outlets)
   markOutletsProven(draft, host, proof.outlets)
@@ -70,7 +71,10 @@ export function recordProof(draft: Draft, host: string, proof: RecoveryProof): v
   draft.updateHostRecord(host, { ...verifiedFields, proofs: [...proofs, proof].slice(-MAX_STORED_PROOFS) })
 }
 
-/** Stores the proof for a host that has just come back after a recovery cycle. Each cycle counts once. */
+/**
+ * Stores a recovery proof for a host that has just come back after an automatic power cycle. At most one proof is
+ * stored per power cycle.
+ */
 export function recordRecoveryProof(draft: Draft, host: string, outage: Outage): void {
   const { cycledBy: outlets, onAt, noticeMs, relapsedAt, startedAt } = outage
   const lastProof = getHostRecord(draft.state, host).proofs?.at(-1)
@@ -91,8 +95,9 @@ export function measureElapsedMs({ state, now }: Draft, at: Instant | undefined)
 }
 
 /**
- * Migrates a state from before proven outlets were stored. The current outlets of a host count as proven if it was
- * verified or recovered by a cycle. This runs once, so outlets configured later still need proof.
+ * Fills in `provenOutlets` in a state written by an older version. A host's current outlets are treated as proven if
+ * its mapping was verified or a power cycle has recovered it. The migration runs only once, so outlets that are
+ * configured later must still be verified.
  */
 export function migrateProvenOutlets(draft: Draft): void {
   if (getMeta(draft.state).recordsProvenOutlets === true) return
@@ -139,8 +144,8 @@ function finishVerification(draft: Draft, host: HostPolicy, verifying: MappingVe
 const UPTIME_TOLERANCE_MS = 5_000
 
 /**
- * Reports whether the node has rebooted since the OFF. Returns `unknown` until its uptime is read again, and `none` if
- * no uptime is available.
+ * Determines from the node's uptime whether it has rebooted since its outlet was turned off. Returns `new` if it has,
+ * `old` if it has not, `unknown` until the uptime has been read again, and `none` if no uptime is available.
  */
 function detectRebootSincePowerCut(
   { state }: Draft,

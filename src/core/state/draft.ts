@@ -23,8 +23,8 @@ import type {
 const MAX_SLEEP_MS = 3_600_000
 
 /**
- * Collects the state changes, events and effects of one decision. Each change is immediately visible to the later
- * steps.
+ * Collects the state changes, events and effects of one decision. Each change is applied to `state` immediately, so
+ * later steps of the decision see it.
  */
 export class Draft {
   readonly now: Instant
@@ -78,7 +78,7 @@ export class Draft {
     this.effects.push(effect)
   }
 
-  /** Reports whether `at` has passed, and otherwise schedules a wake-up for then. */
+  /** Reports whether the time `at` has been reached. If not, it schedules a wake-up for that time. */
   hasReached(at: Instant): boolean {
     if (isReached(at, this.now)) return true
     this.scheduleWakeAt(at)

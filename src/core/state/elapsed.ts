@@ -3,8 +3,9 @@ import { getRoundState } from './initial.ts'
 import type { State } from './types.ts'
 
 /**
- * Returns the milliseconds since `at`. Within a boot it uses the monotonic clock. Across boots it uses the wall clock,
- * but returns at least the age of this process, so that a clock that was set back cannot prolong anything forever.
+ * Returns the milliseconds since `at`, using the monotonic clock if `at` is from the current boot. Otherwise it uses
+ * the wall clock, but returns at least the uptime of this process, so that timeouts still expire if the clock was set
+ * back.
  */
 export function elapsedSinceMs(state: State, at: Instant, now: Instant): number {
   if (at.bootId === now.bootId) return elapsedMs(at, now)

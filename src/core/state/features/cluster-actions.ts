@@ -2,19 +2,22 @@ import { formatDurationText, formatList } from '../../format.ts'
 import type { Instant } from '../../time.ts'
 
 /**
- * The actions on a Proxmox cluster. Each is idempotent, so it is resent if its result is lost. Guests are identified
- * like `qemu/100`, and `host` is a node's name in the configuration.
+ * An action on a Proxmox cluster. Every action is idempotent, so it can be resent if its result is lost. `guest` is an
+ * ID such as `qemu/100`, and `host` is the node's name in the watchdog's configuration.
  */
 export type ClusterAction =
-  /** Makes HA release the node watchdogs, and completes once that is verified. */
+  /**
+   * Makes HA close the watchdog on each node, so that no node fences itself. The action completes once this is
+   * verified.
+   */
   | ({ readonly do: 'quiet-ha' } & HaReleaseMethod)
   /** Reverts the `quiet-ha` action with the same method, and completes once HA is verified to be armed. */
   | ({ readonly do: 'arm-ha' } & HaReleaseMethod)
-  /** Sets or clears these flags, in this order. */
+  /** Sets or clears the Ceph flags in `flags`, in the given order. */
   | { readonly do: 'ceph-flags'; readonly set: boolean; readonly flags: readonly CephFlag[] }
   /**
-   * Shuts a guest down, and force-stops it after `timeoutMs`, or at once with `force`. It completes when the guest is
-   * seen stopped.
+   * Shuts a guest down, and force-stops it after `timeoutMs`. With `force`, the guest is stopped immediately. The
+   * action completes when the guest is reported as stopped.
    */
   | {
       readonly do: 'stop-guest'
@@ -23,11 +26,11 @@ export type ClusterAction =
       readonly timeoutMs: number
       readonly force?: boolean
     }
-  /** Starts a guest, and completes when the guest is seen running or the task has succeeded. */
+  /** Starts a guest. The action completes when the guest is reported as running or the start task has succeeded. */
   | { readonly do: 'start-guest'; readonly node: string; readonly guest: string }
   /**
-   * Migrates a VM live, or restarts a container on the target, allowing `timeoutMs` for its shutdown. It completes when
-   * the task succeeds, which for an HA guest only means that HA accepted the request.
+   * Live-migrates a VM. A container is instead shut down, within `timeoutMs`, and restarted on the target node. The
+   * action completes when the Proxmox task succeeds, which for an HA guest only means that HA accepted the request.
    */
   | {
       readonly do: 'migrate-guest'
@@ -39,7 +42,8 @@ export type ClusterAction =
   /** Shuts a node down, and completes when the command is accepted. Probes and meters show when the node is off. */
   | { readonly do: 'shutdown-node'; readonly node: string; readonly host: string; readonly by: 'api' | 'ssh' }
   /**
-   * Sends Wake-on-LAN from another node, and also from the watchdog if `mac` is known. It completes once that is sent.
+   * Sends a Wake-on-LAN packet from another node, and also from the watchdog if `mac` is known. The action completes
+   * once the packet is sent.
    */
   | { readonly do: 'wake'; readonly node: string; readonly host: string; readonly mac?: string }
   /** Runs a replication job ahead of its schedule, and completes once it is scheduled. */
@@ -52,8 +56,8 @@ export type HaReleaseMethod =
    */
   | { readonly method: 'disarm'; readonly mode?: 'freeze' | 'ignore' }
   /**
-   * Sets each service to `ignored`, and later restores its requested state. The LRMs hold their watchdogs for ten more
-   * minutes.
+   * Sets each HA resource to `ignored`, and later restores its requested state. The local resource managers (LRMs) keep
+   * their watchdogs open for another ten minutes after the resources are set to `ignored`.
    */
   | { readonly method: 'ignore'; readonly services: readonly HaRequestedState[] }
 
@@ -70,7 +74,8 @@ export type PowerPlanClusterAction = Exclude<ClusterAction, ClusterActionByKind<
 }
 
 /**
- * A cluster action together with its stored ID. If there is no result after `limitMs`, the outcome counts as unclear.
+ * A cluster action together with its stored ID. If there is no result after `limitMs`, the outcome is treated as
+ * `unclear`.
  */
 export type PlanAction = PowerPlanClusterAction & { readonly id: string; readonly limitMs: number }
 
@@ -121,7 +126,7 @@ export type ActionAttempt = {
   /** The ID of the action that is in flight, if any. Results of other actions are ignored. */
   readonly actionId?: string
   readonly askedAt?: Instant
-  /** An action that has no result by this time counts as lost. */
+  /** The deadline for the action's result. After it, the action is considered lost and may be retried. */
   readonly lostAt?: Instant
   /** Whether the last action was accepted. An accepted action is repeated only if it turns out to have no effect. */
   readonly taken?: boolean

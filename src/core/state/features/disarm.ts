@@ -14,10 +14,10 @@ export type DisarmRow = {
   readonly by: string
   readonly reason?: string
   readonly madeAt: Instant
-  /** The duration of a temporary disarm, and the deadline at which the watchdog is armed again. */
+  /** The duration of a temporary disarm. The watchdog is armed again at `rearmAt`. */
   readonly forMs?: number
   readonly rearmAt?: Instant
-  /** Whether the operator accepts that a reset of the node could cost quorum. */
+  /** Whether the operator accepts that the cluster could lose quorum if the node were reset by accident. */
   readonly acceptsQuorumLoss: boolean
   /**
    * Whether this request is responsible for arming HA again, because it has disarmed HA, is about to do so, or shares
@@ -28,7 +28,7 @@ export type DisarmRow = {
   readonly muxModified: boolean
   /** The time at which the current goal (armed or disarmed) was set. */
   readonly since: Instant
-  /** The time at which HA was last asked to arm or disarm for the current goal. */
+  /** The time at which the last request to arm or disarm HA was sent for the current `goal`. */
   readonly askedAt?: Instant
   /** The time at which the node's watchdog reached the requested state. */
   readonly settledAt?: Instant

@@ -1,7 +1,8 @@
 import type { Instant } from '../../time.ts'
 
 /**
- * What a probe type can prove about a host: that its kernel runs, that its userland runs, or nothing (as for a BMC).
+ * What a reply to a probe proves about a host: that its kernel is running, that its userland is running, or nothing
+ * (for example, if the reply comes from its BMC).
  */
 export type LivenessLevel = 'kernel' | 'userland' | 'none'
 
@@ -15,11 +16,11 @@ export type ProbeOutcome = 'life' | 'silence' | 'probe-broken'
 export type Evidence = {
   readonly host: string
   readonly vantage: string
-  /** The probe's name within the host, such as `icmp` or `https:8006`. */
+  /** The name of the probe among the host's probes, such as `icmp` or `https:8006`. */
   readonly channel: string
   /**
-   * The round in which the probe was sent, or 0 for a probe outside the regular rounds, such as the final probe before
-   * an OFF.
+   * The probe round in which the probe was sent. It is 0 for a probe outside the regular rounds, such as the final
+   * probe before an outlet is turned off.
    */
   readonly round: number
   readonly says: ProbeOutcome

@@ -51,7 +51,7 @@ export type VmSample = {
   readonly faults?: number
 }
 
-/** The facts about the running Linux kernel that the guest agent can read. */
+/** Information about a guest's running Linux kernel, as read through the guest agent. */
 export type GuestBoot = {
   readonly id: string
   /** The watchdog device, or undefined if no driver has claimed the i6300esb. */
@@ -64,7 +64,7 @@ export type GuestBoot = {
   }
 }
 
-/** The facts that require running a command inside the guest. */
+/** Information about a guest that can be collected only by running a command inside it. */
 export type GuestInspection = {
   readonly kernel: string
   readonly module: 'loaded' | 'available' | 'missing'
@@ -88,12 +88,12 @@ export type GuestRecord = {
   /** The newest lines of the node's journal that were already counted as expiries. */
   readonly lines: readonly string[]
   /**
-   * The resets that the watchdog performed in the last 24 hours and in this outage, which count towards the reset
-   * limits.
+   * The times at which proxmox-watchdog reset the VM in the last 24 hours. They count towards `maxResetsPerDay`, while
+   * `outageResets` counts towards `maxResetsPerOutage`.
    */
   readonly resets: readonly Instant[]
   readonly outageResets: number
-  /** Facts that are valid only for one QEMU process. */
+  /** State that applies only to the current QEMU process, and is cleared when the process changes. */
   readonly run: {
     readonly process?: string
     readonly bootId?: string
@@ -112,7 +112,10 @@ export type GuestObservations = {
   readonly sample?: VmSample
   readonly sampledAt?: Instant
   readonly faults?: { readonly count: number; readonly changedAt: Instant }
-  /** An unexplained reset of the page fault counter between `from` and `at`. */
+  /**
+   * A restart of the guest whose cause is not known yet. It was detected because the page fault counter was reset
+   * between `from` and `at`.
+   */
   readonly restart?: { readonly from: Instant; readonly at: Instant }
   /** The time at which qmeventd last logged a reset of any kind. */
   readonly loggedResetAt?: Instant
@@ -128,7 +131,10 @@ export type GuestObservations = {
   readonly agentLostAt?: Instant
   readonly areProbesDown?: boolean
   readonly healthySince?: Instant
-  /** The last time at which an external cause explained the VM's inactivity. */
+  /**
+   * The last time at which an external condition, such as a lock or a storage problem, could have caused the VM's
+   * inactivity.
+   */
   readonly inactivityExplainedAt?: Instant
 }
 

@@ -1,9 +1,9 @@
 import type { Instant } from '../../time.ts'
 
 /**
- * The role of an instance. The `leader` holds the leader key and is the only one that acts. A `follower` monitors, and
- * replicates the leader's rows. A `detached` instance has seen no leader for a whole lease; it monitors and notifies on
- * its own, but starts no actions.
+ * The role of a watchdog instance. The `leader` holds the leader key in etcd and is the only instance that takes
+ * action. A `follower` monitors hosts and replicates the leader's stored state. A `detached` instance has seen no
+ * leader for a full lease period; it monitors hosts and sends notifications on its own, but starts no actions.
  */
 export type InstanceRole = 'leader' | 'follower' | 'detached'
 
@@ -19,24 +19,30 @@ export type SharedVerdict = {
   readonly verdict: 'up' | 'wedged' | 'down'
   /** The response time of the fastest probe in the last round, or undefined if none got a reply. */
   readonly answerMs?: number
-  /** The share of recent rounds without any reply, from 0 to 1. */
+  /** The fraction of recent probe rounds in which the host did not reply, from 0 to 1. */
   readonly loss: number
 }
 
 /** Probe results by host name. Hosts whose state is not reliably known are omitted. */
 export type SharedVerdicts = Readonly<Record<string, SharedVerdict>>
 
-/** The current state of the other instances. It is not persisted. */
+/** This instance's role and its current view of the other watchdog instances. It is not persisted. */
 export type MultiInstanceStatus = {
   readonly role: InstanceRole
   readonly policy: WitnessPolicy
-  /** The reason why this instance may not act. It is undefined on a leader that etcd has confirmed. */
+  /**
+   * The reason why this instance is not allowed to take action. Undefined if it is the leader and etcd has confirmed
+   * its leadership.
+   */
   readonly refusal?: string
-  /** The fresh reports of the other instances, by instance name. */
+  /** The recent probe results of the other instances, by instance name. */
   readonly vantages: Readonly<Record<string, SharedVerdicts>>
-  /** The time since which too few other instances have probed each dead host. */
+  /** For each dead host that too few other instances have probed, the time at which this was first detected. */
   readonly aloneSince?: Readonly<Record<string, Instant>>
 }
 
-/** An outlet that a former leader turned off, and may still turn back on. */
+/**
+ * A pending power-on of an outlet that a former leader turned off. The former leader may still turn the outlet back on
+ * before the time `until`.
+ */
 export type InheritedPowerOn = { readonly operation: string; readonly until: Instant }
