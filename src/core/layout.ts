@@ -10,7 +10,8 @@ const SPACE_BEFORE_UNIT = /(?<=\d) (?=(?:%|m?s|min|h|d|W|[KMGTP]?i?B(?:\/s)?)(?!
 const NO_BREAK_SPACE = '\u00a0'
 
 /**
- * Returns the width of a text in terminal columns. Colour codes take none; emoji and East Asian characters take two.
+ * Returns the width of a string in terminal columns. Colour codes have zero width, and emoji and East Asian characters
+ * are two columns wide.
  */
 export function displayWidth(text: string): number {
   let width = 0
@@ -21,8 +22,8 @@ export function displayWidth(text: string): number {
 }
 
 /**
- * Wraps a line at spaces, and puts `indent` before each continuation line. 0 columns disables wrapping. Words are never
- * split, so URLs and commands stay intact.
+ * Wraps a line at spaces, and puts `indent` before each continuation line. If `columns` is 0, the line is not wrapped.
+ * Words are never split, so URLs and commands stay intact.
  */
 export function wrap(text: string, columns: number, indent: string): string {
   if (columns === 0 || displayWidth(text) <= columns) return text
@@ -53,7 +54,7 @@ export function wrapLines(text: string, columns: number): string {
     .join('\n')
 }
 
-/** Truncates a text to `rows` lines. The last line says how many were omitted. */
+/** Truncates text to `rows` lines, the last of which shows the number of omitted lines. */
 export function truncateLines(text: string, rows: number): string {
   const lines = text.split('\n')
   if (rows <= 0 || lines.length <= rows) return text

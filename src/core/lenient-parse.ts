@@ -1,9 +1,9 @@
 import { isRecord } from './json.ts'
 
 /**
- * These helpers parse API responses leniently. Numbers may be strings, booleans may be 0, 1, "1" or true, and fields
- * vary between versions. No schema is used, because a thousand rows are parsed every few seconds, each field needs its
- * own default, and a third of the responses do not match the API's own declarations.
+ * An object in an API response. The helpers in this file parse its fields leniently: numbers may be strings, booleans
+ * may be 0, 1, "1" or true, and fields vary between versions. No schema is used, because a thousand rows are parsed
+ * every few seconds, each field needs its own default, and a third of the responses do not match the API's own schema.
  */
 export type Row = Readonly<Record<string, unknown>>
 
@@ -18,7 +18,7 @@ export function asRows(value: unknown): readonly Row[] | undefined {
   return value.filter(isRecord)
 }
 
-/** Returns undefined if the value is missing, empty or not a number. */
+/** Parses a number or a numeric string. Returns undefined if the value is missing, empty or not a number. */
 export function maybeNumber(value: unknown): number | undefined {
   if (typeof value === 'number') return Number.isFinite(value) ? value : undefined
   if (typeof value !== 'string' || value.trim() === '') return undefined
@@ -36,7 +36,7 @@ export function numberOrZero(value: unknown): number {
   return maybeNumber(value) ?? 0
 }
 
-/** Returns undefined if the value is missing or empty. */
+/** Returns a string or number as a string. Returns undefined for an empty string or any other type. */
 export function maybeText(value: unknown): string | undefined {
   if (typeof value === 'number') return String(value)
   return typeof value === 'string' && value !== '' ? value : undefined
@@ -50,12 +50,14 @@ export function asBoolean(value: unknown): boolean {
   return value === true || value === 1 || value === '1' || value === 'true' || value === 'yes' || value === 'on'
 }
 
-/** Returns an object to spread, which omits the key if the value is undefined. */
+/**
+ * Returns `{ [key]: value }`, or an empty object if `value` is undefined. Spread the result to set an optional field.
+ */
 export function optional<K extends string, V>(key: K, value: V | undefined): { readonly [P in K]?: V } {
   return (value === undefined ? {} : { [key]: value }) as { readonly [P in K]?: V }
 }
 
-/** Parses a Proxmox property string such as `a=1,b=2`. A value without a key is stored under `first`. */
+/** Parses a Proxmox property string such as `a=1,b=2`. A value without a key is stored under `defaultKey`. */
 export function parsePropertyString(value: string, defaultKey: string): Readonly<Record<string, string>> {
   const pairs = value.split(',').map((part): [string, string] => {
     const separator = part.indexOf('=')

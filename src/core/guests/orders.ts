@@ -3,24 +3,30 @@ import type { ClusterModel, GuestModel } from '../cluster/model-types.ts'
 import type { Hold } from '../codes.ts'
 import { findGuestStorageProblem } from './recover.ts'
 
-/** The two things that an operator can ask the watchdog to do with a guest. */
+/** An operator command for a guest. */
 export type GuestOrder = 'start' | 'resume'
 
 /** The states from which QEMU can resume a VM. After `internal-error` or `guest-panicked`, the VM must be reset. */
 const RESUMABLE_STATES = ['io-error', 'paused']
 /**
- * The usage ratio at which a storage counts as full. Writes can already fail at this level, because ext4 and ZFS
+ * The usage ratio at which a storage is considered full. Writes can already fail at this level, because ext4 and ZFS
  * reserve up to 5 % of the space.
  */
 const STORAGE_FULL_RATIO = 0.95
 
-/** Returns the order that applies to a guest in its current state, if any. The order may still be refused. */
+/**
+ * Returns the operator command (start or resume) that applies to a guest in its current state, or undefined if neither
+ * does. `checkGuestOrder` may still refuse the command.
+ */
 export function findApplicableGuestOrder(guest: GuestModel): GuestOrder | undefined {
   if (guest.running === false) return shouldRun(guest) === true && !isManagedByHa(guest) ? 'start' : undefined
   return guest.type === 'qemu' && RESUMABLE_STATES.includes(guest.frozen ?? '') ? 'resume' : undefined
 }
 
-/** Returns the reason why the state of the guest or its cluster forbids an order, or undefined if it is safe. */
+/**
+ * Returns the reason to refuse an operator command, based on the state of the guest and its cluster. Returns undefined
+ * if the command is safe to run.
+ */
 export function checkGuestOrder(order: GuestOrder, guest: GuestModel, model: ClusterModel): Hold | undefined {
   const name = formatGuestName(guest)
   if (!model.trusted || guest.running === undefined || model.sections.tasks?.fresh !== true)

@@ -95,8 +95,9 @@ export function findGuestStorageProblem(
 }
 
 /**
- * Blocks the reset of a VM if other VMs appear to be hung too. Another VM counts as hung if it has missed a guest agent
- * ping, or if it has not been pinged yet but has been idle for about as long as this VM.
+ * Returns a hold (a reason not to reset the VM) if other VMs appear to be hung too, which suggests a storage problem.
+ * Another VM is considered hung if its state is `io-error` or `unresponsive`. An inactive VM is also considered hung if
+ * it has missed a guest agent ping, or has been inactive for about as long as this VM.
  */
 function findMultipleHangsHold({ guest, model, guestStates, policy, now }: RecoveryContext): Hold | undefined {
   const guestInactiveMs = Math.max(
@@ -164,15 +165,16 @@ function withResetCounted({ record, observations }: GuestMonitorState, now: Inst
 }
 
 /**
- * Reports whether a VM was reset within the last day. Its record must then be kept, even if the VM is no longer listed.
+ * Reports whether a VM was reset within the last day. The record of such a VM must be kept even if Proxmox no longer
+ * lists the VM, because those resets count towards its daily limit.
  */
 export function wasResetInLastDay({ record }: GuestMonitorState, now: Instant): boolean {
   return record.resets.some((at) => elapsedMs(at, now) < DAY_MS)
 }
 
 /**
- * Returns the watchdog-wide condition that blocks resetting a hung VM, if any. Dry-run mode is checked last, because
- * reporting it implies that nothing else blocks the reset.
+ * Returns the watchdog-wide condition that blocks resetting a hung VM, if any. Dry-run mode is checked last, so that it
+ * is reported only if the VM would otherwise have been reset.
  */
 export function findGlobalHold(state: State, target: HoldTarget, now: Instant): Hold | undefined {
   const [hold] = listActiveHolds(state, 'guest-recovery', target, now)

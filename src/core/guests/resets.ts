@@ -20,11 +20,11 @@ import { elapsedMs, type Instant } from '../time.ts'
 export type GuestMonitorUpdate = GuestMonitorState & { readonly resetSource?: ResetSource }
 
 /**
- * How long to wait for the journal or the guest agent to explain a VM restart before it counts as a probable watchdog
- * reset.
+ * How long to wait for the journal or the guest agent to explain a VM restart before the restart is treated as a
+ * probable watchdog reset.
  */
 export const RESET_EVIDENCE_WAIT_MS = 180_000
-/** The maximum delay with which the journal may show an expiry that another source has already reported. */
+/** How long after another source has reported a watchdog expiry the same expiry may still appear in the journal. */
 const JOURNAL_LAG_MS = 3_600_000
 const MAX_STORED_JOURNAL_LINES = 20
 
@@ -57,7 +57,10 @@ export function recordQemuEvent(
   return { record: { ...updatedRecord, last: { ...record.last, unlogged: unlogged - 1 } }, observations }
 }
 
-/** Resets the tracking state when the QEMU process changes, because a restore, rollback or migration is not a reset. */
+/**
+ * Clears the observations of a VM when its QEMU process changes, so that a restore, rollback or migration is not
+ * mistaken for a watchdog reset.
+ */
 export function resetIfProcessChanged(monitor: GuestMonitorState, sample: VmSample): GuestMonitorState {
   const { record, observations } = monitor
   // Also compare the uptime, because the PID may be the same after the node reboots.
@@ -76,7 +79,8 @@ export function recordRunState(monitor: GuestMonitorState, { state }: VmSample, 
 }
 
 /**
- * Detects a restart from the page fault counter, which freezes while the guest hangs and restarts with the new kernel.
+ * Records a VM's page fault counter and uses it to detect restarts. The counter stops increasing while the guest hangs,
+ * and drops when a new kernel boots.
  */
 export function recordPageFaults(monitor: GuestMonitorState, { faults }: VmSample, now: Instant): GuestMonitorState {
   const previous = monitor.observations.faults
@@ -98,8 +102,8 @@ export function recordPageFaults(monitor: GuestMonitorState, { faults }: VmSampl
 }
 
 /**
- * Records a boot of a guest. The watchdog driver's `bootstatus` flag stays set until the next boot, so the flag
- * indicates a new watchdog reset only if this boot is known to be new.
+ * Records the boot information that the guest agent reports. The watchdog driver's `bootstatus` flag stays set until
+ * the next boot, so a watchdog reset is counted only if the guest is known to have rebooted since it was last checked.
  */
 export function recordGuestBoot(
   { record, observations }: GuestMonitorState,
@@ -140,7 +144,8 @@ export function classifyUnexplainedRestart(
   const { restart, loggedResetAt, sample } = observations
   const next = { record, observations: { ...observations, restart: undefined } }
   if (restart === undefined || sample === undefined || device?.action !== 'reset') return next
-  // If qmeventd logged the reset, it would also have logged a watchdog expiry.
+  // qmeventd logs watchdog expiries as well as resets. If it logged this reset, any expiry is counted from the journal,
+  // so there is no need to infer one here.
   if (loggedResetAt !== undefined && elapsedMs(loggedResetAt, restart.from) < RESET_EVIDENCE_WAIT_MS) return next
   if (tasks.some((task) => isTaskForGuest(task, sample.vmid) && RESTART_TASK_PATTERN.test(task.type))) return next
   return recordExpiry(next, 'balloon', now)

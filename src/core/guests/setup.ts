@@ -7,9 +7,9 @@ export function guestSystemFromOsId(id: string): GuestSystem | undefined {
 }
 
 /**
- * A script that makes systemd feed the i6300esb watchdog, now and after each boot. It installs a unit instead of static
- * settings, because modules-load.d obeys blacklists and another watchdog may become /dev/watchdog0. The unit does
- * nothing if the device is missing or another program already feeds it.
+ * A script that makes systemd feed the i6300esb watchdog, now and after each boot. It installs a systemd unit instead
+ * of static configuration files, because modules-load.d does not load blacklisted modules and /dev/watchdog0 may be a
+ * different watchdog. The unit does nothing if the device is missing or another program already feeds it.
  */
 export const WATCHDOG_FEED_SCRIPT = String.raw`cat >/usr/local/sbin/feed-i6300esb <<'EOF'
 #!/bin/sh -e
@@ -52,7 +52,8 @@ Enable-NetFirewallRule -Name FPS-ICMP4-ERQ-In
 Set-ItemProperty HKLM:\SYSTEM\CurrentControlSet\Control\CrashControl AutoReboot 1`
 
 /**
- * Returns the commands to run as administrator in the guest. If the OS is unknown, they work on any Linux with systemd.
+ * Returns the setup commands to run as administrator in the guest. If the OS is unknown, returns commands that work on
+ * any Linux system with systemd.
  */
 export function guestSetupScript(system: GuestSystem | undefined): string {
   if (system === undefined) return WATCHDOG_FEED_SCRIPT

@@ -13,8 +13,8 @@ export interface Calendar {
   /** Converts a timestamp to local time. `weekday` is 0 for Sunday. */
   toLocalTime(wallMs: number): CivilTime & { readonly weekday: number }
   /**
-   * Converts local time to a timestamp. Out-of-range days and skipped hours carry over, so day 0 is in the previous
-   * month.
+   * Converts local time to a timestamp. Out-of-range days and hours skipped by a daylight saving change are normalized.
+   * For example, day 0 is the last day of the previous month.
    */
   toWallMs(civil: CivilTime): number
 }
@@ -40,7 +40,8 @@ export const UTC: Calendar = {
 }
 
 /**
- * Returns the days from 1970-01-01 to the first of a Gregorian month. Years start in March, so the leap day comes last.
+ * Returns the number of days from 1970-01-01 to the first day of a month in the Gregorian calendar. The calculation
+ * treats March as the first month, so that the leap day falls at the end of the year.
  */
 function epochDaysBeforeMonth(year: number, month: number): number {
   const years = month > 2 ? year : year - 1
@@ -50,7 +51,7 @@ function epochDaysBeforeMonth(year: number, month: number): number {
 }
 
 function dateFromEpochDays(days: number): Pick<CivilTime, 'year' | 'month' | 'day'> {
-  // 400 years have 146,097 days, which gives an estimate that is off by at most one year.
+  // Estimate the year from the average year length (146,097 days per 400 years). The estimate is off by at most one.
   let year = 1970 + Math.floor((days * 400) / 146_097)
   if (epochDaysBeforeMonth(year + 1, 1) <= days) year += 1
   if (epochDaysBeforeMonth(year, 1) > days) year -= 1

@@ -17,7 +17,10 @@ export function chartColumnValues(
   })
 }
 
-/** Rounds the top of an axis up to 1, 2 or 5 times a power of ten. Byte rates are rounded within their binary unit. */
+/**
+ * Rounds the maximum of an axis up to 1, 2 or 5 times a power of ten. Byte rates are rounded in the binary unit that
+ * fits them, such as KiB/s or MiB/s.
+ */
 export function niceAxisMaximum(max: number, unit: 'ratio' | 'bytes-per-second' | 'load'): number {
   if (unit === 'ratio') return [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1].find((axisMax) => max <= axisMax) ?? Math.ceil(max)
   if (!(max > 0)) return 1
@@ -28,7 +31,7 @@ export function niceAxisMaximum(max: number, unit: 'ratio' | 'bytes-per-second' 
 
 /**
  * Renders a chart as rows of text, from top to bottom. `levels` lists the characters for a cell, from empty to full.
- * Values near zero still get a mark, so that they differ from missing data.
+ * Values near zero are drawn as the smallest visible bar, to distinguish them from missing data.
  */
 export function renderChartRows(
   columns: readonly (number | undefined)[],

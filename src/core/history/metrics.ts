@@ -61,7 +61,10 @@ const SERIES_DEFINITIONS: Readonly<
   storage: { disk: [ratioSeries('used', 'used', 'total')] },
 }
 
-/** Returns the series that make up a metric for a subject, or undefined if Proxmox does not record that metric. */
+/**
+ * Returns the series that make up a metric of a node, guest or storage, or undefined if Proxmox does not record that
+ * metric.
+ */
 export function getSeriesDefinitions(
   subject: HistorySubjectKind,
   metric: HistoryMetric,

@@ -1,6 +1,9 @@
 import { type Calendar, type CivilTime, UTC } from './calendar.ts'
 
-/** A point in time given by the user. If only a day was given, `length` is `day` and `wallMs` is its start. */
+/**
+ * A point in time given by the user. If only a day was given, `precision` is `day` and `wallMs` is the start of that
+ * day.
+ */
 export type ParsedTime = { readonly wallMs: number; readonly precision: 'moment' | 'day' }
 
 /** The error text for input that is not a valid time. */
@@ -58,7 +61,8 @@ function isValidCivilTime(civil: CivilTime): boolean {
 }
 
 /**
- * Parses `-2h30m`, `2h30m`, `2h ago`, `2 days ago` or `an hour ago`. Days are calendar days and keep the time of day.
+ * Parses `-2h30m`, `2h30m`, `2h ago`, `2 days ago` or `an hour ago`. Whole days are subtracted as calendar days, so the
+ * local time of day stays the same across a daylight saving change.
  */
 function parseRelative(input: string, nowMs: number, calendar: Calendar): ParsedTime | undefined {
   const match = /^(?:-(.+)|(.+) ago|(\d.*))$/.exec(input)

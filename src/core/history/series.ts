@@ -30,7 +30,10 @@ export function combineSeries(definition: SeriesDefinition, sources: readonly (r
   return { name: definition.name, unit: definition.unit, samples }
 }
 
-/** Downsamples points to `stepS`. Proxmox versions differ in resolution, and points must be aligned to be added. */
+/**
+ * Downsamples points to one every `stepS` seconds by averaging them. Different Proxmox versions record at different
+ * resolutions, and series can only be summed if their timestamps match.
+ */
 export function downsample(points: readonly RrdPoint[], stepS: number): readonly RrdPoint[] {
   const currentStepS = detectResolutionS(points)
   if (currentStepS === undefined || currentStepS >= stepS) return points
@@ -49,7 +52,10 @@ function averageValues(points: readonly RrdPoint[]): RrdPoint['values'] {
   return Object.fromEntries([...sums].map(([name, { total, count }]) => [name, total / count]))
 }
 
-/** Returns the most common distance between points in seconds, which tolerates gaps. It needs at least two points. */
+/**
+ * Returns the resolution of a series in seconds, or undefined if there are fewer than two points. It uses the most
+ * common interval between points, so that gaps in the data do not affect the result.
+ */
 export function detectResolutionS(points: readonly { readonly timeS: number }[]): number | undefined {
   const counts = new Map<number, number>()
   for (let index = 1; index < points.length; index += 1) {

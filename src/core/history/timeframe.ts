@@ -1,6 +1,7 @@
 /**
- * The timeframes that Proxmox keeps, finest first, with the minimum span of each. The resolution is derived from the
- * points, because it depends on the version (for `day`, 30 min up to version 8 and 1 min from version 9).
+ * The RRD timeframes that Proxmox keeps, each with the minimum number of seconds it covers, finest resolution first.
+ * Resolutions are detected from the data rather than listed here, because they depend on the Proxmox version (for
+ * `day`, 30 min up to version 8 and 1 min from version 9).
  */
 export const TIMEFRAMES = [
   ['hour', 3_600],
@@ -12,8 +13,8 @@ export const TIMEFRAMES = [
 export type Timeframe = (typeof TIMEFRAMES)[number][0]
 
 /**
- * The tolerance at both ends of a timeframe, because the newest data point is incomplete and the oldest covers a whole
- * interval.
+ * How far a requested range may exceed the span of a timeframe. The ends of a timeframe are not exact, because the
+ * newest data point is incomplete and the oldest covers a whole interval.
  */
 const TIMEFRAME_TOLERANCE_S = 60
 

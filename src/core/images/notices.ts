@@ -18,7 +18,7 @@ type ImageNotice = {
   readonly sentence: string
 }
 
-/** A registry outage that lasts for only one check is not reported. */
+/** The number of consecutive failed checks after which a registry failure is reported. A single failure is ignored. */
 const REGISTRY_FAILURE_THRESHOLD = 2
 
 /**
@@ -69,7 +69,8 @@ function imageChangeNotices(result: CheckedImage, previous: PreviousImageResult 
   const updates: string[] = []
   const newerTagsText = describeNewerTags(result)
   if (newerTagsText !== undefined && newerTagsText !== describeNewerTags(previous ?? {})) updates.push(newerTagsText)
-  // The first digest of an unpinned tag is only recorded, because it is unknown which digest is running.
+  // The first time an unpinned tag is checked, its digest is recorded but not reported as an update, because there is
+  // no way to know which digest is running.
   const isBehind = result.isPinOutdated ?? previous?.digest !== undefined
   if (isBehind && digest !== undefined && digest !== previous?.digest) updates.push(`Its tag now points to ${digest}.`)
   return updates.length === 0

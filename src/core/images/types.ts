@@ -1,6 +1,7 @@
 /**
- * An image is `missing` if the registry says so or the reference is invalid. It is `unknown` if the registry gave no
- * clear response, or if the image may never be pulled.
+ * The possible results of an image check. An image is `missing` if the registry does not have it or the reference is
+ * invalid. It is `unknown` if the registry gave no clear response, or if the image is missing but it is not certain
+ * that it will ever be pulled.
  */
 export const IMAGE_STATES = ['exists', 'missing', 'unknown'] as const
 
@@ -18,7 +19,7 @@ export type CheckedImage = {
   /** True if the reference has the form `TAG@DIGEST` and the tag now points to a different digest. */
   readonly isPinOutdated?: boolean
   readonly newerTag?: string
-  /** The newest tags within the same minor and major version, which are smaller upgrades than `newerTag`. */
+  /** Tags that are smaller upgrades than `newerTag`, such as the newest one with the same minor or major version. */
   readonly closerTags?: readonly string[]
   /** The reason why the check could not determine whether an update exists. */
   readonly updatesUnknown?: string
@@ -34,7 +35,7 @@ export type ImageReport = {
   readonly skipped: readonly LocatedProblem[]
   /** The files and folders that could not be read. */
   readonly unread: readonly LocatedProblem[]
-  /** The registries that requested a pause, with the wall-clock time at which it ends. */
+  /** For each registry that asked the client to back off, the wall-clock time at which requests may resume. */
   readonly pausedUntilMs: Readonly<Record<string, number>>
 }
 
@@ -44,7 +45,7 @@ export function hasUpdate({ newerTag, isPinOutdated }: CheckedImage): boolean {
   return newerTag !== undefined || isPinOutdated === true
 }
 
-/** Names the newer tags in a sentence, or returns undefined if there are none. */
+/** Returns a message that lists the newer tags, or undefined if there are none. */
 export function describeNewerTags({
   newerTag,
   closerTags,

@@ -1,6 +1,11 @@
-/** The watchdog state of a node, read by a script on the node that opens no watchdog device. */
+/**
+ * The watchdog state of a node, as reported by the inspection script. The script runs on the node and never opens a
+ * watchdog device.
+ */
 export type NodeWatchdogFacts = {
-  /** Whether the script ran as root, which is required to see the processes that hold the device. */
+  /**
+   * Whether the inspection script ran as root, which is required to see which processes hold a watchdog device open.
+   */
   readonly root: boolean
   /** Whether /run/watchdog-mux.active exists, which is the case while watchdog-mux has clients. */
   readonly marker: boolean
@@ -39,7 +44,10 @@ export type UnitState = { readonly enabled: string; readonly activeState: string
 export const INSPECTION_HEADER = 'proxmox-watchdog inside 1'
 export const INSPECTION_FOOTER = 'end'
 
-/** Parses the output of the inspection script. Returns undefined if it is truncated or comes from another program. */
+/**
+ * Parses the output of the inspection script. Returns undefined if the output is truncated or comes from another
+ * program.
+ */
 export function parseInspection(text: string): NodeWatchdogFacts | undefined {
   const lines = text.split('\n').map((line) => line.trimEnd())
   const start = lines.indexOf(INSPECTION_HEADER)

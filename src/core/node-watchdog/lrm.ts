@@ -1,9 +1,10 @@
 import type { ClusterModel } from '../cluster/model-types.ts'
 
 /**
- * An LRM without services releases its lock and watchdog after more than 60 rounds of 10 s, starting one round after
+ * The time that an HA local resource manager (LRM) without services takes to release its lock and watchdog. Until then,
+ * its node resets if it loses quorum. The LRM must be idle for more than 60 rounds of 10 s, starting one round after
  * the HA manager has dropped the `ignored` services (PVE/HA/LRM.pm, `$max_active_idle_rounds`, unchanged from
- * pve-ha-manager 3.6.1 to 5.2.0). Until then, losing quorum resets its node.
+ * pve-ha-manager 3.6.1 to 5.2.0).
  */
 export const LRM_IDLE_MS = 640_000
 

@@ -12,12 +12,15 @@ import {
 import { checkDisarm, isDisarmedManually, needsHaDisarm } from './preconditions.ts'
 import type { DisarmObservation, DisarmStep } from './types.ts'
 
-/** The time that HA gets to release the node watchdogs. If it takes longer, the disarm is rolled back. */
+/** How long to wait for HA to release the node watchdogs before the disarm is rolled back. */
 export const HA_RELEASE_TIMEOUT_MS = 900_000
-/** The interval at which a request is repeated, in case it was lost. */
+/** The interval at which a request to arm or disarm HA is resent, in case the previous one was lost. */
 export const REQUEST_RETRY_MS = 30_000
 
-/** Changes the goal of a disarm request to `armedState` once its deadline has passed, regardless of its progress. */
+/**
+ * Changes the goal of a disarm request to `armed` once its `rearmAt` deadline has passed, even if disarming has not
+ * finished.
+ */
 export function rearmIfExpired(row: DisarmRow, observation: Pick<DisarmObservation, 'now'>): DisarmRow {
   if (row.goal === 'armed' || row.rearmAt === undefined || !isReached(row.rearmAt, observation.now)) return row
   const expiredBeforeRelease = row.settledAt === undefined && !row.permanent
@@ -92,7 +95,10 @@ function describeHaState({ trusted, armedState, nodesHoldingWatchdog, haActivity
   return `HA is disarmed, but ${formatList(nodesHoldingWatchdog)} still ${nodesHoldingWatchdog.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'}.`
 }
 
-/** Restores the node's watchdog first, because HA needs it, and then arms HA. It retries indefinitely. */
+/**
+ * Returns the next step for re-arming. watchdog-mux is restored before HA is armed, because HA depends on it. Steps are
+ * retried indefinitely.
+ */
 function nextArmingStep(row: DisarmRow, observation: DisarmObservation): DisarmStep {
   if (row.muxModified) {
     const step = restoreWatchdogMux(row, observation)

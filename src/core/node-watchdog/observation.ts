@@ -26,10 +26,10 @@ export function buildDisarmObservation(
   const isSingleNode = model.nodes.length === 1
   const costsQuorum = isSingleNode ? false : nodeModel?.costsQuorum
   const { busy } = detectHaTransition(model)
-  // While HA is being disarmed, its activity is expected and does not count as HA being busy.
+  // HA activity is expected while HA is being disarmed, so it is not reported as a reason to wait.
   const haActivity = ha?.armed === 'disarming' ? undefined : busy
-  // While HA is being rearmed, its status may still read `disarmed`, which a new disarm request would mistake for
-  // success.
+  // While HA is being re-armed, it may still report `disarmed`. Treat HA as busy during that time, so that a new disarm
+  // request does not mistake the stale status for success.
   const rearmingOwner = owners.find(({ isUndoing }) => isUndoing)
   return {
     ...base,

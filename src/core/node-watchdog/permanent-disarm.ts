@@ -4,14 +4,14 @@ import type { NodeWatchdogFacts } from './inspection.ts'
 import { checkDisarm, checkMuxCanStop, isDisarmedManually, needsHaDisarm } from './preconditions.ts'
 import type { DisarmObservation, DisarmStep, MuxAction } from './types.ts'
 
-/** The maximum age of a node inspection that an action may be based on. */
+/** The maximum age of a node inspection. If the inspection is older, the node is inspected again before any action. */
 export const MAX_INSPECTION_AGE_MS = 15_000
 const STOP_MUX_TIMEOUT_MS = 1_800_000
 
 /**
- * Returns the next step of a permanent disarm, once HA has released the watchdog: mask watchdog-mux, stop it, unload
- * softdog, and verify that the device is closed. It acts only if a fresh inspection shows no clients and a device that
- * can be stopped.
+ * Returns the next step of a permanent disarm, once HA has released the watchdog. The steps are to mask watchdog-mux,
+ * stop it, unload softdog, and verify that the device is closed. watchdog-mux is stopped only if a fresh inspection
+ * shows that it has no clients and that the watchdog device can be stopped.
  */
 export function stepPermanentDisarm(row: DisarmRow, observation: DisarmObservation): DisarmStep {
   const { inside, now } = observation

@@ -13,14 +13,14 @@ export function needsHaDisarm({ armedState, services }: DisarmObservation): bool
   return armedState === 'armed' || armedState === 'disarming' || services.length > 0
 }
 
-/** Reports whether HA is disarmed or being disarmed although the watchdog did not request it. */
+/** Reports whether HA is disarmed or being disarmed without proxmox-watchdog having requested it. */
 export function isDisarmedManually({ armedState, owners }: DisarmObservation): boolean {
   return (armedState === 'disarmed' || armedState === 'disarming') && !owners.some(({ mustUndo }) => mustUndo)
 }
 
 /**
- * Returns the reason to refuse disarming, if there is one. The check runs when the request arrives, and is repeated
- * until the first change is made.
+ * Returns the reason to refuse a disarm request, if there is one. The check runs when the request arrives, and is
+ * repeated until HA or watchdog-mux has been modified.
  */
 export function checkDisarm(request: DisarmTarget, observation: DisarmObservation): Hold<DisarmRefusal> | undefined {
   const { node, cluster } = request
@@ -62,8 +62,8 @@ function checkPermanentDisarm(request: DisarmTarget, observation: DisarmObservat
 }
 
 /**
- * Returns the reason not to stop watchdog-mux, based on an inspection of the node. If watchdog-mux still has clients,
- * the disarm is delayed rather than refused.
+ * Returns the reason not to stop watchdog-mux, if an inspection of the node shows one. Connected clients are not
+ * checked here, because they only delay the disarm.
  */
 export function checkMuxCanStop(node: string, facts: NodeWatchdogFacts): Hold<DisarmRefusal> | undefined {
   if (!facts.root)
@@ -101,8 +101,8 @@ function stillHeldRefusal(cluster: string, { nodesHoldingWatchdog }: DisarmObser
 }
 
 /**
- * Explains the manual procedure for pve-ha-manager before 5.1.3. The HA manager drops services that are set to
- * `ignored`, and an LRM without services becomes idle.
+ * Returns the refusal for pve-ha-manager before 5.1.3, which explains how to disarm HA manually by setting every
+ * service to `ignored`. The HA manager drops such services, and an LRM without services releases its watchdog.
  */
 function haTooOldRefusal(services: readonly string[]): Hold<DisarmRefusal> {
   const commands = services.map((sid) => `ha-manager set ${sid} --state ignored`)

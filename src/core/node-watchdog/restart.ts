@@ -3,8 +3,8 @@ import type { Instant } from '../time.ts'
 import { addMs } from '../time.ts'
 
 /**
- * Adapts a stored disarm request after a reboot. The deadline follows the wall clock but is capped at the original
- * duration, so that a wrong clock cannot leave HA disarmed for years.
+ * Adjusts the timestamps of a stored disarm request after a reboot. The time until re-arming is recomputed from the
+ * wall clock, but is capped at the requested duration so that a wrong clock cannot leave HA disarmed for years.
  */
 export function adjustDisarmAfterReboot(row: DisarmRow, now: Instant): DisarmRow {
   const { rearmAt, forMs = 0 } = row

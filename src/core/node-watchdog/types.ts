@@ -19,7 +19,9 @@ export type DisarmObservation = {
   /** Whether the node is a member of the cluster. */
   readonly isClusterMember: boolean
   readonly online: boolean
-  /** Whether losing the node would cost quorum, or undefined if unknown. It is false for a single node. */
+  /**
+   * Whether the cluster would lose quorum without this node, or undefined if unknown. False for a single-node cluster.
+   */
   readonly costsQuorum?: boolean
   /** Whether the node can be inspected over SSH. */
   readonly isReachable: boolean
@@ -38,7 +40,7 @@ export type DisarmStep =
   | { readonly do: 'look' }
   | { readonly do: 'wait'; readonly sentence: string }
   | { readonly do: 'settle'; readonly sentence: string }
-  /** Changes the goal to `armedState`, which undoes the steps taken so far. */
+  /** Changes the goal of the disarm request to `armed`, so that the steps taken so far are undone. */
   | { readonly do: 'turn-back'; readonly code: DisarmRefusal; readonly sentence: string }
   /** Deletes the disarm request, because the node's watchdog is armed again. */
   | { readonly do: 'forget'; readonly sentence: string }

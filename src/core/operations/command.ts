@@ -5,8 +5,8 @@ import { getMeta } from '../state/initial.ts'
 import { addMs } from '../time.ts'
 
 /**
- * A command that cannot be sent within this time is dropped, because the observations that it was based on are out of
- * date.
+ * A device command that cannot be sent within this time is dropped, because the observations that led to it are out of
+ * date by then.
  */
 const COMMAND_SEND_DEADLINE_MS = 5_000
 const DEFAULT_MAX_COMMAND_MS = 60_000
@@ -38,7 +38,10 @@ export function updateOperation(draft: Draft, operationId: string, patch: Partia
   if (current !== undefined) draft.put('operations', operationId, { ...current, ...patch })
 }
 
-/** Records a device command, which is sent after the commit. Each outlet has at most one command in flight. */
+/**
+ * Records a device command, to be sent once the state has been committed. Does nothing if the outlet already has a
+ * command in flight.
+ */
 export function issueCommand(
   draft: Draft,
   operation: PowerOperation,

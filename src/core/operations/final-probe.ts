@@ -12,8 +12,8 @@ const PROBE_INTERVAL_MS = 2_000
 const FINAL_PROBE_PREFIX = 'last look: '
 
 /**
- * Returns how long an OFF command may still be sent after the final probe or the operator's request. The policy
- * overrides this only if the watchdog's clock runs faster than that of the devices.
+ * Returns how long after the final probe, or the operator's request, an OFF command may still be sent. The policy
+ * overrides the default only if the watchdog runs on an accelerated clock while the devices run in real time.
  */
 function offSendDeadlineMs({ state }: Draft): number {
   return state.policy.offLeavesWithinMs ?? OFF_SEND_DEADLINE_MS
@@ -50,7 +50,8 @@ function repeatFinalProbe(draft: Draft, operation: PowerOperation): void {
 }
 
 /**
- * Issues an OFF that expires shortly after the final probe or, if there is no such probe, shortly after this decision.
+ * Issues an OFF command that is dropped unless it is sent shortly after the final probe. If the operation has no final
+ * probe, the deadline is measured from now.
  */
 export function issueOffCommand(draft: Draft, operation: PowerOperation, index: number): void {
   const baseTime = operation.finalProbe?.answeredAt ?? draft.now
@@ -60,13 +61,16 @@ export function issueOffCommand(draft: Draft, operation: PowerOperation, index: 
 }
 
 /**
- * Reports whether a reply from the host cancels the operation. That is the case if the operation began because the host
- * seemed dead.
+ * Reports whether a probe reply from the host should cancel the operation, which is the case if the operation was
+ * started because the host appeared to be dead.
  */
 const isCancelledByReply = ({ finalProbe, verifiesMapping }: PowerOperation): boolean =>
   finalProbe !== undefined && verifiesMapping !== true
 
-/** Keeps probing the host while an OFF is in flight, which can take a minute. A reply cancels the operation. */
+/**
+ * Keeps probing the host while an OFF command is in flight, which can take a minute. If the host replies, the operation
+ * is cancelled.
+ */
 export function keepProbingDuringOff(draft: Draft, operation: PowerOperation): void {
   const probe = operation.finalProbe
   if (probe === undefined || !isCancelledByReply(operation)) return
@@ -77,7 +81,7 @@ export function keepProbingDuringOff(draft: Draft, operation: PowerOperation): v
   else draft.scheduleWakeAt(retryAt)
 }
 
-/** Applies fresh probe results to a power operation that is about to cut power or has just begun to. */
+/** Applies fresh probe results to a power operation that is about to cut power or has just started cutting it. */
 export function applyProbeResults(
   draft: Draft,
   operation: PowerOperation,
@@ -128,7 +132,10 @@ function recordFinalProbe(
   })
 }
 
-/** Returns when the last result was received, which may be earlier than when it is processed. */
+/**
+ * Returns the time at which the latest probe result was received. This may be earlier than the current time, because
+ * results are not always processed immediately.
+ */
 function lastReceivedAt(results: readonly Evidence[]): Instant {
   return results.reduce(
     (latest, { receivedAt }) => (isReached(latest, receivedAt) ? receivedAt : latest),
@@ -137,8 +144,9 @@ function lastReceivedAt(results: readonly Evidence[]): Instant {
 }
 
 /**
- * Reports whether a result proves the host alive. Only userland replies count if wedged hosts are cycled, or during an
- * update, because a hung reboot often still answers pings.
+ * Reports whether a probe result proves that the host is alive. If the host has a userland probe, kernel-only replies
+ * such as pings are ignored in two cases: if `onWedged` is `cycle`, and during an update, because a host that hangs
+ * while rebooting often still replies to pings.
  */
 function provesAlive({ purpose }: PowerOperation, host: HostPolicy, { says, proves }: Evidence): boolean {
   const cyclesWhenWedged = host.onWedged === 'cycle' || purpose === 'update'

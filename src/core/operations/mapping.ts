@@ -14,11 +14,15 @@ import { applyProbeResults } from './final-probe.ts'
  * another outlet.
  */
 const STILL_ALIVE_AFTER_MS = 10_000
-/** If another host stops responding within this time after the OFF, the outlet is assumed to power that host. */
+/**
+ * If another host stops responding within this time after an outlet is turned off, the outlet is assumed to power that
+ * host.
+ */
 const OTHER_HOST_FAILURE_WINDOW_MS = 60_000
 
 /**
- * Applies fresh probe results to the running operations, for the final probe and to check that the right host went off.
+ * Applies fresh probe results to the running power operations. The results serve as the final probe before power is
+ * cut, and afterwards show whether the intended host went down.
  */
 export function applyProbesToOperations(draft: Draft, evidenceByHost: EvidenceByHost): void {
   for (const { id } of listOperations(draft.state.operations)) {
@@ -59,8 +63,8 @@ function checkMapping(draft: Draft, operation: PowerOperation, evidenceByHost: E
     if (recordOtherHostProbe(draft, draft.state.operations[operation.id] as PowerOperation, name, results)) {
       const sentence = `${name} stopped responding when outlet ${formatOutlets()} of ${operation.target} was turned off.`
       if (mayHaveFencedItself(draft, operation, name)) return abortForUncertainMapping(draft, operation, sentence)
-      // The other host now has to boot. Its mapping is marked as suspect too, so that recovery does not try to
-      // power-cycle it in the meantime through the wrong outlet.
+      // The other host lost power and will be down until it has booted. Mark its outlet mapping as suspect too, so that
+      // recovery does not try to power-cycle it through the wrong outlet in the meantime.
       if (isRecoveryTestCut(operation)) markMappingSuspect(draft, name, sentence)
       return abortForWrongMapping(draft, operation, sentence)
     }
@@ -68,8 +72,8 @@ function checkMapping(draft: Draft, operation: PowerOperation, evidenceByHost: E
 }
 
 /**
- * Records a probe of another host during a power cycle. A single missed reply may be a coincidence, so the probe is
- * repeated at once. Returns true on the second miss.
+ * Records the probe results of a host other than the one being power-cycled. A single missed probe may be a
+ * coincidence, so the host is probed again immediately. Returns true on the second consecutive miss.
  */
 function recordOtherHostProbe(
   draft: Draft,
@@ -90,8 +94,9 @@ function recordOtherHostProbe(
 }
 
 /**
- * Reports whether the host `name` is a node that lost quorum when the target died. With HA, such a node resets itself
- * about a minute later, which is about the time at which recovery cuts the target's power.
+ * Reports whether the host `name` may have fenced itself because it lost quorum when the operation's target went down.
+ * With HA, such a node resets itself about a minute later. Recovery cuts the target's power at about the same time, so
+ * the reset can look like the result of switching the wrong outlet.
  */
 function mayHaveFencedItself({ state }: Draft, { target, purpose }: PowerOperation, name: string): boolean {
   const view = getClusterFeeds(state).peers[findHostPolicy(state, target)?.cluster ?? '']
@@ -99,8 +104,9 @@ function mayHaveFencedItself({ state }: Draft, { target, purpose }: PowerOperati
 }
 
 /**
- * Aborts the operation so that the outlet is turned on immediately, in case it is the wrong one. The mapping is not
- * marked as suspect yet: if the target now boots, the outlet was correct, and otherwise the mapping becomes suspect.
+ * Aborts the operation and restores power immediately, in case the wrong outlet was turned off. The outlet mapping is
+ * not marked as suspect yet. That happens only if the target fails to come back, because a target that boots shows that
+ * the outlet was correct.
  */
 function abortForUncertainMapping(draft: Draft, operation: PowerOperation, observation: string): void {
   draft.updateHostRecord(operation.target, { mappingDoubt: `${observation} ${operation.target} did not come back.` })

@@ -46,8 +46,9 @@ function endOffPeriod(draft: Draft, operation: PowerOperation): void {
 }
 
 /**
- * Returns when the off time ends. Within one boot, the time is measured on the monotonic clock. After a reboot the wall
- * clock may be wrong, so the off time ends at most `holdMs` after this process started.
+ * Returns the time at which the off period of a power cycle ends. It is measured on the monotonic clock, unless the
+ * watchdog's machine has rebooted since power was cut. In that case the wall clock is used, but because it may be
+ * wrong, the period ends no later than `holdMs` after this process started.
  */
 export function offPeriodEnd(draft: Draft, operation: PowerOperation): Instant {
   const allOffAt = operation.allOffAt ?? draft.now
@@ -73,7 +74,7 @@ function probeForMapping(draft: Draft, operation: PowerOperation): void {
 }
 
 /**
- * Finishes turning a host off for an operator. The device's auto-on timer is disarmed first, because it would turn the
+ * Completes a power-off operation. The device's auto-on timer is disarmed first, because it would otherwise turn the
  * outlet back on.
  */
 function finishRequestedOff(draft: Draft, operation: PowerOperation): void {

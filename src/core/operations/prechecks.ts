@@ -21,13 +21,18 @@ import { recordRecoveryTestCut } from './recovery-test.ts'
 
 /** The number of attempts to reach a power device before the host's fallback device is used. */
 const MAX_IDENTIFY_ATTEMPTS = 3
-/** The number of cycle timestamps to keep, which exceeds any sensible daily limit. */
+/**
+ * The number of power cycle timestamps to keep per host. It is higher than any reasonable daily limit on power cycles.
+ */
 const MAX_STORED_CYCLE_TIMES = 32
 /** The margin between the end of the off time and the deadline for the outlet to be on. */
 const POWER_ON_DEADLINE_MARGIN_MS = 60_000
 const MAPPING_CHANGED_MESSAGE = 'The host’s outlet configuration has changed.'
 
-/** Runs the checks before power is cut: it identifies the devices, probes the host again and rechecks the guards. */
+/**
+ * Runs the checks that precede a power cut: verifies the identity of each device, probes the host again and rechecks
+ * the safety guards.
+ */
 export function runChecksBeforePowerCut(draft: Draft, operation: PowerOperation): void {
   if (operation.aborted !== undefined)
     return cancelOperation(draft, operation, operation.aborted.code, operation.aborted.sentence)
@@ -100,7 +105,7 @@ function decidePowerCut(draft: Draft, operation: PowerOperation): void {
   beginPowerCut(draft, operation)
 }
 
-/** Returns the guards that block a power operation. They are rechecked before each OFF. */
+/** Returns the safety guards that block a power operation. They are rechecked before each OFF command. */
 export function blockingGuards(draft: Draft, operation: PowerOperation): Hold<GuardCode>[] {
   const host = resolveTargetPolicy(draft.state, operation.target)
   if (host?.mappingHash !== operation.mappingHash)
@@ -109,8 +114,8 @@ export function blockingGuards(draft: Draft, operation: PowerOperation): Hold<Gu
 }
 
 /**
- * Counts the power cycle and records the deadline for restoring power. Both are stored in one transaction, before any
- * command to cut power is sent.
+ * Starts the power cut. For a power cycle, it updates the host's cycle count and sets the deadline for restoring power.
+ * Both are stored in one transaction, before any OFF command is sent.
  */
 function beginPowerCut(draft: Draft, operation: PowerOperation): void {
   const slowestCommandMs = Math.max(...operation.outlets.map((outlet) => getSlowestCommandMs(draft, outlet)))
@@ -163,7 +168,7 @@ function countCycle(draft: Draft, operation: PowerOperation): string {
   return ` (cycle ${outage.cycles} of ${draft.state.policy.maxCyclesPerOutage})`
 }
 
-/** Returns up to 64 responding hosts that share a power device or the cluster with the target. */
+/** Returns up to 64 responding hosts that use the same power device as the target or belong to the same cluster. */
 function respondingNeighbourHosts(draft: Draft, operation: PowerOperation): string[] {
   const targetHost = findHostPolicy(draft.state, operation.target)
   const devices = new Set(operation.outlets.map(({ ref }) => ref.device))
@@ -180,8 +185,8 @@ function respondingNeighbourHosts(draft: Draft, operation: PowerOperation): stri
 }
 
 /**
- * Cancels a power operation that has not cut any power, and ends its request. Recovery then decides again from fresh
- * probe results.
+ * Cancels a power operation that has not cut any power, and ends the request that started it. Recovery then
+ * re-evaluates the host from fresh probe results.
  */
 export function cancelOperation(
   draft: Draft,
@@ -228,7 +233,8 @@ export function tryFallbackDevice(draft: Draft, operation: PowerOperation, reaso
   const level =
     host === undefined ? undefined : firstUsableDeviceLevel(draft.state, host, operation.level + 1, operation.purpose)
   const refs = level === undefined ? undefined : host?.levels[level]
-  // A recovery test never uses a fallback device, because it has evidence only for the outlets that it started with.
+  // A recovery test never uses a fallback device, because the evidence that it has collected applies only to the
+  // outlets it started with.
   if (request === undefined || level === undefined || refs === undefined || isRecoveryTestCut(operation)) return false
   draft.put('operations', operation.id, undefined)
   draft.report(

@@ -4,8 +4,8 @@ import { isRecoveryTestCut, type PowerOperation } from '../state/features/power.
 import type { RecoveryTestCut } from '../state/features/proofs.ts'
 
 /**
- * Copies the progress of a power cut into the state of its recovery test, because the operation is deleted when it
- * ends. It does nothing for operations that are not part of a test.
+ * Copies the progress of a power operation into the state of its recovery test, so that the test still has it after the
+ * finished operation is deleted. Does nothing for operations that are not part of a test.
  */
 export function recordRecoveryTestCut(draft: Draft, operation: PowerOperation, patch: Partial<RecoveryTestCut>): void {
   const test = isRecoveryTestCut(operation) ? findActiveProof(draft.state) : undefined
@@ -13,6 +13,7 @@ export function recordRecoveryTestCut(draft: Draft, operation: PowerOperation, p
   const { run, host, proof } = test
   const updatedHost = { ...host, since: draft.now, proof: { ...proof, cut: { ...test.proof.cut, ...patch } } }
   const hosts = run.hosts.map((entry) => (entry === host ? updatedHost : entry))
-  // Incrementing `turn` discards any observation that began while the power was being switched.
+  // Increment `turn` so that the update run ignores any observation that was started while the power was being
+  // switched.
   draft.put('updateRuns', run.id, { ...run, hosts, turn: run.turn + 1 })
 }

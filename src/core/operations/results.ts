@@ -79,12 +79,15 @@ function handleIdentifyResult(draft: Draft, operation: PowerOperation, command: 
   if (!identityOk && operation.phase === 'all-off') {
     updateOperation(draft, operation.id, { aborted: { ...mismatch, code: 'identity-mismatch' } })
   } else if (!identityOk && operation.phase !== 'checking' && progress.step !== 'on') {
-    // An identity mismatch counts as a failure to turn on only if the outlet still has to be turned on.
+    // Treat the identity mismatch as a failed attempt to turn the outlet on, unless the outlet is already on.
     handlePowerOnFailure(draft, draft.state.operations[operation.id] as PowerOperation, command.outletIndex)
   }
 }
 
-/** The device's auto-on timer is only a backup, so the power cycle continues even if the timer could not be armed. */
+/**
+ * Records the result of arming the device's auto-on timer. The timer is only a backup, so the power cycle continues
+ * even if arming failed.
+ */
 function handleArmResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
   const ok = result.outcome === 'ok'
   // A command that timed out may still have armed the device's timer, so the timer has to be disarmed later.

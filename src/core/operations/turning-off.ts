@@ -18,7 +18,8 @@ const MAX_POWER_OFF_ATTEMPTS = 3
 export const REREAD_INTERVAL_MS = 2_000
 
 /**
- * Turns all outlets of an operation off and verifies them. The guards are rechecked before each OFF command is sent.
+ * Turns all outlets of an operation off and verifies that they are off. The safety guards are rechecked before each OFF
+ * command is sent.
  */
 export function stepTurningOff(draft: Draft, operation: PowerOperation): void {
   if (operation.aborted !== undefined) return abortAndRestorePower(draft, operation)
@@ -36,7 +37,7 @@ export function stepTurningOff(draft: Draft, operation: PowerOperation): void {
   else keepProbingDuringOff(draft, current)
 }
 
-/** Returns a reason to abort if a person or the device has turned an outlet back on after it was confirmed off. */
+/** Returns a reason to abort if a user or the device itself has turned an outlet back on after it was confirmed off. */
 export function abortReasonIfBackOn(draft: Draft, { outlets }: PowerOperation): PowerOperation['aborted'] {
   for (const { ref, step, offConfirmedAt } of outlets) {
     const device = draft.state.devicesNow[ref.device]
@@ -62,9 +63,10 @@ function stepOutletOff(draft: Draft, operation: PowerOperation, index: number): 
   if (outlet.step === 'arming') {
     return issueCommand(draft, operation, index, 'arm', { armSeconds: autoOnTimerSeconds(operation) })
   }
-  // The outcome of an earlier OFF is unknown, so the outlet is read before anything else is sent.
+  // The outcome of an earlier OFF command is unknown, so read the outlet's state before sending another command.
   if (outlet.offMayLandUntil !== undefined) return issueCommand(draft, operation, index, 'read')
-  // One final probe covers all outlets, so it runs only when every device is ready to switch off.
+  // A single final probe of the host is used for all outlets, so wait until every device is ready to switch off before
+  // probing.
   if (operation.outlets.some(isPreparingForOff) || !ensureFreshFinalProbe(draft, operation)) return
   const refusals = blockingGuards(draft, operation)
   if (refusals.length > 0) {
@@ -113,8 +115,8 @@ export function handleIneffectiveOff(
 }
 
 /**
- * Handles a reading taken while an outlet is being turned off. A state of `off` is trusted at once, but `on` only after
- * the OFF command can no longer take effect.
+ * Handles an outlet state that was read while the outlet is being turned off. `off` is accepted immediately, but `on`
+ * is accepted only once the OFF command can no longer take effect.
  */
 export function handleReadDuringOff(
   draft: Draft,
@@ -163,7 +165,7 @@ function beginOffPeriod(draft: Draft, operation: PowerOperation): void {
   draft.scheduleWakeIn(0)
 }
 
-/** Aborts an operation by turning on, and verifying, every outlet that it may have turned off. */
+/** Aborts an operation. Every outlet that the operation may have turned off is turned back on and verified. */
 export function abortAndRestorePower(draft: Draft, operation: PowerOperation): void {
   const { code, sentence } = operation.aborted as { code: string; sentence: string }
   draft.report(
@@ -179,8 +181,8 @@ export function abortAndRestorePower(draft: Draft, operation: PowerOperation): v
 }
 
 /**
- * Starts turning the outlets on. An outlet for which no OFF was issued is left alone, because a person may have
- * switched it.
+ * Starts turning the outlets on. An outlet for which no OFF command was issued is skipped, because a user may have
+ * turned it off on purpose.
  */
 export function startTurningOn(draft: Draft, operation: PowerOperation): void {
   updateOperation(draft, operation.id, {

@@ -31,8 +31,8 @@ const ALERT_AFTER_ATTEMPTS = 3
 const MAX_TIMER_DISARM_ATTEMPTS = 2
 
 /**
- * Turns all outlets of an operation on and verifies them, retrying indefinitely. Only the device's identity is checked,
- * not the guards.
+ * Turns all outlets of an operation on and verifies that they are on, retrying indefinitely. The device's identity is
+ * checked first, but the safety guards are not.
  */
 export function stepTurningOn(draft: Draft, operation: PowerOperation): void {
   const since = operation.turningOnSince ?? draft.now
@@ -139,7 +139,10 @@ function reportPowerOnFailure(draft: Draft, operation: PowerOperation, since: In
   )
 }
 
-/** Completes an operation whose outlets have all been confirmed on twice. */
+/**
+ * Completes an operation once every outlet that had to be turned on is confirmed on, both by the response to the ON
+ * command and by a later read.
+ */
 function finishOperation(draft: Draft, operation: PowerOperation): void {
   const wasPowerCut = operation.outlets.some(({ offCommittedAt }) => offCommittedAt !== undefined)
   const eventContext = { host: operation.target, operation: operation.id }
@@ -160,7 +163,7 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
   if (operation.aborted?.code === 'off-failed' && tryFallbackDevice(draft, operation, operation.aborted.sentence))
     return
   endRequest(draft, operation.request.id)
-  // The hosts are looked up by outlet, because they may have been renamed in the meantime.
+  // Look up the hosts by outlet rather than by name, because a host may have been renamed during the operation.
   const poweredHosts =
     wasPowerCut || operation.kind === 'on'
       ? operation.outlets.flatMap(({ ref }) => hostsOnOutlet(draft.state, ref))
@@ -186,8 +189,8 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
           }
         : {}),
     })
-    // A test sends Wake-on-LAN packets in the same cases as a real recovery. The purpose is `operator` so that the
-    // update's own lease on the host does not block the packets.
+    // A recovery test sends Wake-on-LAN packets in the same cases as a real recovery. It uses the purpose `operator`,
+    // because the update run that performs the test holds a lease on the host, which would otherwise block the packets.
     startWakeOnLan(
       draft,
       host,
@@ -198,8 +201,9 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
 }
 
 /**
- * Records which outlets a recovery cycle switched. If the host then comes back, those outlets are proven to power the
- * host. Other kinds of operation provide no such proof.
+ * Returns the host's outage record, updated with the outlets that a recovery power cycle switched. If the host then
+ * comes back, that proves that these outlets power it. Other kinds of operation prove nothing, so their outlets are not
+ * recorded.
  */
 function outageWithCycledOutlets(draft: Draft, operation: PowerOperation): Pick<HostRecord, 'outage'> {
   const { target, purpose, kind, aborted, outlets } = operation

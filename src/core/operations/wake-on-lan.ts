@@ -15,7 +15,7 @@ import { isReached } from '../time.ts'
  */
 const RESEND_INTERVAL_MS = 30_000
 
-/** The guards that also block waking a host. The other guards only concern cutting power. */
+/** The safety guards that also block Wake-on-LAN. All other guards apply only to cutting power. */
 const WAKE_BLOCKING_GUARDS: readonly GuardCode[] = [
   'dry-run',
   'paused',
@@ -35,9 +35,9 @@ export function resolveWakeOnLan({ ups }: Policy, { name, wakeOnLan }: HostPolic
 }
 
 /**
- * Starts sending Wake-on-LAN packets after recovery or an operator has turned a host on. Hosts are never woken
- * otherwise, because a person may have turned them off. Updates and the power failure plan start their hosts
- * themselves.
+ * Starts sending Wake-on-LAN packets after recovery or an operator has turned a host on. A host is not woken in any
+ * other case, because a user may have turned it off on purpose. Updates and the power failure plan have their own logic
+ * for starting hosts.
  */
 export function startWakeOnLan(draft: Draft, host: HostPolicy, purpose: RequestPurpose): void {
   if (purpose !== 'recovery' && purpose !== 'operator') return
@@ -45,7 +45,7 @@ export function startWakeOnLan(draft: Draft, host: HostPolicy, purpose: RequestP
   draft.updateHostRecord(host.name, { waking: { since: draft.now, purpose } })
 }
 
-/** Sends magic packets until the host replies, its time to boot has run out, or its power is switched again. */
+/** Sends magic packets until the host replies, its boot grace period expires, or its power is switched again. */
 export function resendWakeOnLan(draft: Draft, host: HostPolicy, { lastLifeAt }: LiveHostState): void {
   const { state, now } = draft
   const waking = state.hosts[host.name]?.waking

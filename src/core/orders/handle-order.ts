@@ -120,8 +120,8 @@ function clearLockout(draft: Draft, order: Extract<OperatorRequest, { order: 'cl
   const outage =
     record.outage === undefined ? undefined : { ...record.outage, cycles: 0, wouldCycles: 0, wouldCycleAt: undefined }
   draft.updateHostRecord(order.host, { lockout: undefined, mappingSuspect: undefined, cycleTimes: [], outage })
-  // Outlet conflicts are derived from what the device reports and cannot be cleared, so the response mentions them
-  // again.
+  // Outlet conflicts are derived from what the device reports and cannot be cleared by this request, so the response
+  // lists any that remain.
   const host = findHostPolicy(draft.state, order.host)
   const conflictMessages =
     host === undefined ? [] : listOutletConflicts(draft.state, host).map((conflict) => ` ${conflict.sentence}`)
@@ -130,7 +130,9 @@ function clearLockout(draft: Draft, order: Extract<OperatorRequest, { order: 'cl
   respondToOperator(draft, true, 'cleared', sentence)
 }
 
-/** Deletes the pinned identity, so that the next poll pins whichever device responds. */
+/**
+ * Deletes the pinned identity of a power device, so that the identity it reports on the next poll is pinned instead.
+ */
 function acceptDevice(draft: Draft, order: Extract<OperatorRequest, { order: 'accept-device' }>): void {
   const device = getPolicyIndex(draft.state.policy).device(order.device)
   if (device === undefined) {

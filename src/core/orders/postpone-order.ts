@@ -5,7 +5,7 @@ import { OutageEditor } from '../ups/outage-editor.ts'
 import { computePostponement, describePostponement } from '../ups/timing/postpone.ts'
 import { refuseOperatorRequest, respondToOperator } from './respond.ts'
 
-/** Postpones the next stage of the current power failure. */
+/** Postpones the next shutdown stage of the current power failure. */
 export function handlePostponeRequest(draft: Draft, order: Extract<OperatorRequest, { order: 'postpone' }>): void {
   const { state, now } = draft
   const { ups } = state.policy
@@ -28,8 +28,8 @@ export function handlePostponeRequest(draft: Draft, order: Extract<OperatorReque
 }
 
 /**
- * Returns a warning for the preview and the response of a pause, because users may expect it to stop a shutdown on
- * battery.
+ * Returns a warning that pausing does not prevent a shutdown during a power failure, as users might expect it to. The
+ * warning is shown in the preview of a pause request and in the response.
  */
 export function pauseDuringOutageWarning({ policy }: State): string[] {
   if (policy.ups === undefined) return []

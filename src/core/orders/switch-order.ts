@@ -29,8 +29,8 @@ type SwitchOrder = Extract<OperatorRequest, { order: 'switch' }>
 export const VERIFICATION_OFF_TIME_MS = 30_000
 
 /**
- * Handles an operator's on, off, cycle or verify request. Only the guards that protect a safety guarantee can refuse
- * it.
+ * Handles an operator's on, off, cycle or verify request. Of the guards, only those that enforce a safety guarantee
+ * apply to operator requests.
  */
 export function handleSwitchRequest(draft: Draft, order: SwitchOrder): void {
   if (getRoundState(draft.state).stopping) {
@@ -48,7 +48,8 @@ export function handleSwitchRequest(draft: Draft, order: SwitchOrder): void {
   const host = findHostPolicy(draft.state, target)
   if (order.goal === 'on' && host?.levels.length === 0) return wakeHostOnRequest(draft, order, host)
   const refusals = listSwitchRefusals(draft, order, target)
-  // Turning an outlet on is retried indefinitely, so a request for a nonexistent outlet would alert forever.
+  // Refuse to turn on an outlet that does not exist, because the command would be retried indefinitely and its alert
+  // would never resolve.
   const missingOutletRefusal = refusals.find(({ code }) => code === 'outlet-missing')
   if (order.goal === 'on' && missingOutletRefusal !== undefined && !isTurnedOffByWatchdog(draft, target)) {
     return refuseOperatorRequest(draft, order, missingOutletRefusal.code, missingOutletRefusal.sentence, target)
@@ -103,7 +104,10 @@ function hasOutlet(draft: Draft, ref: DeviceRef): boolean {
   return findOutletPolicy(draft.state, ref) !== undefined
 }
 
-/** Two power operations must never share an outlet. */
+/**
+ * Returns a refusal message if a power operation on another target is using one of this target's outlets. Two
+ * operations must never share an outlet.
+ */
 function outletBusyMessage(draft: Draft, target: string): string | undefined {
   const keys = getTargetOutletKeys(draft, target)
   const other = Object.values(draft.state.operations).find(
@@ -133,9 +137,9 @@ function isTurnedOffByWatchdog({ state }: Draft, target: string): boolean {
 }
 
 /**
- * Reports whether a host is down although its outlets are on, so that turning them on would have no effect. Returns
- * false if that is uncertain. An outlet reading from before the host stopped responding counts only after a clean
- * shutdown, because the outlet may have been turned off since.
+ * Reports whether a host is down although its outlets are on, in which case an ON command would have no effect. Returns
+ * false if that is uncertain. An outlet reading taken before the host stopped responding is ignored, because the outlet
+ * may have been turned off since, unless the host is known to have shut down cleanly.
  */
 function isDownWithPower(draft: Draft, host: HostPolicy): boolean {
   const { state, now } = draft
@@ -156,7 +160,10 @@ function isDownWithPower(draft: Draft, host: HostPolicy): boolean {
   })
 }
 
-/** Starts a host whose outlets are already on. Its power is never cut without an explicit request. */
+/**
+ * Starts a host whose outlets are already on by using Wake-on-LAN. Refuses the request if Wake-on-LAN is not
+ * configured, because a power cycle must be requested explicitly.
+ */
 function startPoweredHost(draft: Draft, order: SwitchOrder, host: HostPolicy): void {
   const { name } = host
   if (resolveWakeOnLan(draft.state.policy, host) !== undefined) {

@@ -31,8 +31,8 @@ export function decideBreadcrumbAction(
     outlets.some(({ ref, offCommittedAt }) => outletKey(ref) === key && offCommittedAt !== undefined),
   )
   if (operation === undefined) {
-    // A leader that has no record of the OFF command assumes that a person turned the outlet off, and would leave it
-    // off.
+    // A leader that has no record of the OFF command assumes that a user turned the outlet off and leaves it off. If
+    // the watchdog may have turned the outlet off, this instance must therefore turn it back on.
     const mayBeOffByWatchdog = leadership.offMayBeInFlight || getMeta(state).forcedDryRun !== undefined
     return outlet?.manuallyOffSince === undefined || mayBeOffByWatchdog ? 'pay' : 'forget'
   }

@@ -11,8 +11,8 @@ import { decideAsNonLeader } from './non-leader.ts'
 import { extendPendingOffDeadlines, recordTakeover } from './takeover.ts'
 
 /**
- * The variant of `decide` for several instances. The leader decides like a single instance, and the others only
- * monitor.
+ * The variant of `decide` for deployments with multiple instances. The leader runs the same logic as a standalone
+ * instance, and the other instances only monitor.
  */
 export function decideWithMultipleInstances(state: State, input: Input, now: Instant, step?: DecisionStep): Decision {
   const draftBefore = new Draft(state, now)
@@ -28,7 +28,10 @@ export function decideWithMultipleInstances(state: State, input: Input, now: Ins
   return mergeDecisions(mergeDecisions(draftBefore.toDecision(), { ...decision, events }), draftAfter.toDecision())
 }
 
-/** Becoming the leader is handled like a restart of a single instance. */
+/**
+ * Converts a takeover into a `started` input, because becoming the leader is handled like the restart of a standalone
+ * instance. Other inputs are returned unchanged.
+ */
 function asSingleInstanceInput(input: Input): Input {
   if (input.kind !== 'pair' || input.takeover === undefined) return input
   return { kind: 'started', breadcrumbs: input.takeover.breadcrumbs }
@@ -42,8 +45,8 @@ function applyPairInput(draft: Draft, { pair, rows = [], takeover, uncertaintyRe
   for (const { collection, key, value } of rows) draft.put(collection, key, value)
   if (wasStalled === true) clearEvidence(draft)
   if (takeover !== undefined) {
-    // The restart logic does not discard probe results from before a process stall, because a new process has none. An
-    // instance that has just become the leader may have such results, so they are discarded here.
+    // A takeover is handled like a restart, but the restart logic assumes a new process that has no probe results. A
+    // new leader may still have results from before a process stall, so discard them here.
     discardEvidenceAfterStall(draft)
     recordTakeover(draft, takeover)
   }

@@ -6,7 +6,9 @@ import { LOCAL_ALERTS } from './rows.ts'
 
 // Alert states are replicated between instances, but each instance keeps its own incidents and notification queues.
 
-/** Reports whether the leader decides when this incident ends. */
+/**
+ * Reports whether this incident belongs to a replicated alert, in which case the leader determines when it is resolved.
+ */
 export function isIncidentOwnedByLeader({ source, labels }: Pick<Incident, 'source' | 'labels'>): boolean {
   const { alertname = '' } = labels
   return source === 'own' && findAlertCondition(alertname) !== undefined && !LOCAL_ALERTS.has(alertname)
@@ -34,7 +36,7 @@ export function raiseInheritedAlerts(state: State, openIncidents: readonly Incid
     )
 }
 
-/** Returns resolutions for the incidents that this instance raised and that no longer fire on the leader. */
+/** Returns updates that resolve this instance's open incidents whose alerts are no longer firing on the leader. */
 export function resolveEndedAlerts(state: State, openIncidents: readonly Incident[], nowMs: number): AlertUpdate[] {
   const firingFingerprints = new Set(firingSharedAlerts(state).map(({ fired }) => fired.fingerprint))
   return openIncidents

@@ -41,8 +41,8 @@ export function findHealthierMember(self: Member, others: readonly Member[]): Me
 }
 
 /**
- * Returns the host states that this instance shares with the others. A host is reported as `down` only while this
- * instance's own network works.
+ * Returns the host states that this instance shares with the other instances. A host is reported as `down` only while
+ * this instance's own network is known to work.
  */
 export function buildSharedVerdicts(
   state: State,
@@ -61,8 +61,9 @@ export function buildSharedVerdicts(
 }
 
 /**
- * A single reply from the kernel proves that the host is alive, even though it takes several rounds to classify the
- * host as `wedged`.
+ * Returns the host state to share with the other instances. If only the host's kernel replies, the host is shared as
+ * `wedged` immediately, because a single reply proves that it is alive. Locally, that classification takes several
+ * probe rounds.
  */
 function toSharedVerdict({ verdict, wedgedRounds }: LiveHostState): LiveHostState['verdict'] {
   return wedgedRounds > 0 && verdict !== 'up' ? 'wedged' : verdict
@@ -78,7 +79,10 @@ export function differingConfigSections(self: Member, other: Member): string[] {
   return [...sections].filter((section) => self.settings[section] !== other.settings[section]).sort()
 }
 
-/** Describes conflicts of name, version or configuration between the instances. Returns undefined if there are none. */
+/**
+ * Describes duplicate instance names and any differences in version or configuration between the instances. Returns
+ * undefined if there are none.
+ */
 export function describeInstanceMismatch(self: Member, others: readonly Member[]): string | undefined {
   const messages = others.flatMap((other, index) => {
     const sections = differingConfigSections(self, other)
@@ -97,8 +101,8 @@ export function describeInstanceMismatch(self: Member, others: readonly Member[]
 }
 
 /**
- * Describes missing or impaired instances, or returns undefined if all are healthy. `gone` names those that have
- * disappeared.
+ * Describes missing or degraded instances, or returns undefined if all are healthy. `missingNames` lists the instances
+ * that have disappeared.
  */
 export function describeDegradedInstances(
   self: Member,

@@ -18,13 +18,15 @@ import { reportUpsProblems } from '../ups/battery/units.ts'
 import { isReplicatedChange, LOCAL_ALERTS } from './rows.ts'
 
 /**
- * Matches the events that are based on this instance's own observations. Other events would be reported again and
- * again, because they depend on rows that only the leader writes.
+ * Matches the codes of events that are based on this instance's own observations. A non-leader drops other events. They
+ * depend on rows that only the leader writes, so it would otherwise report them repeatedly.
  */
 const LOCAL_EVENT_CODES = /^(?:host-|probe-|self-isolated|power-device-|high-power|watchdog-|store-|configuration-)/
 const SHARED_ALERTS = Object.keys(BUILT_IN_ALERTS).filter((name) => !LOCAL_ALERTS.has(name))
 
-/** Processes an input on an instance that is not the leader. It switches nothing, and refuses operator requests. */
+/**
+ * Processes an input on an instance that is not the leader. It issues no power commands and refuses operator requests.
+ */
 export function decideAsNonLeader(state: State, input: Input, now: Instant): Decision {
   const draft = new Draft(state, now)
   const { pair } = getRoundState(state)
@@ -101,8 +103,8 @@ function evaluateAllAlerts(draft: Draft, before: State, input: Input): void {
 }
 
 /**
- * Tracks a power cycle that this instance cannot advance. The cycle ends once its outlets are reported as on, and an
- * alert is raised if they stay off.
+ * Monitors a power cycle that this instance cannot advance because it is not the leader. The operation is removed once
+ * its outlets are reported as on. If they stay off, it is marked as stuck, which raises an alert.
  */
 function monitorOperation(draft: Draft, operation: PowerOperation): void {
   const { id, outlets, phase, mustBeOnBy } = operation

@@ -5,8 +5,8 @@ import type { SharedVerdict, SharedVerdicts } from '../state/features/pair.ts'
 // fields.
 
 /**
- * The version of the data format in etcd. Increase it only for a change that an older release would misread, since
- * older releases then neither replicate nor lead.
+ * The version of the data format in etcd. Increase it only for a change that an older release would misread, because an
+ * instance that finds a newer format stops replicating and cannot become the leader.
  */
 export const ETCD_FORMAT_VERSION = 1
 
@@ -20,7 +20,10 @@ export const ROWS_KEY_PREFIX = 'rows/'
 
 export type EtcdEntries = ReadonlyMap<string, string>
 
-/** The etcd record that names the leader. It expires with its lease, which is never reused for a second term. */
+/**
+ * The etcd record that names the leader. It is deleted when its etcd lease expires. Each leadership term uses a new
+ * lease.
+ */
 export type Leader = { readonly name: string; readonly lease: string; readonly url?: string }
 
 /** The record that the leader rewrites in every transaction. */
@@ -41,7 +44,7 @@ export type HeadRecord = {
   readonly wallMs: number
 }
 
-/** The record that an instance publishes about itself. It expires with its lease. */
+/** The record that an instance publishes about itself. It is deleted when its etcd lease expires. */
 export type Member = {
   readonly name: string
   readonly version: string
@@ -98,7 +101,10 @@ function isSharedVerdictEntry(entry: [string, unknown]): entry is [string, Share
   return value.verdict === 'up' || value.verdict === 'wedged' || value.verdict === 'down'
 }
 
-/** Returns why this version must not use the keys under the prefix, or undefined if it may. */
+/**
+ * Returns the reason why this instance must not use the keys under the configured etcd prefix, or undefined if they are
+ * safe to use.
+ */
 export function checkEtcdPrefix(entries: EtcdEntries): string | undefined {
   const head = entries.get(HEAD_KEY)
   const format = parseTypedRecord(head, { format: 'number' })?.format

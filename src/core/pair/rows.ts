@@ -18,9 +18,15 @@ export const LOCAL_ALERTS: ReadonlySet<string> = new Set([
   'WatchdogUplinkDown',
 ])
 
-/** By default, etcd accepts 128 operations and 1.5 MiB per transaction (`--max-txn-ops`, `--max-request-bytes`). */
+/**
+ * The maximum number of rows per transaction. By default, etcd accepts 128 operations and 1.5 MiB per transaction
+ * (`--max-txn-ops`, `--max-request-bytes`).
+ */
 export const MAX_BATCH_ROWS = 100
-/** A character takes up to three bytes, so this many characters stay below etcd's request size limit. */
+/**
+ * The maximum number of characters per transaction. A character takes up to three bytes in UTF-8, so a batch stays
+ * below etcd's request size limit.
+ */
 const MAX_BATCH_CHARACTERS = 400_000
 
 /** Rows in their stored form, indexed by their etcd keys. */
@@ -40,7 +46,10 @@ export function rowKey(collection: string, key: string): string {
   return `${ROWS_KEY_PREFIX}${ETCD_FOLDER_BY_COLLECTION.get(collection) ?? toStoredCollection(collection)}/${key}`
 }
 
-/** Converts an etcd key and value to a state change. Its collection may be unknown to this version. */
+/**
+ * Converts an etcd key and value to a state change. The change may refer to a collection that this version does not
+ * know.
+ */
 function changeFromEtcdEntry(path: string, value: unknown): Change {
   const [folder = '', ...key] = path.slice(ROWS_KEY_PREFIX.length).split('/')
   const collection = COLLECTION_BY_ETCD_FOLDER.get(folder) ?? fromStoredCollection(folder)
@@ -69,8 +78,9 @@ export function sharedRows(state: State): RowsByEtcdKey {
 }
 
 /**
- * Returns the changes that make the shared rows of `state` equal to `entries`, without merging, and the keys of
- * unreadable rows. It skips rows that are unchanged since `before`, and collections of a later version.
+ * Returns the changes that replace the shared rows of `state` with those in `entries`, and the keys of any rows that
+ * could not be read. Nothing is merged. Rows that are the same in `previousEntries` are skipped, as are collections
+ * that were added by a later version.
  */
 export function diffAgainstEtcdRows(
   state: State,
@@ -93,15 +103,16 @@ export function diffAgainstEtcdRows(
 }
 
 /**
- * Orders the writes, because a leader may die between two transactions. IDs are reserved first and power operations go
- * last: an operation must not begin before its cycle is counted, or end before the host's boot deadline is stored.
+ * Returns the write priority of a row; lower values are written first. The order matters because a leader may die
+ * between two transactions. The row that reserves IDs is written first. Power operations are written last, so that an
+ * operation neither begins before its power cycle is counted nor ends before the host's boot deadline is stored.
  */
 function getWritePriority(path: string): number {
   if (path.startsWith(rowKey('meta', ''))) return 0
   return path.startsWith(rowKey('operations', '')) || path.startsWith(rowKey('commands', '')) ? 2 : 1
 }
 
-/** Selects the pending rows for the next transaction. An undefined value deletes its row. */
+/** Selects the pending rows for the next transaction. A value of undefined means that the row is to be deleted. */
 export function nextBatch(pendingRows: ReadonlyMap<string, string | undefined>): [string, string | undefined][] {
   const batch: [string, string | undefined][] = []
   let characters = 0

@@ -3,8 +3,8 @@ import { addMs, elapsedMs, type Instant } from '../time.ts'
 import type { HeadRecord } from './records.ts'
 
 // Timestamps cannot be compared across machines, because monotonic clocks are unrelated and wall clocks may differ by
-// hours. Rows in etcd therefore use "pair time", which each leader continues from its predecessor on its own monotonic
-// clock.
+// hours. Rows in etcd therefore use a shared clock ("pair time"). Each leader starts from the previous leader's value
+// and advances it with its own monotonic clock.
 
 /**
  * Maps the clock that the instances share (pair time) to local time. The shared clock read `pairMs` at the local
@@ -13,7 +13,10 @@ import type { HeadRecord } from './records.ts'
 export type SharedClockMapping = {
   readonly pairMs: number
   readonly at: Instant
-  /** Whether the anchor was estimated from the wall clock, because no leader has been seen in this boot. */
+  /**
+   * Whether this mapping is only an estimate based on the wall clock, because this instance has not seen a leader since
+   * its machine booted.
+   */
   readonly isGuess: boolean
 }
 
@@ -24,9 +27,9 @@ export function sharedClockMsAt({ pairMs, at }: SharedClockMapping, now: Instant
 }
 
 /**
- * Returns the mapping from shared to local time after reading `head`, the leader's latest write. Returns `known` if
- * that mapping is still accurate. `maxAgeMs` is an upper bound on the age of the write. The result underestimates
- * elapsed time, so that no off time or grace period is cut short.
+ * Returns the mapping from shared to local time after reading `head`, the leader's latest write. Returns `current` if
+ * that mapping is still accurate. `maxAgeMs` is an upper bound on the age of the write. The mapping errs on the side of
+ * underestimating elapsed time, so that no off time or grace period is cut short.
  */
 export function updateClockMapping(
   current: SharedClockMapping | undefined,
@@ -46,7 +49,9 @@ export function updateClockMapping(
   return ageMs < -CLOCK_TOLERANCE_MS ? { ...measured, isGuess: current.isGuess } : current
 }
 
-/** Smaller clock errors are ignored, because correcting one rewrites the timestamps in every local row. */
+/**
+ * Clock errors below this threshold are ignored, because every correction rewrites the timestamps in all local rows.
+ */
 const CLOCK_TOLERANCE_MS = 1_000
 
 /** Serializes a row for etcd, converting its timestamps to the clock that the instances share. */
@@ -71,8 +76,8 @@ export function decodeRow(text: string, mapping: SharedClockMapping, now: Instan
 }
 
 /**
- * Converts a time on the shared clock to local time. An instant that was not measured in this boot is assigned to an
- * earlier boot, so that the rules for reboots apply.
+ * Converts a time on the shared clock to local time. If the mapping is only an estimate, or the time is before this
+ * machine booted, the result gets a different boot ID so that it is treated like a timestamp from before a reboot.
  */
 export function toLocalInstant(pairMs: number, mapping: SharedClockMapping, now: Instant): Instant {
   const at = addMs(now, pairMs - sharedClockMsAt(mapping, now))

@@ -13,7 +13,10 @@ import { getMeta } from '../state/initial.ts'
 import type { State, Takeover } from '../state/types.ts'
 import { addMs, type Instant, isReached } from '../time.ts'
 
-/** The number of takeovers that counts as flapping: one more than a rolling restart of three instances can cause. */
+/**
+ * The number of takeovers within `FLAPPING_WINDOW_MS` at which leadership is considered to be flapping. A rolling
+ * restart of three instances causes at most three takeovers, so it stays below this threshold.
+ */
 export const FLAPPING_TAKEOVER_COUNT = 4
 export const FLAPPING_WINDOW_MS = 1_800_000
 

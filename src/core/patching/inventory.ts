@@ -109,7 +109,8 @@ function buildInventoryGroups(cluster: string, guest: GuestModel): string[] {
 }
 
 /**
- * Replaces unsafe characters, because Ansible evaluates templates in inventory values. Proxmox allows no others anyway.
+ * Replaces unsafe characters with underscores, because Ansible evaluates templates in inventory values. Proxmox does
+ * not allow these characters in names anyway.
  */
 function sanitizeName(text: string): string {
   return text.replaceAll(/^-|[^\w.+-]/g, '_')

@@ -16,7 +16,8 @@ export function snapshotName(isoTime: string): string {
 }
 
 /**
- * Returns the snapshots that patching took, oldest first. A user can keep one permanently by editing its description.
+ * Returns the names of the snapshots that were taken before patching, oldest first. Snapshots whose description has
+ * been edited are excluded, which lets a user keep a snapshot permanently.
  */
 export function patchingSnapshotNames(snapshots: readonly GuestSnapshot[]): string[] {
   return snapshots

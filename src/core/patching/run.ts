@@ -22,7 +22,7 @@ export type PatchedGuest = {
   readonly packages?: number
   readonly held?: number
   readonly reboot?: 'done' | 'due'
-  /** Instructions for undoing the change, while that is still possible. */
+  /** Instructions for restoring the guest to its state before patching, if that is still possible. */
   readonly wayBack?: string
   /** The reason why the guest cannot be patched, such as `it has no apt`. */
   readonly skipped?: string
@@ -71,7 +71,10 @@ const isDone = ({ state }: PatchedGuest) => state === 'updated' || state === 'un
 const MAX_LISTED_GUESTS = 10
 const MAX_DETAILED_FAILURES = 3
 
-/** Describes the progress of a run. For a finished run, this is the text of its only notification. */
+/**
+ * Describes the progress of a patch run. Once the run has finished, the summary is also used as the text of the single
+ * notification about the run.
+ */
 export function summarizePatchRun({ state, guests, error, startedAt, reportedAt }: PatchRun): string {
   const progress = `${guests.filter(isDone).length} of ${formatCount(guests.length, 'guest')}`
   if (state === 'running') return `Guest patching is running: ${progress} done.`

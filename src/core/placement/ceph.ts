@@ -49,7 +49,8 @@ export function predictCephAfterNodeLoss(
     const outcome = blockedPools.every(({ hasCustomRule }) => hasCustomRule) ? 'unknown' : 'blocked'
     return { outcome, reason: formatList(reasons), pools: blockedPools.map(({ name }) => name) }
   }
-  // Ceph's health is polled more often than its topology, and it also shows whether recovery is still in progress.
+  // Check Ceph's health as well. It is polled more often than the topology, and also shows whether recovery is still in
+  // progress.
   const isAllUp = osds.every(({ up }) => up) && monitors.every(({ inQuorum }) => inQuorum)
   const degradedChecks = model.ceph.value.checks.filter(isCephDegradedCheck)
   if (isAllUp && degradedChecks.length > 0)

@@ -31,9 +31,12 @@ export type CephLayout = {
 export type FailoverFacts = {
   readonly model: ClusterModel
   readonly settings?: ClusterSettings
-  /** The bridges and virtual networks of each node. Proxmox omits those that the token may not see. */
+  /** The bridges and virtual networks of each node. Proxmox omits those that the API token has no permission to see. */
   readonly bridges: ReadonlyMap<string, readonly string[]>
-  /** The nodes that have each resource mapping, by `KIND/ID`. Proxmox omits mappings that the token may not see. */
+  /**
+   * The nodes that have each resource mapping, by `KIND/ID`. Proxmox omits mappings that the API token has no
+   * permission to see.
+   */
   readonly mappings?: ReadonlyMap<string, readonly string[]>
   readonly ceph?: CephLayout
 }
@@ -85,9 +88,9 @@ export function occupiesNode(guest: GuestModel): boolean {
 }
 
 /**
- * Reports whether HA's basic scheduler counts a guest towards the load of its node. Since pve-ha-manager 5.1.2, running
- * guests count even if HA does not manage them. The API does not expose that version, so it is inferred from whether HA
- * reports its armed state, which was added a few days later in 5.1.3.
+ * Reports whether HA's basic scheduler counts a guest towards the load of its node. Since pve-ha-manager 5.1.2, it also
+ * counts running guests that HA does not manage. The API does not expose the pve-ha-manager version, so the new
+ * behaviour is assumed if HA reports its armed state, a field that was added a few days later in 5.1.3.
  */
 function countsAsLoad(guest: GuestModel, { ha }: ClusterModel): boolean {
   if (isManagedByHa(guest)) return occupiesNode(guest)
