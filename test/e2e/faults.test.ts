@@ -77,7 +77,7 @@ describe.concurrent('fping', () => {
     const status = await daemon.sees(({ round }) => round.number > 3, 'more rounds')
     expect(status.hosts.map(({ verdict }) => verdict)).toEqual(['unknown', 'unknown', 'unknown'])
     expect(status.brokenProbes).toEqual(['icmp'])
-    expect((await daemon.showCodes()).filter((code) => code === 'probe-broken')).toHaveLength(1)
+    expect((await daemon.codes()).filter((code) => code === 'probe-broken')).toHaveLength(1)
     expect((await daemon.get('/metrics')).text).toMatch(/probe_broken_total\{host="pve1",[^}]*kind="icmp"\} [1-9]/)
     expect(site.lab.state().relayChanges).toEqual([])
     const real = peer('fping')

@@ -89,7 +89,7 @@ async function lane(number: number, moments: readonly number[]): Promise<void> {
       // A cycle that is abandoned before its OFF still spends budget, and no cycle is ever forgotten.
       expect(hosts[host]?.outage?.cycles, what).toBeGreaterThanOrEqual(everCut)
     }
-    const codes = await daemon.showCodes()
+    const codes = await daemon.codes()
     const times = (code: string) => codes.filter((each) => each === code).length
     const withoutCut = times('cycle-begun') - site.lab.state().cuts.length
     expect(withoutCut).toBeGreaterThanOrEqual(0)
@@ -114,7 +114,7 @@ async function loses(moment: number, damage: (site: LabSite) => void, check?: (s
     damage(site)
     const daemon = site.start()
     await settles(site, daemon, 'the loss of the state')
-    expect(await daemon.showCodes()).toContain('store-corrupt')
+    expect(await daemon.codes()).toContain('store-corrupt')
     expect(await daemon.reports('breadcrumb-honoured')).toMatchObject({ host: 'pve2', device: 'strip', outlet: '1' })
     const status = await daemon.status()
     expect(status).toMatchObject({

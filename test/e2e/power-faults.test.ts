@@ -137,7 +137,7 @@ describe.concurrent('a strip that cannot be used', () => {
         .queries()
         .filter(({ methods }) => methods.includes('set_relay'))
     expect(await until(() => acknowledged().length > 0)).toBe(true)
-    expect(await daemon.showCodes()).not.toContain('outlets-off')
+    expect(await daemon.codes()).not.toContain('outlets-off')
     site.lab.strip('strip').set({ ackWithoutApplying: false })
     await daemon.reports('outlets-off')
     expect(site.outlet(0)?.on).toBe(false)

@@ -137,7 +137,7 @@ describe.concurrent('SIGHUP', () => {
     async ([, change], context) => {
       const { site, daemon } = await cutsPower(context, false, HOLD_OVER_RELOAD)
       site.configure((configuration) => change(holding(HOLD_OVER_RELOAD)(configuration) as Configuration))
-      const loaded = (await daemon.showCodes()).filter((code) => code === 'configuration-loaded').length
+      const loaded = (await daemon.codes()).filter((code) => code === 'configuration-loaded').length
       daemon.signal('SIGHUP')
       await daemon.reportsTimes('configuration-loaded', loaded + 1)
       expect(site.outlet(1)?.on).toBe(false)

@@ -28,7 +28,7 @@ test.for([
   await rig.check()
   expect(faultsOf(rig)).toEqual([code])
   expect(alertsOf(rig)).toContain(alert)
-  expect(rig.showCodes.filter((each) => each === 'outlet-fault')).toHaveLength(1)
+  expect(rig.codes.filter((each) => each === 'outlet-fault')).toHaveLength(1)
 })
 
 test('an unknown state is a fault from the second check on', async (context) => {

@@ -43,8 +43,8 @@ describe('Home Assistant', () => {
       const { rig, server } = await rigWith(context, HomeAssistantServer, { integration: 'push' }, { device })
       server.scheduleFault({ kind: 'ack-without-applying', count: 99 })
       rig.order('cycle')
-      await rig.until(() => rig.showCodes.some((code) => code in ends))
-      expect(rig.showCodes.filter((code) => code in ends)).toEqual([end])
+      await rig.until(() => rig.codes.some((code) => code in ends))
+      expect(rig.codes.filter((code) => code in ends)).toEqual([end])
       server.restart()
       await rig.until('cycle-failed')
     }

@@ -122,7 +122,7 @@ export class Rig {
     return this.world.relayChanges.map(({ outlet, on, by }) => `${outlet} ${on ? 'on' : 'off'} by ${by}`)
   }
 
-  get showCodes(): EventCode[] {
+  get codes(): EventCode[] {
     return this.events.map(({ code }) => code)
   }
 
@@ -156,7 +156,7 @@ export class Rig {
   }
 
   async until(wanted: EventCode | (() => boolean)): Promise<void> {
-    const isSo = typeof wanted === 'string' ? () => this.showCodes.includes(wanted) : wanted
+    const isSo = typeof wanted === 'string' ? () => this.codes.includes(wanted) : wanted
     const endMs = this.world.nowMs + MAX_WAIT_MS
     while (!isSo()) {
       if (this.world.nowMs > endMs) {

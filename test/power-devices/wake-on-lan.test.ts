@@ -36,7 +36,7 @@ test('a host that stays off after its power cycle is woken, and not again when a
   const { rig, state } = await open(context)
   await rig.act({ kind: 'hang', host: 'pve1' })
   await rig.until('host-recovered')
-  expect(rig.showCodes.filter((code) => code === 'wake-on-lan-sent')).toHaveLength(1)
+  expect(rig.codes.filter((code) => code === 'wake-on-lan-sent')).toHaveLength(1)
   await rig.until(() => state() === 'up')
   await shutDown(rig)
   expect(state()).toBe('standby')

@@ -183,7 +183,7 @@ describe.skipIf(reason).concurrent('several real watchdogs on a real etcd', () =
     const [one, two] = [await pair.join(1), await pair.join(2)]
     await site.lab.applyAction({ kind: 'mains-off' })
     await one.logs('power-guest-stopped')
-    expect((await two.showCodes()).filter((code) => /^power-(?!device)/.test(code))).toEqual([])
+    expect((await two.codes()).filter((code) => /^power-(?!device)/.test(code))).toEqual([])
     await one.kill()
     await two.logs('pair-failover')
     await expect
@@ -191,7 +191,7 @@ describe.skipIf(reason).concurrent('several real watchdogs on a real etcd', () =
       .toHaveLength(2)
     await site.lab.applyAction({ kind: 'mains-on' })
     await two.logs('power-outage-over')
-    expect(await two.showCodes()).not.toContain('power-outage-begun')
+    expect(await two.codes()).not.toContain('power-outage-begun')
     expect(
       site.lab
         .state()

@@ -125,7 +125,7 @@ export class DaemonProcess {
     return events
   }
 
-  async showCodes(): Promise<string[]> {
+  async codes(): Promise<string[]> {
     return (await this.events()).map(({ code }) => code)
   }
 
@@ -159,7 +159,7 @@ export class DaemonProcess {
 
   /** Waits until an event has been reported the given number of times. */
   async reportsTimes(code: string, times: number): Promise<void> {
-    const isSo = async () => (await this.showCodes()).filter((reported) => reported === code).length >= times
+    const isSo = async () => (await this.codes()).filter((reported) => reported === code).length >= times
     await this.#until(isSo, `${times} events ${code}`, PATIENCE_MS)
   }
 

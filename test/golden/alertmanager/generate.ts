@@ -50,7 +50,7 @@ const ODD: Readonly<Record<string, readonly string[]>> = {
   years: ["'2028:2026'", 'next', "'2026-2027'"],
 }
 const MATCHERS = {
-  alignRight: [
+  right: [
     ...[
       `severity="critical"`,
       `a=~"x|y"`,
@@ -71,7 +71,7 @@ const MATCHERS = {
       `a=~"b)|(?:c"`,
     ],
   ],
-  reason: [
+  odd: [
     ...[
       `a=~"(?!x).*"`,
       `a=~"(?<=x)y"`,
@@ -228,7 +228,7 @@ class Generator {
   }
 
   #matcher(): string {
-    const text = this.#one(this.#slip(0.2) ? MATCHERS.reason : MATCHERS.alignRight)
+    const text = this.#one(this.#slip(0.2) ? MATCHERS.odd : MATCHERS.right)
     return `'${text.replaceAll('\\\\', '\\')}'`
   }
 
