@@ -1,4 +1,4 @@
-/** Escapes one character for a channel. `text` and `at` provide the surrounding context. */
+/** Escapes one character for a channel. `index` is its position in `text`, for escaping that depends on context. */
 export type EscapeFunction = (character: string, index: number, text: string) => string
 
 const ELLIPSIS = '…'

@@ -53,7 +53,10 @@ export function alertLines(alert: MessageAlert, message: Pick<Message, 'timeZone
   return lines.map(oneLine).filter((line) => line !== '')
 }
 
-/** A built-in alert has only a relative path if the address of the page is not configured. */
+/**
+ * Formats a runbook URL for display. If `http.url` is not configured, the runbook of a built-in alert is only a
+ * relative path, so the result explains where to find it.
+ */
 function describeRunbook(url: string): string {
   if (!url.startsWith(`${BUILT_IN_RUNBOOK_PATH}#`)) return url
   return `/runbook${url.slice(BUILT_IN_RUNBOOK_PATH.length)} in the watchdog’s web UI (set http.url to get a link)`
@@ -139,8 +142,8 @@ export function oneLine(text: string): string {
 }
 
 /**
- * Reports whether the title already contains the full heading of the only alert, even in a channel that truncates
- * titles to 150 characters.
+ * Reports whether the message has a single alert whose summary is fully shown in the title. Returns false for a long
+ * title, because some channels truncate titles to 150 characters.
  */
 export function titleContainsSummary(message: Message): boolean {
   const [alert, ...others] = message.alerts

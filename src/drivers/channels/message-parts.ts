@@ -15,7 +15,7 @@ export type Progress = { readonly alerts: number; readonly ids: readonly string[
 
 export const NO_PROGRESS: Progress = { alerts: 0, ids: [] }
 
-/** The result of one post. `restMs` is how long the service asks the client to wait before the next one. */
+/** The result of one post. `rateLimitWaitMs` is how long the service asks the client to wait before posting again. */
 export type PostResult = { readonly ok: true; readonly id: string; readonly rateLimitWaitMs?: number } | PostFailure
 export type PostFailure = Extract<SendOutcome, { ok: false }>
 
@@ -96,7 +96,10 @@ function slowServiceFailure(): PostFailure {
   )
 }
 
-/** Packs consecutive items into as few groups as possible, and at least one. An oversized item gets its own group. */
+/**
+ * Packs consecutive items into as few groups as `limits` allows. An oversized item gets its own group. If there are no
+ * items, it yields one empty group.
+ */
 export function* packIntoGroups<Item>(
   items: Iterable<Item>,
   limits: { readonly count: number; readonly size: number; readonly measureSize: (item: Item) => number },
@@ -121,7 +124,10 @@ export function* mapLazily<Item, Output>(items: readonly Item[], transform: (ite
   for (const item of items) yield transform(item)
 }
 
-/** Returns the size limit per alert that keeps a message with many alerts to a few posts. */
+/**
+ * Returns the size limit for each alert: an equal share of `total`, clamped between `min` and `max`. This keeps the
+ * number of posts small if a message has many alerts.
+ */
 export function sizePerAlert(alertCount: number, { total, min, max }: Record<'total' | 'min' | 'max', number>): number {
   return Math.max(min, Math.min(max, Math.floor(total / Math.max(1, alertCount))))
 }

@@ -22,8 +22,8 @@ export function noResponseFailure(failure: HttpFailure): SendFailure {
 }
 
 /**
- * Maps an unsuccessful HTTP status to a failure, for statuses that the service does not document specifically. A
- * redirect is not followed, so it counts as a wrong URL.
+ * Maps an unsuccessful HTTP status to a failure, for statuses that the service does not document specifically.
+ * Redirects are not followed, and are reported as a misconfigured URL.
  */
 export function failureFromStatus(response: HttpResponse, detail = ''): SendFailure {
   const { status, retryAfterMs, sentBytes } = response
@@ -62,7 +62,8 @@ export function permanentIfAlreadyPlain(failure: SendFailure, plain: boolean): S
 }
 
 /**
- * If an edit was rejected permanently, recommends sending a new message instead, which the service may still accept.
+ * Changes the retry advice of a permanently rejected edit to `anew`, because the service may still accept a new
+ * message.
  */
 export function resendIfEditRejected<Outcome extends { readonly ok: true }>(
   outcome: Outcome | SendFailure,

@@ -5,7 +5,7 @@ export type UrlOptions = {
   /** Returns the first non-empty value of the parameter. */
   get(name: string): string | undefined
   all(name: string): readonly string[]
-  /** Parses a boolean parameter. Returns `usual` if it is absent, and undefined if it is neither yes nor no. */
+  /** Parses a boolean parameter. Returns `defaultValue` if it is absent, and undefined if it is not a valid boolean. */
   getBoolean(name: string, defaultValue: boolean): boolean | undefined
 }
 

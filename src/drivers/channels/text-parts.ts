@@ -3,8 +3,8 @@ import { escapeAndTruncate, noEscape } from './escape-and-truncate.ts'
 import { alertLines, oneLine, severityLabel, titleContainsSummary, titleLine } from './format.ts'
 
 /**
- * The size limits of one post. `size` measures text as the channel does. It must be monotonic and at least the text's
- * length.
+ * The size limits of one post. `measure` returns the size of a text as the channel counts it. The size must be at least
+ * `text.length`, and must not decrease as the text grows.
  */
 export type TextLimits = {
   readonly maxTitle: number
@@ -12,7 +12,7 @@ export type TextLimits = {
   measure(text: string): number
 }
 
-/** One post, which holds the message's alerts from `first` (inclusive) to `next` (exclusive). */
+/** One post, which holds the message's alerts from `startIndex` (inclusive) to `endIndex` (exclusive). */
 export type TextPart = {
   readonly title: string
   readonly text: string
@@ -25,14 +25,14 @@ export type TextPart = {
 const TARGET_POST_COUNT = 2
 /** An alert is never shortened below this size, so that its summary stays readable. */
 const MIN_ALERT_SIZE = 200
-/** If truncating a line would leave less than this size, the line is dropped instead. */
+/** A line is dropped if it would have to be truncated to less than this size. */
 const MIN_LINE_SIZE = 20
 const PARAGRAPH_SEPARATOR = '\n\n'
 
 /**
- * Splits a message into plain-text posts for channels with a length limit, starting at the alert with index `from`. An
- * alert is never split across posts and keeps at least the start of its summary. Resuming at the `next` of an earlier
- * post yields the same remaining posts.
+ * Splits a message into plain-text posts for channels with a length limit, starting with the alert at `startIndex`. An
+ * alert is never split across posts and keeps at least the start of its summary. Resuming at the `endIndex` of an
+ * earlier post yields the same remaining posts.
  */
 export function splitIntoTextParts(message: Message, limits: TextLimits, startIndex = 0): readonly TextPart[] {
   const { measure, maxText } = limits

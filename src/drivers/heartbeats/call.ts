@@ -71,7 +71,7 @@ export function noResponseFailure({ code, sentence }: HttpFailure): HeartbeatFai
 
 /**
  * Maps an HTTP status to an outcome, for statuses that the service does not document specifically. The response body is
- * omitted because it may echo the secret URL. A redirect is not followed, so it counts as a wrong URL.
+ * omitted because it may echo the secret URL. Redirects are not followed, and are reported as a misconfigured URL.
  */
 export function outcomeFromStatus({ status, retryAfterMs }: HttpResponse): HeartbeatOutcome {
   if (status >= 200 && status < 300) return HEARTBEAT_ACCEPTED

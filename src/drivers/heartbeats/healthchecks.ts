@@ -67,10 +67,10 @@ const MAX_RESPONSE_LENGTH = 200
 
 /**
  * Sends heartbeats through the Healthchecks pinging API (https://healthchecks.io/docs/http_api/). The bare URL signals
- * success, and `/start` and `/fail` are appended for the other signals. A started run that is not finished marks the
- * check as down after the grace time, regardless of other pings. Requests therefore carry no run ID (`rid`), so that
- * any ping finishes a run, even one started by a process that was killed (`Check.ping` and `Check.get_status` in
- * hc/api/models.py, healthchecks 4.3).
+ * success, and `/start` and `/fail` are appended for the other signals. If a run is started and never finished,
+ * Healthchecks marks the check as down after the grace time, even if other pings arrive. Requests therefore carry no
+ * run ID (`rid`), so that any ping finishes the run, even if the process that started it was killed. See `Check.ping`
+ * and `Check.get_status` in hc/api/models.py, healthchecks 4.3.
  */
 export class Healthchecks implements HeartbeatSender {
   readonly name: string
@@ -128,7 +128,8 @@ export class Healthchecks implements HeartbeatSender {
 
   #classifyResponse(response: HttpResponse): HeartbeatOutcome {
     const { status, text, retryAfterMs } = response
-    // Older servers respond with 200 and `OK (not found)` or `OK (rate limited)`, although the ping did not count.
+    // Older servers respond with 200 even if they ignored the ping. The body is then `OK (not found)` or `OK (rate
+    // limited)`.
     const excerpt = status === 200 ? text.slice(0, 100) : ''
     if (status === 404 || /\(not found\)/i.test(excerpt))
       return heartbeatFailure('not-found', this.#notFoundMessage(status))

@@ -29,9 +29,9 @@ export const schema = z.strictObject({
 type UptimeKumaSettings = InferSettings<typeof schema>
 
 /**
- * The heartbeat driver for an Uptime Kuma Push monitor. The monitor goes down one second after its heartbeat interval
- * passes without a push (`bufferTime` in server/model/monitor.js, 2.5.3). With only one push per period, every late
- * push would raise an alarm. The push route is not rate-limited.
+ * The heartbeat driver for an Uptime Kuma Push monitor. Kuma marks the monitor as down if a push is more than one
+ * second late (`bufferTime` in server/model/monitor.js, 2.5.3). The driver therefore pushes three times per period, so
+ * that a single late push does not raise an alarm. Kuma does not rate-limit pushes.
  */
 export const uptimeKumaDriver = {
   type: 'uptime-kuma',
@@ -41,7 +41,7 @@ export const uptimeKumaDriver = {
   create: async (name, settings) => new UptimeKuma(name, settings, await loadHttpCall()),
 } satisfies HeartbeatDriver<UptimeKumaSettings>
 
-/** The message is sent in the query string, and Kuma includes it in its notifications. */
+/** The message is kept short because it is sent in the query string and appears in Kuma's notifications. */
 const MAX_MESSAGE_BYTES = 1_000
 
 /**
@@ -66,7 +66,8 @@ class UptimeKuma implements HeartbeatSender {
     return catchMissingSecret(async () => {
       const url = parseSecretUrl(this.#settings.url.reveal())
       if (url === undefined) return heartbeatFailure('bad-address', INVALID_URL_MESSAGE)
-      // The URL that Kuma displays already contains these parameters, so they are overwritten.
+      // The push URL that users copy from Kuma already contains these parameters, so overwrite them instead of
+      // appending.
       url.searchParams.set('status', report.isHealthy ? 'up' : 'down')
       url.searchParams.set('msg', truncateUtf8(formatHeartbeatLine(report), MAX_MESSAGE_BYTES))
       url.searchParams.set('ping', this.#lastDurationMs === undefined ? '' : String(Math.round(this.#lastDurationMs)))

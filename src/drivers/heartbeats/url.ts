@@ -48,7 +48,10 @@ export const urlDriver = {
 
 const MAX_BODY_BYTES = 10_000
 
-/** Sends heartbeats to any service that notices when a URL is no longer requested. Any 2xx status counts as success. */
+/**
+ * Sends heartbeats by requesting a URL, for any service that alerts when the requests stop. Any 2xx status is a
+ * success.
+ */
 class UrlHeartbeat implements HeartbeatSender {
   readonly name: string
   readonly type = 'url'

@@ -7,8 +7,8 @@ import { failed } from './verified-device.ts'
 const CONNECT_TIMEOUT_MS = 15_000
 
 /**
- * Returns the fingerprint to pin on first use. A certificate from a known authority is not pinned, so that it can be
- * renewed.
+ * Returns the fingerprint of the host's certificate, to pin on first use. The value is undefined if the certificate is
+ * trusted through a known authority, because a pin would break when the certificate is renewed.
  */
 export async function fetchCertificatePin(
   host: string,

@@ -24,7 +24,8 @@ export class EmailNotifier implements Notifier {
   }
 
   /**
-   * Sends the message. `ref` is the Message-ID and is only informational. `progress` lists the remaining recipients.
+   * Sends the message. If `progress` is set, it lists the recipients that still need the message after an earlier
+   * attempt. The returned `ref` is the Message-ID, and is only informational.
    */
   send({ message, isPlainText, progress }: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     return catchMissingSecret(async () => {
@@ -36,7 +37,8 @@ export class EmailNotifier implements Notifier {
       const bytes = await composeMail(message, settings, isPlainText)
       const result = await runSmtpSession({ ...settings, to }, login, bytes, signal)
       const secrets = login === undefined ? [] : passwordEncodings(login)
-      // If all remaining recipients are rejected, that is a failure only if no recipient got the message earlier.
+      // Rejection of every recipient is a failure only on the first delivery. On a retry for the remaining recipients,
+      // the others have already received the message.
       const refused = result.ok || pendingRecipients !== undefined ? result.rejectedRecipients : undefined
       if (refused === undefined)
         return classifySmtpFailure(result as SmtpFailure, { isPlainText, timeoutMs: settings.timeout, secrets })
@@ -57,7 +59,9 @@ export class EmailNotifier implements Notifier {
   }
 }
 
-/** Returns the remaining recipients, or undefined if the message goes to all of them. */
+/**
+ * Parses the recipients that still need the message from `progress`. Returns undefined if it goes to all recipients.
+ */
 function remainingRecipients(progress: string | undefined): readonly string[] | undefined {
   const found = parseJson(progress ?? '')
   return Array.isArray(found) ? found : undefined
@@ -96,7 +100,7 @@ async function runSmtpSession(
   let socket: Socket | undefined
   let session: SmtpSession | undefined
   try {
-    // There must be no `await` between the socket connecting and the library taking it over.
+    // Once the socket has connected, it must be passed to the SMTP library without another `await` in between.
     socket = connect({ host: settings.host, port: settings.port })
     await once(socket, 'connect', { signal: abortSignal })
     progress.stage = 'greeting'
@@ -155,8 +159,8 @@ class SmtpSession {
     const { promise, reject } = this.#failure
     promise.catch(() => {})
     this.#connection.on('error', reject)
-    // After a 421, `end` fires just before the more informative error of the current step, so this rejection is
-    // deferred.
+    // After a 421 reply, `end` fires just before the current step fails with a more informative error. Defer the
+    // rejection so that the step's error is the one reported.
     this.#connection.once('end', () => setImmediate(() => reject(Object.assign(new Error(), { code: 'ECONNECTION' }))))
     abortSignal.addEventListener('abort', () => reject(abortSignal.reason), { once: true })
   }
@@ -180,8 +184,7 @@ class SmtpSession {
   }
 
   /**
-   * Sends the mail. The callback `begun` runs once the server has accepted the envelope and the whole body is being
-   * written.
+   * Sends the mail. `onBodyStart` is called when the server has accepted the envelope, just before the body is written.
    */
   async send({ from, to }: SmtpSettings, message: Buffer, onBodyStart: () => void): Promise<SmtpSuccess> {
     const body = Readable.from(bodyWithCallback(message, onBodyStart), { objectMode: false })
@@ -244,7 +247,7 @@ type SmtpFailure = {
   readonly replyCode?: number
   /** The command that the server replied to. */
   readonly command?: string
-  /** The rejection of each recipient, if all of them were rejected. */
+  /** The server's reply for each recipient, if it rejected all recipients. */
   readonly rejectedRecipients?: readonly RejectedRecipient[]
   /** The server's size limit, if the mail exceeds it. */
   readonly maxBytes?: number
@@ -382,8 +385,8 @@ function classifyReply(
     if (command === 'RCPT TO' && replyCode === 552) return sendFailure('server-error', 'later', message)
     return sendFailure('too-large', fallbackAdvice, message)
   }
-  // A rejection after the body has been sent is about the content. An earlier rejection is about the sender or the
-  // recipients.
+  // If the server rejects the mail after the body was sent, it objects to the content, so plain text may succeed. An
+  // earlier rejection concerns the sender or the recipients, so a retry would not help.
   return sendFailure('rejected', stage === 'body' ? fallbackAdvice : 'never', message)
 }
 

@@ -16,7 +16,10 @@ import { sendText } from '../send-text.ts'
 import type { TextLimits, TextPart } from '../text-parts.ts'
 import type { GotifySettings } from './driver.ts'
 
-/** Gotify documents no limit. A MySQL backend stores up to 65,535 bytes, and longer text is impractical on a phone. */
+/**
+ * Gotify documents no size limit. Its MySQL backend stores up to 65,535 bytes, and very long text is impractical on a
+ * phone.
+ */
 const LIMITS: TextLimits = { maxTitle: 180, maxText: 12_000, measure: (text) => text.length }
 const PLAIN_LIMITS: TextLimits = { ...LIMITS, maxText: 1000 }
 
@@ -25,7 +28,10 @@ export class GotifyNotifier implements Notifier {
   readonly name: string
   readonly type = 'gotify'
   readonly edits = false
-  /** This method is available only with a client token, because an application token cannot read messages. */
+  /**
+   * Checks whether a message arrived. Defined only if a client token is configured, because an application token cannot
+   * read messages.
+   */
   readonly readBack?: (ref: string, signal: AbortSignal) => Promise<ReadBackResult>
   readonly #settings: GotifySettings
 

@@ -124,8 +124,8 @@ function fromUrl(url: URL): ShortUrlResult<NtfySettings> {
 }
 
 /**
- * Returns the fields for the options that disable caching, disable Firebase or forward by email. It would be unsafe to
- * ignore these options.
+ * Converts the `cache`, `firebase` and `email` options of a short URL to message fields. These options control where
+ * messages are stored or forwarded, so it would be unsafe to ignore them.
  */
 function parseExtraFields(options: UrlOptions): Pick<NtfySettings, 'extraFields'> {
   const disabledField = (name: 'cache' | 'firebase') =>

@@ -26,8 +26,8 @@ const QUOTA_EXCEEDED_CODE = 42_908
 const QUOTA_WAIT_MS = 15 * 60_000
 
 /**
- * The rate limit for clearing notifications. Together with the limit for messages, it stays within ntfy.sh's request
- * limit.
+ * The rate limit for clearing notifications. It is low enough that clear requests and messages together stay within
+ * ntfy.sh's request limit.
  */
 const CLEAR_RATE = { burst: 8, refillMs: 60_000 }
 
@@ -77,8 +77,8 @@ export class NtfyNotifier implements Notifier {
         return response.ok ? toPostResult(response, credentials, isPlainText) : noResponseFailure(response)
       })
       if (outcome.ok && edit !== undefined) await this.#clearNotification(edit, credentials, signal)
-      // The reference to a sent alert is returned only if it can be used to clear the notification later. Other kinds
-      // of message always return their reference, because it is needed to verify delivery.
+      // For an `alerts` message, return `ref` only if it includes the sequence ID needed to clear the notification
+      // later. Other kinds of message always return `ref`, because it is needed to verify delivery.
       const shouldKeepRef = !outcome.ok || message.kind !== 'alerts' || outcome.ref?.split(' ').length === 3
       return shouldKeepRef ? outcome : { ok: true }
     })
@@ -119,8 +119,7 @@ export class NtfyNotifier implements Notifier {
     try {
       const credentials = this.#credentials()
       const { topic, secrets } = credentials
-      // The `since` parameter is given as a time. Given a message ID, ntfy would return only the messages after that
-      // one.
+      // Pass a timestamp as `since`. With the message ID, ntfy would return only later messages and omit this message.
       const response = await this.#call(`/${topic}/json?poll=1&since=${time}&id=${id}`, credentials, signal)
       if (!response.ok) return { ok: false, sentence: response.sentence }
       if (response.status !== 200)
@@ -184,9 +183,9 @@ function extractErrorText({ text }: HttpResponse, secrets: readonly string[]): s
 const MAX_ACTIONS = 3
 
 /**
- * According to ntfy's documentation, a message over 4096 bytes becomes an attachment, and the JSON body may be twice
- * that size. Text is measured JSON-encoded, so that a message full of quotes leaves room for the other fields. Titles
- * have no documented limit, but some servers enforce one.
+ * According to ntfy's documentation, a message over 4096 bytes becomes an attachment, and the JSON body is limited to
+ * twice that size. Text is measured after JSON encoding, so that escaped characters cannot use up the space needed for
+ * the other fields. Titles have no documented limit, but some servers enforce one.
  */
 const LIMITS: TextLimits = {
   maxTitle: 250,
@@ -242,7 +241,8 @@ function computeSequenceId({ key }: Message, { startIndex }: TextPart): string {
 }
 
 /**
- * Breaks up MIME encoded words, which ntfy would decode in any title. This must happen before the title is measured.
+ * Inserts a space into each `=?` in the title, because ntfy would otherwise decode it as a MIME encoded word. This
+ * makes the title longer, so it must be done before the title is truncated.
  */
 function withEscapedTitle(message: Message): Message {
   return { ...message, title: message.title.replaceAll('=?', '= ?') }

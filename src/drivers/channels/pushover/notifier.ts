@@ -25,8 +25,8 @@ const QUOTA_WAIT_MS = 3_600_000
 const RECEIPT_PATTERN = /^[A-Za-z0-9]{30}$/
 
 /**
- * Sends messages to a Pushover user or group. It cancels the repetition of an emergency message once the alert is
- * resolved or acknowledged in the watchdog. See pushover.net/api and pushover.net/api/receipts.
+ * Sends messages to a Pushover user or group. Pushover repeats emergency messages, so the notifier cancels the repeats
+ * once the alert is resolved or acknowledged in the watchdog. See pushover.net/api and pushover.net/api/receipts.
  */
 export class PushoverNotifier implements Notifier {
   readonly name: string
@@ -40,8 +40,8 @@ export class PushoverNotifier implements Notifier {
   }
 
   /**
-   * Sends the message. A reference is returned only for an emergency message that Pushover repeats, and consists of its
-   * tag and its receipts.
+   * Sends the message. `ref` is returned only for an emergency message, and holds the tag and the receipts needed to
+   * stop Pushover from repeating it.
    */
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     return catchMissingSecret(async () => {
@@ -72,7 +72,7 @@ export class PushoverNotifier implements Notifier {
   }
 
   /**
-   * Cancels the repetition of a message and returns the failure, if any. An unknown or expired receipt is not a
+   * Stops Pushover from repeating a message, and returns the failure, if any. An unknown or expired receipt is not a
    * failure.
    */
   async #cancelRepeats([tag = '', ...receipts]: readonly string[], token: string, signal: AbortSignal) {
@@ -110,7 +110,8 @@ function toPostResult(response: HttpResponse, secrets: readonly string[], plain:
     })
   }
   const failure = failureFromStatus(response, detail)
-  // The quota is checked first, because Pushover has also reported the token as invalid when the quota was exhausted.
+  // Check for an exhausted quota first, because Pushover has been known to also report the token as invalid in that
+  // case.
   const isQuotaExhausted = response.status === 429 || (response.status === 400 && /exceeded .*limit/i.test(detail))
   if (isQuotaExhausted)
     return sendFailure('rate-limited', 'later', sentence, { retryAfterMs: quotaRetryDelayMs(response) })
@@ -127,12 +128,14 @@ function quotaRetryDelayMs({ headers, retryAfterMs }: HttpResponse): number {
   return Math.min(Math.max(SERVER_ERROR_DELAY_MS, resetMs - Date.now()), QUOTA_WAIT_MS)
 }
 
-/** Pushover documents its limits in characters. Counting UTF-16 code units never gives a smaller number. */
+/**
+ * Pushover's limits are in characters. Measuring UTF-16 code units is safe, because every character takes at least one.
+ */
 const TEXT_LIMITS: TextLimits = { maxTitle: 250, maxText: 1024, measure: (text) => text.length }
 
 /**
- * Builds the form fields, except for the token and user. The plain form omits optional fields, so that an unknown
- * device or sound cannot block an alert. `html` is not set, so HTML is shown as text.
+ * Builds the form fields, except for the token and user. If `plain` is true, optional fields are omitted, so that an
+ * unknown device or sound cannot block an alert. Pushover's `html` field is not set, so HTML is shown as text.
  */
 function buildFormFields(
   message: Message,

@@ -4,20 +4,20 @@ import { alertLines, oneLine, severityLabel, titleContainsSummary, titleLine } f
 import { alertLinks, linesWithoutLinks } from '../links.ts'
 import { type MessagePart, mapLazily, packIntoGroups, sizePerAlert } from '../message-parts.ts'
 
-/** A message may have 50 blocks. Each alert takes up to three, and the heading takes the rest. */
+/** Slack allows 50 blocks per post. Each alert needs up to three blocks, and the rest are reserved for the heading. */
 const MAX_ALERTS_PER_POST = 15
 /** Slack has an undocumented limit of just over 13,000 characters for all blocks (`msg_blocks_too_long`). */
 const MAX_TOTAL_BLOCK_LENGTH = 9000
 /** Slack displays longer text poorly (https://docs.slack.dev/changelog/2018-truncating-really-long-messages). */
 const MAX_PLAIN_TEXT_LENGTH = 4000
-/** A section may have 3000 characters. This slightly lower limit lets three alerts fit in one post. */
+/** Slack allows 3000 characters per section. This slightly lower limit lets three alerts fit in one post. */
 const MAX_ALERT_LENGTH = 2900
 const MAX_TITLE_LENGTH = 400
 const MAX_DELAY_NOTE_LENGTH = 400
 
 /**
- * The body of a post. `text` appears in notifications and is the whole message if there are no `blocks`. `mrkdwn:
- * false` disables markup in it.
+ * The body of a post. `text` appears in notifications, and is the whole message if there are no `blocks`. Setting
+ * `mrkdwn` to false disables markup in `text`.
  */
 export type Post = { readonly text: string; readonly mrkdwn: false; readonly blocks?: readonly Block[] }
 
@@ -28,8 +28,8 @@ export type LayoutOptions = {
 }
 
 /**
- * Splits the alerts from index `from` onward into posts. Alerts are shortened more if there are many, but none is
- * omitted. A retry that starts at a later post groups the remaining alerts in the same way.
+ * Splits the alerts from `startIndex` onward into posts. The more alerts there are, the more each is truncated, but
+ * none is omitted. A retry that resumes after some posts were sent produces the same remaining posts.
  */
 export function splitIntoSlackPosts(startIndex: number, layout: LayoutOptions): Iterable<MessagePart<Post>> {
   return layout.isPlainText ? buildPlainTextPosts(startIndex, layout) : buildBlockPosts(startIndex, layout)
@@ -69,7 +69,8 @@ function buildHeadingBlocks({ message, mention }: LayoutOptions, isFirst: boolea
 }
 
 /**
- * Renders one alert in at most `max` characters. Links are rendered as text if they would take too much of the room.
+ * Renders one alert in at most `max` characters. Links are rendered as text if they would take more than a third of
+ * `max`.
  */
 function buildAlertBlocks(alert: MessageAlert, message: Message, max: number): Block[] {
   const heading = titleContainsSummary(message) ? [] : [oneLine(`${severityLabel(alert)} ${alert.summary}`)]

@@ -15,8 +15,8 @@ const MAX_HEADLINE_LENGTH = 300
 export type Post = { readonly text: string; readonly parse_mode?: 'HTML' }
 
 /**
- * Splits the alerts from index `from` onward into posts. Alerts are shortened more if there are many, but none is
- * omitted. A retry that starts at a later post groups the remaining alerts in the same way.
+ * Splits the alerts from `startIndex` onward into posts. The more alerts there are, the more each is truncated, but
+ * none is omitted. A retry that resumes after some posts were sent produces the same remaining posts.
  */
 export function* splitIntoTelegramPosts(
   startIndex: number,
@@ -44,7 +44,10 @@ export function* splitIntoTelegramPosts(
   }
 }
 
-/** Renders one alert in at most `max` characters. Links are omitted if they would take too much of the room. */
+/**
+ * Renders one alert in at most `max` characters. Links are omitted if they would take more than half of the space left
+ * after the heading.
+ */
 function renderAlert(alert: MessageAlert, message: Message, format: TextFormat, max: number): string {
   const heading = titleContainsSummary(message)
     ? ''

@@ -131,7 +131,7 @@ export class TelegramNotifier implements Notifier {
         chatCount === 1
           ? refusal.sentence
           : `${sentCount} of ${chatCount} chats received the message; chat ${first.chat}: ${refusal.sentence}`,
-      // The shortest delay is enough, because chats with a longer rate limit are skipped on the retry.
+      // Retry after the shortest delay. Chats that are still rate-limited by then are skipped on that attempt.
       ...(retryDelaysMs.length === 0 ? {} : { retryAfterMs: Math.min(...retryDelaysMs) }),
       mayHaveArrived: failures.some(({ failure: { mayHaveArrived } }) => mayHaveArrived),
       ...(advice === 'anew' || Object.keys(nonEmptyProgress).length === 0
@@ -246,8 +246,8 @@ const NOT_EDITABLE_PATTERN =
   /message to edit not found|message can't be edited|no text in the message to edit|MESSAGE_(?:ID_INVALID|EDIT_TIME_EXPIRED|AUTHOR_REQUIRED)/i
 
 /**
- * Interprets the response to a post or an edit. `edited` is the ID of the edited message. An edit that changes nothing
- * succeeds.
+ * Interprets the response to a post or an edit. For an edit, `editedId` is the ID of the edited message. An edit that
+ * changes nothing is treated as a success.
  */
 function toPostResult(response: HttpResponse | HttpFailure, token: string, editedId?: string): PostResult {
   if (!response.ok) return noResponseFailure(response)

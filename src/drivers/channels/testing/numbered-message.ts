@@ -2,7 +2,10 @@ import type fc from 'fast-check'
 import type { Message } from '../../../ports/notifier.ts'
 import { hostileMessage } from './hostile-message.ts'
 
-/** Returns the marker that starts the summary of the `index` alert. It survives escaping and truncation. */
+/**
+ * Returns the marker that is prepended to the summary of the alert at `index`. The marker survives escaping and
+ * truncation.
+ */
 export function alertMarker(index: number): string {
   return `alert${index}of`
 }

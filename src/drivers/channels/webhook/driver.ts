@@ -88,15 +88,17 @@ export const webhookDriver = {
 } satisfies ChannelDriver<WebhookSettings>
 
 /**
- * These parameters configure the channel. To keep one in the target URL, prefix it with two underscores (`__title`).
+ * The query parameters that configure the channel and are removed from the target URL. To pass one of these names to
+ * the target, prefix it with two underscores (`__title`).
  */
 const CHANNEL_URL_PARAMETERS = ['contenttype', 'disabletls', 'template', 'title', 'titlekey', 'messagekey', 'method']
-/** Matches the headers that a short URL may not set, because they belong to HTTP or to the watchdog. */
+/** Matches the headers that a short URL may not set, because they are reserved for the HTTP client or the watchdog. */
 const FORBIDDEN_URL_HEADERS =
   /^(?:content-length|host|connection|transfer-encoding|expect|upgrade|te|trailer|x-watchdog-.*)$/i
 
 /**
- * The parameters of a short URL, grouped by purpose. `targetParams` holds those of the target URL in their original encoding.
+ * The query parameters of a short URL, grouped by purpose. `targetParams` holds the parameters that are passed on to
+ * the target URL, in their original encoding.
  */
 type ClassifiedQuery = {
   readonly targetParams: readonly string[]
@@ -125,7 +127,8 @@ export function fromUrl(url: URL): ShortUrlResult<WebhookSettings> {
   if (!/^(?:json)?$/i.test(options.get('template') ?? '')) return invalidShortUrl('the only supported template is json')
   const type = options.get('contenttype') || undefined
   const allHeaders = [...(type === undefined ? [] : [['content-type', type] as const]), ...headers]
-  // The error quotes neither the name nor the value, because a missing `&` could put a secret in either.
+  // The error omits the header's name and value, because either could contain a secret if an `&` is missing from the
+  // URL.
   if (
     allHeaders.some(
       ([name, value]) => !HEADER_NAME.test(name) || FORBIDDEN_URL_HEADERS.test(name) || !HEADER_VALUE.test(value),

@@ -14,7 +14,7 @@ import {
 import { serializePayload } from '../payload.ts'
 import type { BodyFormat, WebhookSettings } from './driver.ts'
 
-/** Shorter URL segments are ordinary words such as `hooks`, and are not redacted. */
+/** URL segments shorter than this are assumed to be ordinary words such as `hooks`, and are not redacted. */
 const MIN_SECRET_LENGTH = 6
 
 /**

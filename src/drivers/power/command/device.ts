@@ -14,7 +14,8 @@ import { runCommand } from './run.ts'
 const VERIFY_PAUSE_MS = 500
 
 /**
- * A power device that a user's program controls. Exit code 0 is only an acknowledgement; the status must confirm it.
+ * A power device that is controlled by a user's program. Exit code 0 from an on or off command only means that the
+ * command was accepted, so the new state is verified with the status command.
  */
 export class CommandDevice implements PowerDevice {
   readonly name: string
@@ -28,7 +29,8 @@ export class CommandDevice implements PowerDevice {
   }
 
   /**
-   * Identifies the device by the output of `identify`, else by the configured ID, else by a hash of the status command.
+   * Identifies the device. Its ID is the output of the `identify` command if there is one, otherwise the configured ID,
+   * and otherwise a hash of the status command.
    */
   async identify(signal: AbortSignal): Promise<DeviceOutcome<DeviceIdentity>> {
     const { command, id } = this.#settings

@@ -86,7 +86,8 @@ export const commandDriver = {
     return { outlet: 'required', names: outletNames.filter((name) => typeof name === 'string') }
   },
   endpoint: ({ command }) => JSON.stringify(command),
-  // The worst case is the command, the verification period and a status check that starts just before that period ends.
+  // In the worst case, switching takes one run of the on or off command, the whole verification period, and one more
+  // run of the status command that starts just before that period ends.
   slowestCommandMs: (settings) => 2 * (settings.timeout + KILL_MARGIN_MS) + settings.verifyWithin,
   async create(name, settings) {
     const { CommandDevice } = await import('./device.ts')

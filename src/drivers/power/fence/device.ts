@@ -16,7 +16,10 @@ import { type AgentRun, parseOutletList, parseOutletState, parseUnknownOptions, 
 
 const MAX_OUTPUT_BYTES = 256 * 1024
 const KILL_GRACE_MS = 1000
-/** The time limit for querying outlets one by one in `identify`. A power cycle or a user is waiting for the result. */
+/**
+ * The time limit for querying outlets one by one in `identify`. It is short because a power cycle or a user is waiting
+ * for the result.
+ */
 const IDENTIFY_TIME_LIMIT_MS = 8000
 /**
  * A device check calls `readAll` right after `identify`. Readings younger than this are reused, so that the outlets are
@@ -64,7 +67,8 @@ export class FenceDevice implements PowerDevice {
     const found = await this.#readOutlets(IDENTIFY_TIME_LIMIT_MS, signal)
     if (found.ok) this.#recentReadings = { outlets: found.value, atMs: performance.now() }
     else {
-      // If the agent cannot list outlets and `status` requires one, `monitor` still shows whether the device responds.
+      // If the agent cannot list outlets and refuses `status` without an outlet, use `monitor` to check that the device
+      // responds.
       if (found.error.code !== 'refused') return found
       const monitor = await this.#run('monitor', '', signal)
       if ('error' in monitor) return deviceFailure(monitor.error)
@@ -110,9 +114,10 @@ export class FenceDevice implements PowerDevice {
   }
 
   /**
-   * Queries the outlets after `known` with `status`, because the agents for SNMP PDUs and NETIO list every outlet as
-   * UNKNOWN. It queries one at a time, since some devices allow only one session. Outlets that are not reached within
-   * `timeLimitMs` are omitted, and the caller reads the one that it needs.
+   * Runs `status` for each listed outlet that is not yet in `existingReadings`. This is needed because the agents for
+   * SNMP PDUs and NETIO list every outlet as UNKNOWN. Outlets are queried one at a time, since some devices allow only
+   * one session. Outlets that are not queried within `timeLimitMs` are omitted, so the caller must read them separately
+   * if it needs them.
    */
   async #readEachOutlet(
     existingReadings: readonly OutletReading[],

@@ -50,7 +50,8 @@ function resolveOptionValue(option: FenceSettings['options'][string]): string | 
 }
 
 /**
- * Quotes a value that the agents' library would otherwise alter. It trims lines and strips one pair of double quotes.
+ * Quotes a value that would otherwise be altered by the fence agent, which trims each line and strips one pair of
+ * double quotes.
  */
 function quoteIfNeeded(value: string): string {
   return value !== value.trim() || /^".*"$/.test(value) ? `"${value}"` : value

@@ -7,8 +7,9 @@ import type { DeviceError, DeviceErrorCode, OutletReading } from '../../../ports
 const MAX_OUTLETS = 1024
 
 /**
- * Interprets the result of `status`: exit code 0 means ON and 2 means OFF. Programs also exit with 2 on a usage error,
- * and a false OFF would count as verified, so this returns undefined if the output contradicts the exit code.
+ * Interprets the result of `status`: exit code 0 means ON and 2 means OFF. Returns undefined if the output contradicts
+ * the exit code. Programs also exit with 2 on a usage error, which must not be mistaken for confirmation that the power
+ * is off.
  */
 export function parseOutletState(outcome: ChildOutcome): OutletReading['state'] | undefined {
   if (outcome.termination.kind !== 'exited' || outcome.timedOut || outcome.aborted) return undefined
@@ -22,8 +23,8 @@ export function parseOutletState(outcome: ChildOutcome): OutletReading['state'] 
 }
 
 /**
- * Parses the output of `list` (`outlet,alias`) or `list-status` (`outlet,alias,ON`). It is empty if there are no
- * outlets.
+ * Parses the output of `list` (`outlet,alias`) or `list-status` (`outlet,alias,ON`). Returns an empty array if there
+ * are no outlets.
  */
 export function parseOutletList(stdout: string): OutletReading[] {
   const readings: OutletReading[] = []

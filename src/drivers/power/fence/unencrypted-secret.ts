@@ -31,7 +31,10 @@ export function findUnencryptedSecret({
   return transport && { to, ...transport }
 }
 
-/** Returns how the agent sends its secret unencrypted and how to fix that, or undefined if the secret is protected. */
+/**
+ * Describes how the agent sends its secret unencrypted and how to prevent that. Returns undefined if the secret is
+ * protected.
+ */
 function findUnencryptedTransport(
   agent: string,
   options: Options,

@@ -46,7 +46,10 @@ export function parseSensorWatts(sensor: EntityState | undefined): number | unde
   return Number(sensor.state) * factor
 }
 
-/** Returns the state of a switch. An `assumed_state` counts as unknown, because it only reflects the last command. */
+/**
+ * Returns the state of a switch. A switch with `assumed_state` is reported as unknown, because its state only reflects
+ * the last command.
+ */
 export function toSwitchState({ state, attributes }: EntityState): 'on' | 'off' | 'unknown' {
   return attributes.assumed_state !== true && (state === 'on' || state === 'off') ? state : 'unknown'
 }

@@ -21,14 +21,14 @@ import {
 import type { HomeAssistantSettings } from './driver.ts'
 
 /**
- * The number of new power readings needed to confirm a state. One is not enough, because it may have been sent before
- * the command.
+ * The number of new power readings needed to confirm a state. A single reading is not enough, because the device may
+ * have sent it before it received the command.
  */
 const READINGS_NEEDED_TO_CONFIRM = 2
 const MIN_LOAD_WATTS = 1
 /**
- * The power draw of a running host fluctuates, so new readings are expected. Below this many watts, the reading may
- * stay constant.
+ * The power draw at or above which a host is assumed to be running. A running host's draw fluctuates, so its sensor is
+ * expected to report new values. A lower draw may stay constant.
  */
 const MIN_RUNNING_WATTS = 10
 
@@ -44,19 +44,19 @@ export function createHomeAssistantDevice(name: string, settings: HomeAssistantS
 }
 
 /**
- * Controls a switch through Home Assistant, which serves cached states. `update_entity` makes it poll the device if the
- * integration supports that, but the call succeeds even if the poll fails. For a push-only integration (MQTT), it just
- * rewrites the old state with a new `last_reported` (`async_update_ha_state`). Only a changed value proves that the
- * device has reported. After a command, the state is therefore unknown until the switch changes or its power sensor
- * repeatedly reports values that agree with it.
+ * Controls a switch through Home Assistant, which serves cached states. `update_entity` makes Home Assistant poll the
+ * device if the integration supports polling, but the call succeeds even if the poll fails. For a push-only integration
+ * (MQTT), the call just rewrites the old state with a new `last_reported` (`async_update_ha_state`). Only a changed
+ * value proves that the state came from the device. After a command, the state is therefore unknown until the switch
+ * changes or its power sensor repeatedly reports values that match the switch state.
  */
 class HomeAssistantProtocol implements DeviceProtocol {
   readonly #settings: HomeAssistantSettings
   #lastState: EntityState | undefined
   #lastWatts: number | undefined
   /**
-   * Whether this process has seen the switch or its sensor change. Until then, the state may not yet reflect a
-   * power-off sent before a restart.
+   * Whether the switch or its sensor has changed since the watchdog started. Until then, the cached state may not
+   * reflect an OFF command that was sent before the watchdog restarted.
    */
   #hasSeenChange = false
   #unconfirmedCommand: { readonly stateBeforeCommand: EntityState; confirmingReadings: number } | undefined
@@ -93,7 +93,8 @@ class HomeAssistantProtocol implements DeviceProtocol {
   }
 
   async switch({ state }: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<void>> {
-    // The service must be in the entity's domain, because it ignores other entities and still reports success.
+    // Call the service of the entity's own domain. A service of another domain would ignore the entity and still report
+    // success.
     const [domain] = this.#settings.entity.split('.')
     const sent = await this.#callService(`${domain}/turn_${state}`, call)
     if (this.#lastState !== undefined && (sent.ok || sent.error.mayHaveTakenEffect)) {
@@ -146,8 +147,8 @@ class HomeAssistantProtocol implements DeviceProtocol {
   }
 
   /**
-   * Returns the ID of the entity's device, or the entity ID if it has none. Only a template can read the device
-   * registry.
+   * Returns the ID of the entity's device, or the entity ID if it has no device. It renders a template, because that is
+   * the only way to read the device registry through the REST API.
    */
   async #fetchDeviceId(call: DeviceCall): Promise<DeviceOutcome<string>> {
     const { entity, pinDevice } = this.#settings

@@ -59,8 +59,8 @@ class IpmiProtocol implements DeviceProtocol {
   }
 
   /**
-   * Returns the system GUID, which is optional in IPMI. The address is used only if the BMC reports that it has no
-   * GUID.
+   * Returns the system GUID as the device ID. The GUID is optional in IPMI, so the address and port are returned
+   * instead if the BMC does not support the GUID command.
    */
   async #readId(signal: AbortSignal): Promise<DeviceOutcome<string>> {
     const { address, port } = this.#settings

@@ -3,7 +3,9 @@ import { networkAddress, port, secret } from '../../../../config/values.ts'
 import type { PowerDriver } from '../../../../ports/power-device.ts'
 import { slowestCommandMs, timingSchemaFields } from '../../timing.ts'
 
-/** The agent splits its command line at spaces and quotes. */
+/**
+ * Paths must not contain spaces or quotes, because the fence agent uses those to split its command line into arguments.
+ */
 const programPathSchema = () => z.string().regex(/^\/[^\s'"\\\0]+$/, 'expected a full path without spaces or quotes')
 
 const schema = z.strictObject({

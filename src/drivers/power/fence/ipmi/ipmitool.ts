@@ -6,8 +6,8 @@ import { failed } from '../../verified-device.ts'
 import type { IpmiSettings } from './driver.ts'
 
 /**
- * The cipher suites to try. If none is specified, ipmitool asks the BMC for its suites, which takes 10 s if the BMC
- * ignores the query.
+ * The cipher suites to try by default. ipmitool is always given a suite, because it would otherwise query the BMC for
+ * its suites, which takes 10 s if the BMC ignores the query.
  */
 const DEFAULT_CIPHERS = [3, 17]
 const MAX_PASSWORD_BYTES = 20

@@ -3,7 +3,7 @@ import { searchByUdp } from '../../udp-search.ts'
 import { failed } from '../../verified-device.ts'
 
 /**
- * The RMCP presence ping, which needs no login, and the start of its pong. Both were tested against OpenIPMI's
+ * The RMCP presence ping, which needs no login, and the first bytes of the reply. Both were tested against OpenIPMI's
  * ipmi_sim.
  */
 const PING = Buffer.from('0600ff06000011be80000000', 'hex')
