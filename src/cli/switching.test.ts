@@ -210,7 +210,7 @@ describe('watching', () => {
     let rounds = 0
     const change = setInterval(() => {
       rounds += 1
-      daemon.validationError = { rounds }
+      daemon.wrong = { rounds }
     }, 100)
     const { code, err } = await line.ended
     clearInterval(change)

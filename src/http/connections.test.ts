@@ -31,7 +31,7 @@ class Crowd {
     return socket as unknown as Socket
   }
 
-  multiSelect(count: number): Socket[] {
+  many(count: number): Socket[] {
     return Array.from({ length: count }, () => this.come())
   }
 
@@ -48,7 +48,7 @@ const open = (sockets: readonly Socket[]) => sockets.filter(({ destroyed }) => !
 describe('when many connections are open', () => {
   it('the longest idle connection is closed first, and new or busy ones are kept', () => {
     const crowd = new Crowd()
-    const [first, second, third, ...rest] = crowd.multiSelect(256) as [Socket, Socket, Socket, ...Socket[]]
+    const [first, second, third, ...rest] = crowd.many(256) as [Socket, Socket, Socket, ...Socket[]]
     crowd.ask(first)
     crowd.ask(second)()
     crowd.come()
@@ -62,7 +62,7 @@ describe('when many connections are open', () => {
     const crowd = new Crowd()
     const hook = crowd.come()
     crowd.ask(hook, '/hooks/generic')
-    const busy = crowd.multiSelect(MAX_CONNECTIONS - 1)
+    const busy = crowd.many(MAX_CONNECTIONS - 1)
     for (const socket of busy) crowd.ask(socket)
     expect(crowd.come().destroyed).toBe(true)
     crowd.nowMs = 10_000
@@ -82,7 +82,7 @@ describe('when many connections are open', () => {
   it('the client with the most connections is logged once a minute', () => {
     const crowd = new Crowd()
     crowd.come('10.0.0.9')
-    crowd.multiSelect(2 * MAX_CONNECTIONS)
+    crowd.many(2 * MAX_CONNECTIONS)
     expect(crowd.messages).toEqual([expect.stringMatching(/512 of them from 10\.0\.0\.5; the limit is 512.*\(1 since/)])
     crowd.nowMs = 60_000
     crowd.come()

@@ -93,17 +93,17 @@ describe('the read-only API', () => {
   })
 
   it('failing health checks include the reasons', async () => {
-    served.daemon.validationError = { live: false, ready: false, reasons: ['The loop is 95 s late.'] }
+    served.daemon.wrong = { live: false, ready: false, reasons: ['The loop is 95 s late.'] }
     for (const path of ['/healthz', '/readyz']) {
       const answer = await get(path)
       expect(answer.status, path).toBe(503)
       expect(healthSchema.parse(await answer.json()).reasons).toEqual(['The loop is 95 s late.'])
     }
     expect((await get('/api/v1/health')).status).toBe(200)
-    served.daemon.validationError = { ready: false, reasons: ['No round is done yet.'] }
+    served.daemon.wrong = { ready: false, reasons: ['No round is done yet.'] }
     expect((await get('/healthz')).status).toBe(200)
     expect((await get('/readyz')).status).toBe(503)
-    served.daemon.validationError = {}
+    served.daemon.wrong = {}
     expect((await get('/readyz')).status).toBe(200)
   })
 

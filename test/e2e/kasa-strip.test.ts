@@ -38,7 +38,7 @@ type Bench = {
   readonly lab: Lab
   readonly device: PowerDevice
   readonly strip: ReturnType<Lab['strip']>
-  readonly useLongTimeout: number
+  readonly slow: number
 }
 
 const MEASURE_EVERY_MS = 3_000
@@ -78,7 +78,7 @@ async function bench(
     await device.close()
     await lab.stop()
   })
-  return { lab, device, strip, useLongTimeout: slow }
+  return { lab, device, strip, slow }
 }
 
 const never = () => new AbortController().signal
@@ -229,13 +229,13 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
 
   test('the next read shows the effect of commands that are executed late or twice', async (context) => {
     const on = await bench(context, { transport, timeScale: 1000 })
-    on.strip.scheduleFault({ kind: 'late-command', count: 9, delayMs: 3_000_000 * on.useLongTimeout })
+    on.strip.scheduleFault({ kind: 'late-command', count: 9, delayMs: 3_000_000 * on.slow })
     expect(summaryOf(await turnOff(on, '0'))).toBe('unreachable, may have landed')
     expect(isOn(on, 0)).toBe(true)
     expect(await on.lab.waitUntil(({ strips }) => strips[0]?.outlets[0]?.on === false, PATIENCE_MS)).toBe(true)
     expect(summaryOf(await on.device.read('0', never()))).toBe('off')
     on.strip.clearScheduledFaults()
-    on.strip.scheduleFault({ kind: 'repeat-command', count: 1, delayMs: 3_000_000 * on.useLongTimeout })
+    on.strip.scheduleFault({ kind: 'repeat-command', count: 1, delayMs: 3_000_000 * on.slow })
     expect(summaryOf(await turnOff(on, '1'))).toBe('off')
     expect(summaryOf(await on.device.turnOn('1', never()))).toBe('on')
     expect(await on.lab.waitUntil(({ strips }) => strips[0]?.outlets[1]?.on === false, PATIENCE_MS)).toBe(true)

@@ -32,7 +32,7 @@ export class FakeAlerting implements Alerting {
   keys: Readonly<Record<string, EventDeliveryState>> = {}
   expected: readonly string[] = ['home']
   readonly taken: InboxItem[] = []
-  readonly sendHeartbeats: (readonly [string, IncomingHeartbeat])[] = []
+  readonly beats: (readonly [string, IncomingHeartbeat])[] = []
   readonly asked: RecordedCall[] = []
   readonly counted: Record<string, Record<string, number>> = {}
 
@@ -125,7 +125,7 @@ export class FakeAlerting implements Alerting {
     if (!this.expected.includes(name)) {
       return { ok: false, code: 'unknown', sentence: 'No heartbeat of this name is expected.' }
     }
-    this.sendHeartbeats.push([name, beat])
+    this.beats.push([name, beat])
     return { ok: true, code: 'taken', sentence: 'Taken.' }
   }
 

@@ -38,7 +38,7 @@ export class FakeDaemon implements Daemon {
   current: State
   answer: (order: OperatorRequest) => OrderResponse = () => ({ ok: true, code: 'claim-made', sentence: 'Recorded.' })
   nextSteps: Record<string, { sentence: string; at?: Instant }> = {}
-  validationError: Partial<DaemonHealth> = {}
+  wrong: Partial<DaemonHealth> = {}
   storeWorks = true
   clock: Instant = NOON
 
@@ -94,7 +94,7 @@ export class FakeDaemon implements Daemon {
       lastRoundAt: ago(12 * SECOND),
       rounds: 120,
       lateRounds: 0,
-      ...this.validationError,
+      ...this.wrong,
     }
   }
 

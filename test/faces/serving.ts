@@ -22,7 +22,7 @@ export type TestServer = {
   readonly faults: unknown[]
   readonly notices: string[]
   /** The audit messages that the real daemon would report as events. */
-  readonly hasSamples: string[]
+  readonly recorded: string[]
   /** Applies these settings on top of the defaults. */
   configure(settings: Settings): void
   close(): Promise<void>
@@ -68,7 +68,7 @@ export async function startTestServer(
     socketPath,
     faults,
     notices,
-    hasSamples: recorded,
+    recorded,
     configure: (next) => {
       settings = next
     },

@@ -9,7 +9,7 @@ export const SCREENS = {
   narrow: { viewport: { width: 320, height: 568 }, isMobile: true, hasTouch: true },
   phone: { viewport: { width: 390, height: 844 }, isMobile: true, hasTouch: true },
   desktop: { viewport: { width: 1280, height: 800 } },
-  wallClock: { viewport: { width: 1920, height: 1080 } },
+  wall: { viewport: { width: 1920, height: 1080 } },
 } as const satisfies Record<string, BrowserContextOptions>
 
 /** The Chromium features to disable. This list replaces Playwright's own. */

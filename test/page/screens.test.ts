@@ -108,7 +108,7 @@ test('the event log is filtered by host and by words', async () => {
 })
 
 test('a wall display is larger, and offers no actions even to an operator', async () => {
-  const page = await visit('', { ...SCREENS.wallClock, as: 'admin' })
+  const page = await visit('', { ...SCREENS.wall, as: 'admin' })
   const fontPx = () =>
     link(card(page, 'Hosts'), 'pve1').evaluate((name) => Number.parseFloat(getComputedStyle(name).fontSize))
   const usualPx = await fontPx()

@@ -72,7 +72,7 @@ receivers: [{ name: relay, webhook_configs: [{ url: 'http://127.0.0.1:${port}/ho
   })
 
   it('Alertmanager accepts invalid label names and values after they are sanitized', async () => {
-    const labels = { alertname: 'Odd', 'pve.host': 'a', 'pve-host': 'b', '1': 'c', emptyAtMsByUps: '', lone: '\ud800' }
+    const labels = { alertname: 'Odd', 'pve.host': 'a', 'pve-host': 'b', '1': 'c', empty: '', lone: '\ud800' }
     const alert = sampleAlert({ labels, annotations: { 'a b': 'c' }, link: 'https://example.org/ä b?c=%zz' })
     const message = sampleMessage({ alerts: [alert] })
     expect(await (await channel()).send({ message, isPlainText: false }, never)).toEqual({

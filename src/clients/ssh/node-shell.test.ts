@@ -21,7 +21,7 @@ const settings = () => ({
   port: 22,
   keyFile: join(node.root, 'key'),
   knownHostsFile: join(node.root, 'state', 'ssh', 'known_hosts'),
-  addresses: { pve1: '10.0.0.1', reason: '-oProxyCommand=reboot' },
+  addresses: { pve1: '10.0.0.1', odd: '-oProxyCommand=reboot' },
 })
 const shell = (timeoutMs = 20_000) => createNodeShell('home', settings(), { program: node.ssh, timeoutMs })
 const fails = (words: string, code = 255) =>

@@ -5,11 +5,11 @@ import { decideSettingRelease, listSettingOwners, type SharedSetting } from './s
 
 const outage = (phase: string, progress?: object, step = 'running') => ({
   powerOutages: {
-    get: { phase, hosts: { pve1: { cluster: 'home', step } }, clusters: progress ? { home: progress } : {} },
+    one: { phase, hosts: { pve1: { cluster: 'home', step } }, clusters: progress ? { home: progress } : {} },
   },
 })
 const update = (marks: object) => ({
-  updateRuns: { get: { hosts: [{ host: 'pve1', cluster: 'home', step: 'rebooting', ...marks }] } },
+  updateRuns: { one: { hosts: [{ host: 'pve1', cluster: 'home', step: 'rebooting', ...marks }] } },
 })
 const disarm = (more = {}) => ({
   disarms: { 'home/pve2': disarmRowFixture({ node: 'pve2', mustRearmHa: true, ...more }) },

@@ -19,7 +19,7 @@ const TWO_HOURS: DisarmRequest = {
 }
 const FOR_GOOD: DisarmRequest = { node: 'pve1', by: 'cli:anna', mode: 'ignore', acceptsQuorumLoss: false }
 
-const ON_BATTERY = { get: { phase: 'on-battery', hosts: { pve1: { cluster: 'home' } }, clusters: {} } }
+const ON_BATTERY = { one: { phase: 'on-battery', hosts: { pve1: { cluster: 'home' } }, clusters: {} } }
 
 const services: DisarmService[] = []
 afterEach(async () => {

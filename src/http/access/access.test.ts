@@ -133,7 +133,7 @@ describe('reading', () => {
 
   it('health checks without a login keep their status code but omit the details', async () => {
     served.configure({ read: 'login' })
-    served.daemon.validationError = { live: true, ready: false, reasons: ['The first round is not done yet.'] }
+    served.daemon.wrong = { live: true, ready: false, reasons: ['The first round is not done yet.'] }
     const text = '{"live":true,"ready":false}'
     expect(await stranger().call('/healthz')).toMatchObject({ status: 200, text })
     expect(await stranger().call('/readyz')).toMatchObject({ status: 503, text })
@@ -158,7 +158,7 @@ describe('acting', () => {
       expect([await local().status(path, RESUME), await viewer.status(path, RESUME)], path).toEqual([401, 403])
     }
     expect(await (await loggedIn('viewer')).status(ORDERS, RESUME)).toBe(403)
-    expect([served.daemon.orders, served.hasSamples]).toEqual([[], []])
+    expect([served.daemon.orders, served.recorded]).toEqual([[], []])
   })
 
   it('an order carries the name of the login, whatever its body says', async () => {
@@ -174,7 +174,7 @@ describe('acting', () => {
       ['acknowledge', 11, 'web:anna', ''],
       ['drill', 'phone'],
     ])
-    expect(served.hasSamples).toEqual(['web:anna requested a drill (channel phone).'])
+    expect(served.recorded).toEqual(['web:anna requested a drill (channel phone).'])
   })
 
   it('every change records its caller, either in `by` or in a separate event', () => {
@@ -194,7 +194,7 @@ describe('acting', () => {
     expect(await operator.status('/api/v1/backup', { file: join(served.directory, 'copy') })).toBe(405)
     expect(await operator.status(ROUTES.restorePoint.path, { action: 'release', vmid: 100 })).toBe(405)
     expect(await operator.status('/api/v1/export')).toBe(404)
-    expect([served.daemon.orders, served.hasSamples]).toEqual([[], []])
+    expect([served.daemon.orders, served.recorded]).toEqual([[], []])
   })
 
   it.each(['content-length: 50', 'transfer-encoding: chunked'])(
@@ -211,7 +211,7 @@ describe('acting', () => {
       ]
       await once(socket.end(`${head.join('\r\n')}\r\n\r\n`), 'close')
       await operator.call('/api/v1/reload', '')
-      expect(served.hasSamples).toHaveLength(1)
+      expect(served.recorded).toHaveLength(1)
     },
   )
 

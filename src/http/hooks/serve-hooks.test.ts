@@ -254,7 +254,7 @@ describe('a heartbeat', () => {
       const body = await answer.json()
       expect(heartbeatResponse.parse(body)).toEqual(body)
     }
-    expect(alerting.sendHeartbeats).toEqual([['home', { isHealthy: true, reasons: [] }]])
+    expect(alerting.beats).toEqual([['home', { isHealthy: true, reasons: [] }]])
     expect(alerting.counted).toEqual({ heartbeats: { accepted: 1 } })
   })
 
@@ -262,7 +262,7 @@ describe('a heartbeat', () => {
     const body = { status: 'ill', reasons: ['No round for 90 s.'], sender: 'attic', later: 1 }
     expect((await post('/heartbeats/home', JSON.stringify(body))).status).toBe(200)
     const beat = { isHealthy: false, reasons: ['No round for 90 s.'], sender: 'attic' }
-    expect(alerting.sendHeartbeats).toEqual([['home', beat]])
+    expect(alerting.beats).toEqual([['home', beat]])
   })
 
   it('a heartbeat from another watchdog is accepted', async () => {
@@ -278,7 +278,7 @@ describe('a heartbeat', () => {
     expect(await sender.send({ ...report, isHealthy: false, reasons: ['No round for 90 s.'] }, signal)).toEqual({
       ok: true,
     })
-    expect(alerting.sendHeartbeats.map(([, beat]) => beat)).toEqual([
+    expect(alerting.beats.map(([, beat]) => beat)).toEqual([
       { isHealthy: true, reasons: [], sender: 'attic' },
       { isHealthy: false, reasons: ['No round for 90 s.'], sender: 'attic' },
     ])
@@ -298,7 +298,7 @@ describe('a heartbeat', () => {
     async (body) => {
       const answer = await post('/heartbeats/home', body)
       expect([answer.status, await answer.text()]).toEqual([200, expect.stringContaining('Could not parse')])
-      expect(alerting.sendHeartbeats).toMatchObject([['home', { isHealthy: true }]])
+      expect(alerting.beats).toMatchObject([['home', { isHealthy: true }]])
     },
   )
 
@@ -306,7 +306,7 @@ describe('a heartbeat', () => {
     'a heartbeat can report an unhealthy sender with %s',
     async (body) => {
       await post('/heartbeats/home', body)
-      expect(alerting.sendHeartbeats).toMatchObject([['home', { isHealthy: false }]])
+      expect(alerting.beats).toMatchObject([['home', { isHealthy: false }]])
     },
   )
 

@@ -78,7 +78,7 @@ describe('a single oversized item', () => {
   it('an oversized heartbeat still counts as a sign of life', async () => {
     const body = JSON.stringify({ log: 'x'.repeat(100_000), status: 'ill', reasons: ['2 jobs failed'] })
     expect(await post('/heartbeats/home', body)).toEqual([200, expect.stringMatching(/100,\d{3} bytes.*65,536/)])
-    expect(alerting.sendHeartbeats).toEqual([['home', { isHealthy: false, reasons: ['2 jobs failed'] }]])
+    expect(alerting.beats).toEqual([['home', { isHealthy: false, reasons: ['2 jobs failed'] }]])
   })
 
   it('an oversized relay query is rejected with its size', async () => {

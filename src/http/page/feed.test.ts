@@ -82,7 +82,7 @@ test('a page ends up with the newest overview whichever updates and restarts it 
   const step = fc.record({
     hosts: fc.shuffledSubarray([...base.hosts]),
     firing: fc.nat(1),
-    auditDescription: fc.boolean(),
+    asks: fc.boolean(),
     restart: fc.nat(5),
   })
   fc.assert(
@@ -90,7 +90,7 @@ test('a page ends up with the newest overview whichever updates and restarts it 
       let changes = new OverviewTracker()
       let page: Overview | undefined
       let version: string | undefined
-      for (const { hosts, firing, auditDescription: asks, restart } of steps) {
+      for (const { hosts, firing, asks, restart } of steps) {
         if (restart === 0) changes = new OverviewTracker()
         const overview = {
           ...base,

@@ -48,13 +48,13 @@ test.each<[string, Partial<FakeDaemon>, string, string]>([
   ],
   [
     'lost rounds',
-    { current: powerCyclingState(), validationError: { live: false, reasons: ['A round was lost.'] } },
+    { current: powerCyclingState(), wrong: { live: false, reasons: ['A round was lost.'] } },
     'critical',
     'The watchdog is unhealthy. A round was lost.',
   ],
   [
     'the first round',
-    { current: healthySiteState({ hostsNow: {} }), validationError: { ready: false } },
+    { current: healthySiteState({ hostsNow: {} }), wrong: { ready: false } },
     'unknown',
     'Waiting for the first probe results.',
   ],
@@ -165,7 +165,7 @@ test('ages stay true when the wall clock is set, and rounds that have stopped ar
   const { hosts, watchdog } = await look({ clock, current: powerCyclingState() })
   expect(hosts[0]?.since).toBe(clock.wallMs - 2 * MINUTE)
   expect(watchdog.stale).toBe(false)
-  expect((await look({ validationError: { lastRoundAt: ago(HOUR) } })).watchdog.stale).toBe(true)
+  expect((await look({ wrong: { lastRoundAt: ago(HOUR) } })).watchdog.stale).toBe(true)
 })
 
 test('the passing of time changes no row, and an unchanged state is served from the cache', async () => {

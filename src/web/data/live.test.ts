@@ -14,7 +14,7 @@ afterEach(() => {
 })
 
 async function openPage() {
-  const watchdog = { version: '1.0.0', mayRead: true, hangCounts: false, polls: 0 }
+  const watchdog = { version: '1.0.0', mayRead: true, hangs: false, polls: 0 }
   const update = (lagMs = 0) => ({
     version: 'v',
     now: performance.now() - lagMs,
@@ -38,7 +38,7 @@ async function openPage() {
   vi.stubGlobal('addEventListener', () => {})
   vi.stubGlobal('EventSource', Stream)
   vi.stubGlobal('fetch', async (path: string, { signal }: { signal: AbortSignal }) => {
-    if (watchdog.hangCounts) await new Promise((_, reject) => signal.addEventListener('abort', reject))
+    if (watchdog.hangs) await new Promise((_, reject) => signal.addEventListener('abort', reject))
     const { mayRead } = watchdog
     if (path.endsWith('/session')) return { ok: true, json: async () => ({ mayRead }) }
     watchdog.polls += 1
@@ -83,10 +83,10 @@ test('a stream that gradually falls behind is replaced by polling, and is retrie
 
 test('a connection that hangs without an error is stale after five seconds, and then recovers', async () => {
   const { page, watchdog } = await openPage()
-  watchdog.hangCounts = true
+  watchdog.hangs = true
   await vi.advanceTimersByTimeAsync(5_001)
   expect(page.isStale()).toBe(true)
-  watchdog.hangCounts = false
+  watchdog.hangs = false
   await vi.advanceTimersByTimeAsync(4_000)
   expect(page.isStale()).toBe(false)
 })

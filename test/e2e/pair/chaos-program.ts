@@ -41,7 +41,7 @@ site.configure((all) => ({
 
 const etcdPlaces = [await network.add(), await network.add(), await network.add()]
 const members = etcdPlaces.map(({ address }) => address)
-const etcds = etcdPlaces.map(({ address, tryLock: enter }) => new Etcd(address, { members, wrapper: enter }))
+const etcds = etcdPlaces.map(({ address, enter }) => new Etcd(address, { members, wrapper: enter }))
 const pair = new PairSite(
   site,
   etcds.map(({ url }) => url),
@@ -60,7 +60,7 @@ class Watchdog {
   readonly #enter: readonly string[]
   readonly #clockFile: string
 
-  constructor(number: number, { address, tryLock: enter }: Place) {
+  constructor(number: number, { address, enter }: Place) {
     this.number = number
     this.address = address
     this.#enter = enter

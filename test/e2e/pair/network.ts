@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { peer } from '../../peers/find-peer.ts'
 
-export type Place = { readonly address: string; readonly tryLock: readonly string[] }
+export type Place = { readonly address: string; readonly enter: readonly string[] }
 
 /** The addresses of the lab's hosts and strip. They are on the loopback interface of the router's namespace. */
 export const LAB = '127.128.0.0/9'
@@ -41,7 +41,7 @@ export class Network {
     ])
     ip(['link set lo up', 'addr del 127.0.0.1/8 dev lo', 'addr add 127.0.0.1/32 dev lo'], enter)
     ip([`addr add ${net}.2/24 dev eth0`, 'link set eth0 up', `route add default via ${net}.1`], enter)
-    return { address: `${net}.2`, tryLock: enter }
+    return { address: `${net}.2`, enter }
   }
 
   /** Drops all packets in one direction. Returns a function that undoes this. */

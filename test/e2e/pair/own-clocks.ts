@@ -2,7 +2,7 @@
 // Lowering the offset while the process is stopped makes the clocks stand still, as in a paused VM.
 import { readFileSync } from 'node:fs'
 
-const real = { wallClock: Date.now, mono: process.hrtime.bigint, performance: performance.now.bind(performance) }
+const real = { wall: Date.now, mono: process.hrtime.bigint, performance: performance.now.bind(performance) }
 let readMs = Number.NEGATIVE_INFINITY
 let aheadMs = 0
 
@@ -14,6 +14,6 @@ function ahead(): number {
   return aheadMs
 }
 
-Date.now = () => real.wallClock() + ahead()
+Date.now = () => real.wall() + ahead()
 performance.now = () => real.performance() + ahead()
 process.hrtime.bigint = () => real.mono() + BigInt(ahead()) * 1_000_000n

@@ -14,7 +14,7 @@ const AWAY: HttpFailure = { ok: false, code: 'unreachable', sentence: 'the conne
 class Server {
   readonly manners: AlertmanagerEmulator
   isAway = false
-  hangCounts = false
+  hangs = false
   clockErrorMs = 0
   calls = 0
   readonly #clock: SkewableClock
@@ -33,7 +33,7 @@ class Server {
   }: HttpCall): Promise<HttpResponse | HttpFailure> {
     this.calls += 1
     if (this.isAway) return AWAY
-    if (this.hangCounts) {
+    if (this.hangs) {
       await this.#clock.sleep(10_000, signal)
       return { ...AWAY, code: 'timeout' }
     }
@@ -193,7 +193,7 @@ describe('the receivers of an Alertmanager', () => {
 
   test('one Alertmanager notifies immediately however slow the other is, and the other notifies soon after it is back', async () => {
     const site = await new Site().start()
-    site.servers[1].hangCounts = true
+    site.servers[1].hangs = true
     const begunMs = site.clock.now().wallMs
     for (let index = 0; index < 20; index += 1) await site.take(site.fires(`Alert${index}`))
     await site.pass(2_000)
@@ -203,7 +203,7 @@ describe('the receivers of an Alertmanager', () => {
       { queued: 0, servers: [{ name: 'a:9093' }, { name: 'b:9093', error: { code: 'timeout' } }] },
     ])
     expect(site.bench?.path.status().channels[0]).toHaveProperty('failingSinceMs', undefined)
-    site.servers[1].hangCounts = false
+    site.servers[1].hangs = false
     await site.pass(90_000)
     expect(site.servers[1].manners.alerts.size).toBe(20)
     expect(site.bench?.path.status().channels[0]?.servers?.[1]).toEqual({ name: 'b:9093' })

@@ -14,7 +14,7 @@ export class Life {
     this.#plan = { point, after }
   }
 
-  dropPriority(): void {
+  spare(): void {
     this.#plan = undefined
   }
 

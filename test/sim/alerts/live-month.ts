@@ -7,7 +7,7 @@ import { Sources } from './sources.ts'
 /** The fault-free period after the month, within which every pending message must be delivered or expire. */
 const HEALED_MS = 14 * 24 * 60 * MINUTE
 
-export type Lived = { readonly site: Site; readonly sources: Sources; readonly validationError: readonly string[] }
+export type Lived = { readonly site: Site; readonly sources: Sources; readonly wrong: readonly string[] }
 
 /** Simulates a month, heals all faults, and returns the violations. */
 export async function liveMonth(month: Month, open: () => AlertStore): Promise<Lived> {
@@ -29,13 +29,13 @@ export async function liveMonth(month: Month, open: () => AlertStore): Promise<L
   const wrong = judge(site, sources)
   downs.length = 0
   site.life?.end()
-  return { site, sources, validationError: wrong }
+  return { site, sources, wrong }
 }
 
 function heal(site: Site): void {
   for (const service of site.services) service.mood = undefined
   site.full = false
-  site.life?.dropPriority()
+  site.life?.spare()
   site.reload('')
   for (const { id } of site.path?.silences() ?? []) site.path?.endSilence(id, 'the end')
 }

@@ -19,7 +19,7 @@ test(`in ${RUNS} random months every alert is delivered once and in order, or be
   await fc.assert(
     fc.asyncProperty(arbitraryMonth, async (month) => {
       const store = new MemoryAlertStore()
-      const { validationError: wrong } = await liveMonth(month, () => store)
+      const { wrong } = await liveMonth(month, () => store)
       expect(wrong).toEqual([])
     }),
     { numRuns: RUNS, seed: SEED, endOnFailure: false },
@@ -32,7 +32,7 @@ test(`the delivery guarantees hold in ${REAL_RUNS} random months with the real s
   await fc.assert(
     fc.asyncProperty(arbitraryMonth, async (month) => {
       const { database } = openInMemoryAlertStore()
-      const { validationError: wrong } = await liveMonth(month, () => openAlertStore(database).alerts)
+      const { wrong } = await liveMonth(month, () => openAlertStore(database).alerts)
       database.close()
       expect(wrong).toEqual([])
     }),

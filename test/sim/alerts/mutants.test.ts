@@ -59,7 +59,7 @@ test.each(Object.entries(MUTANTS))('the simulation detects the mutant: %s', { ti
   let noticed = 0
   for (const month of fc.sample(arbitraryMonth, { numRuns: MAX_MONTHS, seed: SEED })) {
     const store = flaw(new MemoryAlertStore())
-    const { validationError: wrong } = await liveMonth(month, () => store)
+    const { wrong } = await liveMonth(month, () => store)
     noticed += wrong.length
     if (noticed > 0) break
   }

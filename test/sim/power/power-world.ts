@@ -271,7 +271,7 @@ export class PowerWorld {
       }
     }
     if (host.state !== 'going-down') return
-    if (host.hangCounts === true && lastedS >= 10) {
+    if (host.hangs === true && lastedS >= 10) {
       this.#set(host, 'hung')
       return
     }

@@ -98,7 +98,7 @@ about('a UPS', () => {
 
 about('in a power failure,', () => {
   story('a node that hangs while it shuts down is reported, delays no other node, and is cycled in the end', () => {
-    const hosts = three.hosts.map((host) => (host.name === 'pve3' ? { ...host, hangCounts: true } : host))
+    const hosts = three.hosts.map((host) => (host.name === 'pve3' ? { ...host, hangs: true } : host))
     const site = night({ world: { ...three, hosts } })
     site.world.mains(false)
     site.run(30 * MINUTE)

@@ -2,7 +2,7 @@ export type HostSpec = {
   readonly name: string
   /** The seconds from the shutdown request until the host is off. With `hangs` it never gets there. */
   readonly downS?: number
-  readonly hangCounts?: boolean
+  readonly hangs?: boolean
   readonly bootS?: number
   /** What the host does when power returns. */
   readonly firmware?: 'on' | 'stay-off'

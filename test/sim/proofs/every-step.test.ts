@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, onTestFinished, test } from 'vitest'
+import { toStoredCollection, toStoredRow } from '../../../src/core/state/stored-names.ts'
 import { type Core, realCore } from '../core.ts'
 import { MINUTE, SECOND } from '../setup.ts'
 import { ProofNight, type ProofSiteOptions } from './proof-night.ts'
@@ -116,7 +117,7 @@ async function importRelease() {
       input.kind === 'update-observation' ? { ...input, kind: 'update-sight', sight: input.observation } : input
     return core.decide(state, former, now, updates.stepUpdates)
   }
-  return { decide, validateRow: rows.validateRow as (collection: string, row: unknown) => string | undefined }
+  return { decide, troubleWith: rows.troubleWith as (collection: string, row: unknown) => string | undefined }
 }
 
 test.skipIf(!hasRelease)(
@@ -126,7 +127,8 @@ test.skipIf(!hasRelease)(
     atEveryStep({}, (night) => {
       const { sim } = night
       for (const name of ['hosts', 'requests', 'operations', 'commands', 'updateRuns'] as const)
-        for (const row of Object.values(sim.durable[name])) expect(release.validateRow(name, row)).toBeUndefined()
+        for (const row of Object.values(sim.durable[name]))
+          expect(release.troubleWith(toStoredCollection(name), toStoredRow(name, row))).toBeUndefined()
       const cuts = night.cuts.length
       sim.crash({ downMs: 5 * SECOND })
       sim.reload({ ...sim.policy, startupGraceMs: 0 })

@@ -17,7 +17,7 @@ export type Script = {
   readonly seed?: number
   /** How long the watchdog has to restore everything after the last episode; 45 by default. */
   readonly morningMinutes?: number
-  readonly occurrenceIds: readonly (readonly [minute: number, play: (site: Site) => unknown])[]
+  readonly episodes: readonly (readonly [minute: number, play: (site: Site) => unknown])[]
 }
 
 /** By this time the watchdog has read everything once. */
@@ -31,7 +31,7 @@ export function randomNight(seed: number): Script {
   const layout = pick(THREE_NODES, THREE_NODES, THREE_NODES, TWO_NODES, TWO_NODES, OLD_NODES)
   const node = () => pick(...layout.nodes)
   const byHandMs = () => pick(undefined, minutes(2, 12))
-  const script: Script['occurrenceIds'][number][] = []
+  const script: Script['episodes'][number][] = []
   const maybe = <Args extends unknown[]>(
     chance: number,
     play: (site: Site, ...args: Args) => unknown,
@@ -62,7 +62,7 @@ export function randomNight(seed: number): Script {
   if (random() < 0.35) script.push([random() * 4, (site) => episodes.postpone(site, minutes(1, 8))])
   // A test refuses a cluster in trouble, so it begins before most other episodes.
   if (seed % 4 === 3) script.push([random(), (site) => episodes.prove(site, node())])
-  return { layout, seed, occurrenceIds: script }
+  return { layout, seed, episodes: script }
 }
 
 async function dryRun(site: Site, forMs: number, how: 'restart' | 'reload'): Promise<void> {
@@ -77,8 +77,8 @@ export async function play(script: Script, mutate?: (site: Site) => void): Promi
   try {
     mutate?.(site)
     await site.pass(DUSK_MS)
-    let open = script.occurrenceIds.length
-    for (const [minute, episode] of script.occurrenceIds) {
+    let open = script.episodes.length
+    for (const [minute, episode] of script.episodes) {
       void site.sleep(minute * MINUTE_MS).then(async () => {
         await episode(site)
         open -= 1

@@ -15,9 +15,9 @@ import {
 import { type Script, THREE_NODES, TWO_NODES } from './night.ts'
 import { MINUTE_MS } from './site.ts'
 
-const story = (layout: Script['layout'], ...episodes: Script['occurrenceIds']): Script => ({
+const story = (layout: Script['layout'], ...episodes: Script['episodes']): Script => ({
   layout,
-  occurrenceIds: episodes,
+  episodes,
 })
 
 /** Scripted nights, kept because they once failed or because a mutant needs them. */

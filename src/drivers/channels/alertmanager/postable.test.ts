@@ -30,16 +30,14 @@ describe('labels', () => {
   })
 
   it('invalid label names are sanitized without losing a value', () => {
-    expect(sanitizeLabels({ 'a.b': '1', a_b: '2', 'a-b': '3', '1': '4', '': '5', ü: '6', emptyAtMsByUps: '' })).toEqual(
-      {
-        a_b: '2',
-        a_b_2: '1',
-        a_b_3: '3',
-        _1: '4',
-        _: '5',
-        __2: '6',
-      },
-    )
+    expect(sanitizeLabels({ 'a.b': '1', a_b: '2', 'a-b': '3', '1': '4', '': '5', ü: '6', empty: '' })).toEqual({
+      a_b: '2',
+      a_b_2: '1',
+      a_b_3: '3',
+      _1: '4',
+      _: '5',
+      __2: '6',
+    })
     fc.assert(
       fc.property(
         fc.dictionary(fc.string({ unit: fc.constantFrom(...'aB1_.-"ä🔥') }), fc.string({ minLength: 1 })),

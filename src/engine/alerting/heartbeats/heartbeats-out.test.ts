@@ -46,12 +46,12 @@ function setUp(proof: HealthResult, intervalMs = MINUTE, maxPerMinute = DEFAULT_
     sender.messages
       .filter(({ kind }) => kind === 'beat')
       .map(({ isHealthy, atMs }) => [isHealthy, (atMs - startMs) / 1000])
-  return { clock, sender, failing, health, out, become, sendHeartbeats: beats, startMs }
+  return { clock, sender, failing, health, out, become, beats, startMs }
 }
 
 describe('while the watchdog is healthy', () => {
   test('the start is signalled once, followed by a heartbeat every minute', async () => {
-    const { clock, sender, out, sendHeartbeats: beats } = setUp(HEALTHY)
+    const { clock, sender, out, beats } = setUp(HEALTHY)
     await clock.advance(3 * MINUTE)
     expect(sender.messages.map(({ kind }) => kind)).toEqual(['start', 'beat', 'beat', 'beat', 'beat'])
     expect(beats()).toEqual([
@@ -84,7 +84,7 @@ describe('while the watchdog is healthy', () => {
   })
 
   test('heartbeats are sent up to the rate limit of the service', async () => {
-    const { clock, out, sendHeartbeats: beats } = setUp(HEALTHY, 5_000, 30)
+    const { clock, out, beats } = setUp(HEALTHY, 5_000, 30)
     await clock.advance(MINUTE)
     expect(beats()).toHaveLength(13)
     await out.close()
@@ -93,7 +93,7 @@ describe('while the watchdog is healthy', () => {
 
 describe('before the first health result', () => {
   test('no heartbeat is sent until the first health result, which is then sent at once', async () => {
-    const { clock, out, become, sendHeartbeats: beats } = setUp(EARLY)
+    const { clock, out, become, beats } = setUp(EARLY)
     await clock.advance(40_000)
     expect(beats()).toEqual([])
     become(HEALTHY)
@@ -103,7 +103,7 @@ describe('before the first health result', () => {
   })
 
   test('a known problem is reported even before the first full health result', async () => {
-    const { clock, out, become, sendHeartbeats: beats } = setUp(EARLY)
+    const { clock, out, become, beats } = setUp(EARLY)
     await clock.advance(5_000)
     become(ILL)
     await clock.advance(DEBOUNCE_MS)
@@ -114,7 +114,7 @@ describe('before the first health result', () => {
 
 describe('when health changes', () => {
   test('a health problem is reported at once, repeated at the interval, and cleared at once', async () => {
-    const { clock, sender, out, become, sendHeartbeats: beats } = setUp(HEALTHY)
+    const { clock, sender, out, become, beats } = setUp(HEALTHY)
     await clock.advance(20_000)
     become(ILL)
     await clock.advance(1_000)
@@ -132,7 +132,7 @@ describe('when health changes', () => {
   })
 
   test('a health change is noticed within seconds even if it is not signalled', async () => {
-    const { clock, health, out, sendHeartbeats: beats } = setUp(HEALTHY)
+    const { clock, health, out, beats } = setUp(HEALTHY)
     await clock.advance(1_000)
     health.proof = ILL
     await clock.advance(CHECK_INTERVAL_MS)
@@ -141,7 +141,7 @@ describe('when health changes', () => {
   })
 
   test('simultaneous health changes are reported together, and a momentary one is not reported', async () => {
-    const { clock, out, become, sendHeartbeats: beats } = setUp(HEALTHY)
+    const { clock, out, become, beats } = setUp(HEALTHY)
     await clock.advance(20_000)
     for (let news = 0; news < 50; news += 1) become({ ...ILL, reasons: [`${news}`] })
     await clock.advance(DEBOUNCE_MS)
@@ -154,7 +154,7 @@ describe('when health changes', () => {
   })
 
   test('a health change during a heartbeat is reported after that heartbeat', async () => {
-    const { clock, sender, out, become, sendHeartbeats: beats } = setUp(HEALTHY)
+    const { clock, sender, out, become, beats } = setUp(HEALTHY)
     sender.respond = async () => {
       await clock.sleep(5_000)
       return { ok: true }
@@ -174,7 +174,7 @@ describe('when health changes', () => {
 
 describe('a heartbeat that fails', () => {
   test('a failing heartbeat is retried, reported once, and reported again when it works', async () => {
-    const { clock, sender, failing, out, sendHeartbeats: beats } = setUp(HEALTHY)
+    const { clock, sender, failing, out, beats } = setUp(HEALTHY)
     await clock.advance(30_000)
     sender.respond = async () => DOWN
     await clock.advance(3 * MINUTE)
@@ -208,7 +208,7 @@ describe('a heartbeat that fails', () => {
   })
 
   test('a heartbeat is not retried once the next one is due', async () => {
-    const { clock, sender, out, sendHeartbeats: beats } = setUp(HEALTHY, 15_000)
+    const { clock, sender, out, beats } = setUp(HEALTHY, 15_000)
     sender.respond = async () => {
       await clock.sleep(6_000)
       return DOWN
@@ -220,7 +220,7 @@ describe('a heartbeat that fails', () => {
   })
 
   test('a backoff that the service requests is honored for up to five minutes', async () => {
-    const { clock, sender, out, sendHeartbeats: beats } = setUp(HEALTHY)
+    const { clock, sender, out, beats } = setUp(HEALTHY)
     await clock.advance(30_000)
     sender.respond = async () => ({ ok: false, code: 'rate-limited', sentence: 'too often', retryAfterMs: 100_000 })
     await clock.advance(MINUTE)
@@ -238,7 +238,7 @@ describe('a heartbeat that fails', () => {
   })
 
   test('a hanging heartbeat does not affect other heartbeats', async () => {
-    const { clock, sender, failing, out, sendHeartbeats: beats } = setUp(HEALTHY, 2 * MINUTE)
+    const { clock, sender, failing, out, beats } = setUp(HEALTHY, 2 * MINUTE)
     const other = new FakeSender('other', clock)
     out.reconfigure([
       { sender, intervalMs: 2 * MINUTE },
@@ -255,7 +255,7 @@ describe('a heartbeat that fails', () => {
   })
 
   test('an internal error in one sender neither stops the others nor reveals the exception', async () => {
-    const { clock, sender, failing, out, sendHeartbeats: beats } = setUp(HEALTHY)
+    const { clock, sender, failing, out, beats } = setUp(HEALTHY)
     sender.respond = async () => {
       throw new TypeError('https://hc-ping.com/hunter2')
     }
@@ -280,7 +280,7 @@ test('a skipped heartbeat does not count as sent', async () => {
 })
 
 test('after a stall, bad health is not reported until it could be checked again', async () => {
-  const { clock, out, health, become, sendHeartbeats: beats } = setUp(HEALTHY)
+  const { clock, out, health, become, beats } = setUp(HEALTHY)
   await clock.advance(30_000)
   health.proof = ILL
   await clock.simulateStall(60 * MINUTE)
@@ -321,7 +321,7 @@ describe('a reload', () => {
 })
 
 test('closing aborts the heartbeat in flight and sends no more', async () => {
-  const { clock, sender, out, become, sendHeartbeats: beats, failing } = setUp(HEALTHY)
+  const { clock, sender, out, become, beats, failing } = setUp(HEALTHY)
   await clock.advance(1_000)
   let aborted = false
   sender.respond = (_, signal) =>

@@ -19,7 +19,7 @@ describe('the emulated Alertmanager', () => {
   it('the Alertmanager emulator accepts valid alerts sent with an invalid one, and drops expired alerts', async () => {
     manners.alerts.clear()
     await pushed(server.url, {
-      body: [{ labels: { '1': 'x' } }, { labels: { alertname: 'a"b\\c\nd', emptyAtMsByUps: '' } }],
+      body: [{ labels: { '1': 'x' } }, { labels: { alertname: 'a"b\\c\nd', empty: '' } }],
     })
     const listed = async (filter = '') => (await fetch(`${server.url}/api/v2/alerts${filter}`)).json()
     const filter = `?filter=${encodeURIComponent('alertname="a\\"b\\\\c\\nd"')}`
