@@ -45,7 +45,7 @@ export class BufferedStateStore {
     return this.#unwrittenChanges.size === 0 && this.#unwrittenEvents.length === 0 && this.#unwrittenAlerts.length === 0
   }
 
-  /** Reports whether the state holds exactly these rows and all of them have been written to disk. */
+  /** Reports whether all of `changes` are reflected in the in-memory state and have been written to disk. */
   hasCommitted(changes: readonly Change[]): boolean {
     return changes.every(
       (change) =>
@@ -53,7 +53,7 @@ export class BufferedStateStore {
     )
   }
 
-  /** Commits a decision and then applies it in memory, even if the commit failed. */
+  /** Tries to write a decision to disk, then applies it to the in-memory state whether or not the write succeeded. */
   applyDecision(decision: Decision): CommitResult {
     const result = this.#commit(decision.changes.filter(isDurable), decision.events, decision.incoming)
     this.#state = decision.state
@@ -61,8 +61,8 @@ export class BufferedStateStore {
   }
 
   /**
-   * Saves the rows of an operator's command to reserved disk space after a failed commit, along with those of earlier
-   * commands. Returns whether all of them will survive a restart.
+   * Saves the rows that an operator command changed to the preallocated reserve file, after a normal commit has failed.
+   * Uncommitted rows of earlier commands are included. Returns whether all these rows will survive a restart.
    */
   saveToReserveFile({ changes }: Decision): boolean {
     for (const change of changes.filter(isOrderRow)) this.#orderRowKeys.add(rowKey(change))
@@ -112,8 +112,9 @@ function rowKey({ collection, key }: Change): string {
 const ORDER_COLLECTIONS: ReadonlySet<string> = new Set(['updateRuns', 'hosts', 'pins', 'meta'])
 
 /**
- * Reports whether a row may be saved to the disk space that is reserved for operator commands. Requests to switch power
- * are excluded, because such a request must not survive a restart if its power operation was never stored.
+ * Reports whether a row may be saved to the reserve file, which holds operator commands while the database is not
+ * writable. Requests to switch power are excluded, because such a request must not survive a restart if its power
+ * operation was never stored.
  */
 function isOrderRow(change: Change): boolean {
   if (change.collection !== 'requests') return ORDER_COLLECTIONS.has(change.collection)

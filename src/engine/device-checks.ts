@@ -19,8 +19,8 @@ export class DeviceChecks {
   #isSubmitting = false
 
   /**
-   * `hasPendingPowerOn` reports whether the watchdog may have left one of the device's outlets switched off, although no power
-   * operation records this yet.
+   * `hasPendingPowerOn` reports whether a device has an outlet that the watchdog may have left switched off and that is
+   * not yet tracked by a power operation. Such a device is not checked.
    */
   constructor(
     engine: Engine,

@@ -87,7 +87,10 @@ export class DeviceQueues {
     return result.finally(() => this.#commands.delete(result))
   }
 
-  /** Resolves once all commands have finished, including any that follow immediately, or when `signal` aborts. */
+  /**
+   * Resolves when `signal` aborts or all commands have finished. This includes commands that are queued in response to
+   * the result of an earlier command.
+   */
   async waitForCommands(signal: AbortSignal): Promise<void> {
     const aborted = new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }))
     while (this.#commands.size > 0 && !signal.aborted) {
@@ -97,8 +100,8 @@ export class DeviceQueues {
   }
 
   /**
-   * Aborts every power-off command in flight that is no longer wanted. A command that is sent through a fence agent can
-   * take a minute to take effect.
+   * Aborts every in-flight power-off command that is no longer needed. There can be time to do so, because a command
+   * that is sent through a fence agent can take a minute to take effect.
    */
   abortUnwantedPowerOffs(): void {
     for (const powerOff of this.#powerOffsInFlight) if (!powerOff.isStillNeeded()) powerOff.abortController.abort()

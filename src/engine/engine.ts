@@ -113,7 +113,7 @@ export class Engine {
     for (const check of [...this.#idleListeners]) check()
   }
 
-  /** Commits a service's changes, and returns whether they were stored. It implements `ServiceJournal.write`. */
+  /** Implements `ServiceJournal.write`: commits a service's changes and returns whether they were stored. */
   write(changes: readonly ServiceChange[]): boolean {
     if (this.#deciding) return false
     const previous = this.state
@@ -192,8 +192,8 @@ export class Engine {
       leadership?.decide(this.state, input, now, updateStep) ?? decide(this.state, input, now, updateStep)
     const previous = this.#stateKeeper.isFlushed
     const { outcome, incoming } = this.#stateKeeper.applyDecision(decision)
-    // A command that postpones a shutdown cannot be saved to the reserved disk space, because it is part of the power
-    // failure record, which is too large.
+    // A command that postpones a shutdown cannot be saved to the reserve file. The postponement is stored in the power
+    // failure record, which is too large for that file.
     const isPostponement = input.kind === 'operator' && input.order.order === 'postpone'
     const isNotStored =
       !outcome.ok && isPersistentOrder(input) && (isPostponement || !this.#stateKeeper.saveToReserveFile(decision))
@@ -235,7 +235,7 @@ export class Engine {
   }
 
   /**
-   * Responds to an operator's command. With several instances, success is only reported once the command has been
+   * Responds to an operator command. In a multi-instance setup, success is reported only after the command has been
    * replicated to etcd.
    */
   async #respondToOrder(response: OrderResponse): Promise<void> {
@@ -246,8 +246,9 @@ export class Engine {
   }
 
   /**
-   * Returns a function that reports whether the current leadership term is still running. Results from an earlier term
-   * must be ignored, because another leader may have reused their IDs.
+   * Returns a function that reports whether the leadership term is still the same as when this method was called.
+   * Results of commands and actions from an earlier term must be ignored, because another leader may have reused their
+   * IDs.
    */
   #createTermCheck(): () => boolean {
     const { leadership } = this.#deps
@@ -256,8 +257,8 @@ export class Engine {
   }
 
   /**
-   * Sends a command to a power device. A command that can cut power is only sent if it was committed. A power-on is
-   * sent even if the commit failed, because the outlet must not stay off.
+   * Sends a command to a power device. A command that can cut power is sent only if the decision that issued it was
+   * committed to disk. A power-on is sent even if the commit failed, because the outlet must not stay off.
    */
   #sendCommand(command: Command, committed: boolean): void {
     const cutsPower = command.op === 'off' || command.op === 'arm'
@@ -271,8 +272,8 @@ export class Engine {
   }
 
   /**
-   * Reports whether a command is still wanted. A power operation can be aborted while its power-off is queued or in
-   * flight.
+   * Reports whether a command that cuts power should still be executed. Its power operation may have been aborted while
+   * the command was queued or in flight.
    */
   #isStillWanted({ id, operation: operationId, outletIndex, op }: Command): boolean {
     const operation = this.state.operations[operationId]
@@ -374,8 +375,8 @@ export class Engine {
 }
 
 /**
- * Reports whether the input is an operator command with a lasting effect. Commands that switch power do not count,
- * because they are executed or refused at once.
+ * Reports whether the input is an operator command with a lasting effect. Commands that switch power are excluded,
+ * because they are executed or refused immediately.
  */
 function isPersistentOrder(input: Input): boolean {
   return input.kind === 'update-order' || (input.kind === 'operator' && input.order.order !== 'switch')

@@ -11,11 +11,17 @@ export const ARCHIVE_RETENTION_MS = 30 * DAY_MS
 export const ARCHIVE_RETENTION_DAYS = ARCHIVE_RETENTION_MS / DAY_MS
 const SLOT_MS = 1_800_000
 const SLOTS_PER_DAY = DAY_MS / SLOT_MS
-/** A crash loses at most this much history. Writing more often would only wear out an SD card. */
+/**
+ * The interval between writes, and therefore the most history that a crash can lose. It is long to limit wear on SD
+ * cards.
+ */
 const SAVE_EVERY_MS = 15 * 60_000
 /** A host that was not observed for longer than this may have restarted, so its uptime is reset. */
 const MAX_UNSEEN_MS = 30 * 60_000
-/** A gap between two rounds that exceeds this many intervals counts as neither uptime nor downtime. */
+/**
+ * If two probe rounds are more than this many probe intervals apart, the gap is recorded as neither uptime nor
+ * downtime.
+ */
 const MAX_GAP_INTERVALS = 3
 
 type RunningMean = { sum: number; count: number }
@@ -27,11 +33,11 @@ type HostAccumulator = {
   wasPlanned?: boolean
 }
 
-/** Keeps 30 days of availability, response times and watts for every host, in one stored row per host and day. */
+/** Keeps 30 days of availability, response times and power draw for every host, stored as one row per host per day. */
 export class HostArchive implements HostArchiveSource {
   readonly #store: HostDayStore
   readonly #accumulators = new Map<string, HostAccumulator>()
-  /** The days that have ended and are not written yet, by host. */
+  /** The history of completed days that has not been written yet, keyed by host. */
   readonly #unsavedDays = new Map<string, HostDay>()
   #lastRound: Instant | undefined
   #savedAt: Instant | undefined
@@ -41,7 +47,10 @@ export class HostArchive implements HostArchiveSource {
     this.#store = store
   }
 
-  /** Adds the current round. It writes nothing, so that it cannot delay a decision. */
+  /**
+   * Adds the results of the current probe round to the history. It does not write to disk, so that it cannot delay a
+   * decision.
+   */
   record(state: State, getLatestSample: (host: string) => HostSample | undefined): void {
     const at = state.roundNow.now?.at
     if (at === undefined) return
@@ -72,7 +81,10 @@ export class HostArchive implements HostArchiveSource {
     for (const name of this.#accumulators.keys()) if (!names.has(name)) this.#accumulators.delete(name)
   }
 
-  /** Writes the history periodically, and sooner if a crash could otherwise lose the record of an outage. */
+  /**
+   * Writes the history if the save interval has elapsed, or if a host has just gone down, so that a crash cannot lose
+   * the record of the outage.
+   */
   saveIfDue(): void {
     if (this.#lastRound === undefined || this.#savedAt === undefined) return
     if (this.#hasHostGoneDown || elapsedMs(this.#savedAt, this.#lastRound) >= SAVE_EVERY_MS) this.save()
@@ -90,7 +102,7 @@ export class HostArchive implements HostArchiveSource {
   days(host: string): readonly HostDay[] {
     const accumulator = this.#accumulators.get(host)
     if (accumulator === undefined) return []
-    // The samples are dropped from this cache, because they are needed only while the graphs of a host are open.
+    // Past days are cached without their samples, which are needed only while a user is viewing the host's graphs.
     accumulator.pastDays ??= this.#pastDays(accumulator.today).map((day) => ({ ...day, samples: NO_SAMPLES }))
     return [...accumulator.pastDays, accumulator.today]
   }
@@ -150,7 +162,9 @@ function addSample(accumulator: HostAccumulator, at: Instant, sample: HostSample
   }
 }
 
-/** Reports whether an operator or a plan has taken the host out of service. Pausing recovery does not count. */
+/**
+ * Reports whether an operator or a plan has taken the host out of service. Pausing recovery is not planned downtime.
+ */
 function isPlannedDowntime(state: State, { name, cluster }: HostPolicy): boolean {
   return (
     getClusterFeeds(state).peers[cluster]?.cleanStops[name] !== undefined ||
@@ -165,7 +179,10 @@ function isBooting(state: State, { name }: HostPolicy, now: Instant): boolean {
   return bootGraceUntil !== undefined && elapsedMs(now, bootGraceUntil) > 0
 }
 
-/** Rounds a stored value, because a 32-bit float turns 0.3 into 0.30000001. */
+/**
+ * Rounds a stored measurement to two decimal places, because a 32-bit float turns 0.3 into 0.30000001. Returns
+ * undefined if the value is missing or not finite.
+ */
 export function roundMeasurement(value = Number.NaN): number | undefined {
   return Number.isFinite(value) ? Math.round(value * 100) / 100 : undefined
 }

@@ -72,7 +72,7 @@ export class HostHistories implements HostHistorySource {
       }))
   }
 
-  /** Moves each host's history to its new position after a configuration reload. */
+  /** Rearranges the stored samples to match the new list of hosts after a configuration reload. */
   #reindexHosts(hosts: readonly HostPolicy[]): void {
     const oldOffsets = hosts.map(({ name }) => this.#offsets.get(name))
     this.#hosts = hosts
@@ -95,8 +95,8 @@ export class HostHistories implements HostHistorySource {
 }
 
 /**
- * Summarizes the replies of a host's probes. Probes that do not show whether the host is alive are ignored, such as
- * that of a BMC.
+ * Summarizes the latest results of a host's probes. Probes that do not show whether the host itself is alive, such as a
+ * BMC probe, are ignored.
  */
 function summarizeReplies(state: State, host: HostPolicy): ReplyStatus {
   const latest = state.hostsNow[host.name]?.latest ?? {}

@@ -74,7 +74,7 @@ export function executeSilence(tx: AlertTransaction, { matchers, forMs, by, comm
   }
 }
 
-/** Ends a silence. The alerts that it muted are sent if they are still firing. */
+/** Ends a silence early. Notifications are then sent for any alerts that it muted and that are still firing. */
 export function executeEndSilence(tx: AlertTransaction, id: number, by: string): AlertingResponse {
   const { rows, nowMs, effects } = tx
   const found = rows.silences(nowMs).find((candidate) => candidate.id === id && candidate.endsMs > nowMs)
@@ -94,7 +94,7 @@ type ReplayDeps = {
   readonly observe: (observation: AlertObservation) => void
 }
 
-/** Resends dead letters: those with the given IDs, those of one channel, or all of them. */
+/** Resends undelivered messages (dead letters). `filter` can restrict them to the given IDs or to one channel. */
 export function executeReplay(
   deps: ReplayDeps,
   filter: { readonly ids?: readonly number[]; readonly channel?: string },
@@ -163,7 +163,10 @@ function reportClearedDeadLetters(deps: ReplayDeps): void {
   }
 }
 
-/** Requeues dead letters, to be sent in full with the current state of their alerts. Returns the number requeued. */
+/**
+ * Requeues undelivered messages (dead letters) and returns how many were requeued. Each is sent again in its full
+ * format, not the plain-text fallback, and shows the current state of its alerts.
+ */
 function requeueDeadLetters(tx: AlertTransaction, deadLetters: readonly Delivery[], by: string): number {
   const { rows, nowMs, setup } = tx
   let count = 0
@@ -171,7 +174,8 @@ function requeueDeadLetters(tx: AlertTransaction, deadLetters: readonly Delivery
     const [deadLetter] = rows.deliveries([id])
     if (deadLetter?.state !== 'dead' || !setup.isPresent(deadLetter.channel)) continue
     rows.updateDelivery({
-      // Recipients who already have the message are not notified again.
+      // If the message was partly delivered, keep its progress, so that recipients who already have it are not notified
+      // again.
       ...(deadLetter.deliveredMs === undefined ? withoutProgress(deadLetter) : deadLetter),
       state: 'queued',
       dueMs: nowMs,

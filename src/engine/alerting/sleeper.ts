@@ -17,7 +17,10 @@ export class Sleeper {
     this.#clock = clock
   }
 
-  /** Call this before checking for work. Any later wake-up ends the next sleep. */
+  /**
+   * Prepares for the next `sleep`. Call it before checking for work, so that a `wake` during the check makes that
+   * `sleep` return immediately.
+   */
   arm(): void {
     if (this.#wakeController.signal.aborted) this.#wakeController = new AbortController()
   }

@@ -26,8 +26,8 @@ export type AlertTransaction = {
 /** The side effects that an alert transaction can trigger after it has committed. */
 export type AfterCommitEffects = {
   /**
-   * Signals that a channel has something to send. If `urgent` is true, the channel tries at once, even during a retry
-   * backoff.
+   * Signals that a channel has messages to send. If `urgent` is true, sending is attempted immediately, even during a
+   * retry backoff.
    */
   readonly wakeChannel: (channel: string, urgent: boolean) => void
   readonly observe: (observation: AlertObservation) => void
@@ -50,11 +50,14 @@ export type TransactionRunnerDeps = {
 export const STORE_RETRY_MS = 5_000
 
 /**
- * During an alert storm, processing pauses for this multiple of the last transaction's duration, so that incoming
- * alerts have priority.
+ * During a burst of incoming alerts, processing pauses for this multiple of the last transaction's duration, so that
+ * storing new alerts has priority.
  */
 const STORM_PAUSE_FACTOR = 9
-/** The longest pause during an alert storm, because accepted alerts must still be sent promptly. */
+/**
+ * The maximum pause between transactions during a burst of incoming alerts. It ensures that alerts that were already
+ * accepted are still sent promptly.
+ */
 const MAX_STORM_PAUSE_MS = 250
 
 type Task<T> = (tx: AlertTransaction) => T
@@ -109,9 +112,10 @@ export class TransactionRunner {
   }
 
   /**
-   * Runs a task in one transaction with all others submitted in the same event loop iteration, so that they share one
-   * disk sync. A task may run twice if another task in its transaction fails. During an alert storm the transactions
-   * are spaced out, because accepted alerts are safely stored and senders must not wait for their processing.
+   * Runs a task in a transaction shared with all other tasks submitted in the same event loop iteration, so that they
+   * need only one disk sync. A task may run twice if a task in its batch throws. During a burst of incoming alerts,
+   * batches are spaced out so that clients posting alerts are not kept waiting. This is safe because accepted alerts
+   * are already stored.
    */
   runBatched<T>(task: Task<T>): Promise<TransactionResult<T>> {
     return new Promise((resolve, reject) => {
@@ -188,8 +192,8 @@ export class TransactionRunner {
 }
 
 /**
- * The smallest clock change that counts as a jump. It is larger than an ordinary NTP correction, and smaller changes do
- * not delay an alert noticeably.
+ * The threshold above which a change of the wall clock is treated as a jump. It exceeds an ordinary NTP correction, and
+ * smaller changes do not delay an alert noticeably.
  */
 const CLOCK_JUMP_THRESHOLD_MS = 60_000
 
@@ -205,8 +209,8 @@ class ClockJumpDetector {
   }
 
   /**
-   * Returns the size of a jump and the time since which rows were written with the old clock, or undefined if there was
-   * no jump.
+   * Returns undefined if the wall clock has not jumped. Otherwise returns the size of the jump (`offsetMs`) and the
+   * start time of this process by the old clock (`sinceMs`), from which stored timestamps must be shifted.
    */
   detectJump(now: Instant): { readonly sinceMs: number; readonly offsetMs: number } | undefined {
     const byMs = now.wallMs - now.monoMs - this.#offsetMs
@@ -220,20 +224,20 @@ class ClockJumpDetector {
   }
 }
 
-/** The window for detecting an alert storm, which is a burst of incoming requests within this time. */
+/** The time window in which incoming requests are counted to detect a burst of alerts (an alert storm). */
 const STORM_WINDOW_MS = 100
 const STORM_THRESHOLD = 20
 
 /**
- * Detects alert storms, during which ingestion takes priority over processing. Accepted alerts are safely stored, and
- * senders must not wait for their processing.
+ * Detects bursts of incoming alerts (alert storms). During a burst, storing new alerts takes priority over processing
+ * them, so that clients posting alerts are not kept waiting.
  */
 export class StormDetector {
   #windowStartMs = Number.NEGATIVE_INFINITY
   #currentCount = 0
   #previousCount = 0
 
-  /** Records the arrival of a payload at a monotonic time. */
+  /** Records that a request with alerts arrived at the monotonic time `monoMs`. */
   recordArrival(monoMs: number): void {
     this.#advanceWindow(monoMs)
     this.#currentCount += 1

@@ -17,9 +17,9 @@ const MIN_EVALUATION_INTERVAL_MS = 1_000
 const MAX_EVALUATION_INTERVAL_MS = 5_000
 
 /**
- * Evaluates the state that the nodes of each Proxmox cluster report, and passes the data for safety checks and cluster
- * alerts to the core. The monitor must be created even if no cluster is configured, so that it resolves alerts from an
- * earlier configuration.
+ * Evaluates the state reported by the nodes of each Proxmox cluster, and sends the core the resulting alerts and the
+ * data that its safety guards need. Create the monitor even if no cluster is configured, so that it resolves alerts
+ * left over from an earlier configuration.
  */
 export class ClusterMonitor implements CheckData {
   readonly #deps: ClusterMonitorDeps

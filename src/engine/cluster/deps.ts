@@ -12,7 +12,7 @@ import type { ClusterWatch } from '../../ports/cluster.ts'
 /** A monitored cluster. The caller is responsible for starting and closing its `ClusterWatch`. */
 export type MonitoredCluster = {
   readonly watch: ClusterWatch
-  /** The configured poll interval, which determines when data counts as stale. */
+  /** The configured poll interval, which determines when polled data is considered stale. */
   readonly pollMs?: number
   /** Whether to start guests that failed to start when their node booted. */
   readonly startMissed: boolean
@@ -20,12 +20,9 @@ export type MonitoredCluster = {
 
 export type ClusterMonitorDeps = {
   readonly clock: Clock
-  /** Passes an input to the core, as `Engine.feed` does. */
+  /** Passes an input to the core, as `Engine.dispatch` does. */
   readonly dispatch: (input: Input) => void
-  /**
-   * Returns the external data that was last passed to the core. The monitor changes only the part that describes
-   * cluster membership.
-   */
+  /** Returns the cluster status data that was last passed to the core. */
   readonly feeds: () => ClusterFeeds
   /**
    * Returns the core's alert records. They show which conditions were reported as active, including those reported
@@ -53,9 +50,10 @@ export type ClusterMonitorDeps = {
   readonly isGuestStartBlocked: (cluster: string, node: string) => boolean
   readonly actions: Pick<Actions, 'perform'>
   /**
-   * Returns the evidence from each node's journal. Alert conditions for which there is no evidence are not evaluated.
+   * Returns the facts that were extracted from the journals of a cluster's nodes. An alert condition is not evaluated
+   * if the facts that it needs are missing.
    */
   readonly evidence?: (cluster: string) => Omit<ExternalFacts, 'nodesExpectedDown' | 'powerFailure'>
-  /** Returns the clean shutdowns that the journals report, keyed by node. */
+  /** Returns the clean shutdowns that were found in the nodes' journals, keyed by node. */
   readonly cleanStops?: (cluster: string) => Readonly<Record<string, CleanStop>>
 }

@@ -37,12 +37,15 @@ export class MissedGuestStarter {
     this.#onEnd = onEnd
   }
 
-  /** Starts the next guest if one is due. Returns the time at which to call again even if nothing changes. */
+  /**
+   * Starts the next guest if one is due. Returns the time at which `step` should be called again even if the cluster's
+   * state does not change.
+   */
   step(model: ClusterModel, boots: BootsByNode): Instant | undefined {
     if (this.#running !== undefined || this.#closing.signal.aborted) return undefined
     const previousState = this.#state
     const { state, start, waitUntil } = planNextGuestStart(previousState, model, boots, this.#isStartBlocked)
-    // The start attempt is recorded in advance, so that it counts even if it fails.
+    // Record the start attempt before making it, so that a failed attempt is counted too.
     this.#state = state
     if (start !== undefined) this.#running = this.#checkAndStart(start, model, previousState)
     return waitUntil

@@ -7,8 +7,8 @@ import type { ClusterMonitorDeps } from './deps.ts'
 type ObservedAlertsDeps = Pick<ClusterMonitorDeps, 'alerts' | 'dispatch' | 'clock'>
 
 /**
- * Reports each change of a check's alert to the core exactly once. Earlier reports are read from the core's alert rows,
- * which survive a restart.
+ * Reports changes in the alert conditions of the health checks to the core, without repeating a report. What was
+ * reported before a restart is read from the core's stored alert records.
  */
 export class ObservedAlerts {
   readonly #deps: ObservedAlertsDeps
@@ -51,7 +51,8 @@ export class ObservedAlerts {
       if (finding.holds) {
         if (previous?.sentence !== finding.sentence)
           this.#reported.set(key, { ...finding, since: previous?.since ?? this.#deps.clock.now() })
-        // The text of a firing alert is final. Only a pending alert can still change its text.
+        // Do not report the condition again if its text is unchanged or the alert is already firing. The text can only
+        // be updated while the alert is pending.
         if (previous !== undefined && !mustResend && (previous.sentence === finding.sentence || firing.has(key)))
           continue
       } else {

@@ -6,8 +6,8 @@ import type { ClusterMonitorDeps } from './deps.ts'
 const REFRESH_INTERVAL_MS = 10_000
 
 /**
- * Sends the node states that each cluster reports to the core whenever they change, and also periodically so that they
- * do not become stale.
+ * Sends each cluster's node states to the core. They are sent whenever they change, and also periodically so that the
+ * core does not consider them stale.
  */
 export class PeerStatusPublisher {
   readonly #deps: Pick<ClusterMonitorDeps, 'feeds' | 'dispatch'>
@@ -19,8 +19,8 @@ export class PeerStatusPublisher {
   }
 
   /**
-   * Sends the node states to the core if they have changed or are due for a refresh. `asked` maps each monitored
-   * cluster to its number of API endpoints.
+   * Sends the node states to the core if they have changed or are due for a refresh. `endpointCounts` maps each
+   * monitored cluster to its number of API endpoints.
    */
   put(endpointCounts: Readonly<Record<string, number>>, peers: Readonly<Record<string, ClusterPeerStatus>>): void {
     const content = JSON.stringify([

@@ -22,14 +22,18 @@ const MAX_SLEEP_MS = 15_000
 const RETRY_MS = 2 * MINUTE_MS
 const FORBIDDEN_RETRY_MS = 10 * MINUTE_MS
 /**
- * The retry delays for a reading after its first, second and any further consecutive hang. A slow request that got no
- * response may still occupy one of pvedaemon's three workers, and there is no way to tell when it finishes.
+ * The retry delays for a reading whose request has hung once, twice, or more times in a row. They are long because a
+ * slow request that got no response may still occupy one of pvedaemon's three workers, and there is no way to tell when
+ * it finishes.
  */
 const HUNG_RETRY_MS = [15 * MINUTE_MS, 2 * HOUR_MS, 24 * HOUR_MS]
-/** How long all slow readings of a node are paused after one hang, and after several. */
+/** How long all slow readings of a node are paused after one hung request, and after more than one. */
 const HUNG_NODE_PAUSE_MS = [15 * MINUTE_MS, HOUR_MS]
 
-/** A node that can be read now, or the source itself if `node` is empty. `boot` changes when it reboots. */
+/**
+ * A target that can currently be polled: a node, or the whole cluster or Backup Server if `node` is empty. `boot`
+ * changes when the node reboots.
+ */
 export type ReadTarget = { readonly node: string; readonly boot?: number }
 
 export type ReadingPollerDeps = {
@@ -40,7 +44,7 @@ export type ReadingPollerDeps = {
   readonly clusters: () => ReadContext<unknown>['clusters']
   /** Persists the values of readings marked `isStored`, keyed by `readingKey`. */
   readonly store?: ReadingStore
-  /** The values of the journal readings, by `readingKey`. */
+  /** The values that were extracted from the nodes' journals, keyed by `readingKey`. */
   readonly journals?: ReadonlyMap<string, unknown>
 }
 
@@ -54,8 +58,8 @@ type PollSchedule = ReadTarget & {
 }
 
 /**
- * Polls the readings of one source, one request at a time. It runs separately from the polling that safety decisions
- * depend on.
+ * Polls the data that the health checks need (readings) from one cluster or Backup Server, one request at a time. It
+ * runs separately from the polling that safety decisions depend on.
  */
 export class ReadingPoller {
   readonly #deps: ReadingPollerDeps

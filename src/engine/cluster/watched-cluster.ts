@@ -36,11 +36,11 @@ export type ClusterEvaluation = {
 const READINGS = collectDeclarations(CHECKS.cluster, (check) => check.readings)
 const JOURNAL_READINGS = collectDeclarations(CHECKS.cluster, (check) => check.journals)
 
-/** A cached model of this age is recomputed before it is returned. */
+/** How long `model()` returns the cached cluster model before rebuilding it. */
 const MODEL_CACHE_MS = 1_000
 /**
- * The minimum interval between runs of the checks. The guards receive every change immediately, but the checks are more
- * expensive.
+ * The minimum interval between runs of the health checks. The data for the safety guards is updated on every
+ * evaluation, but the checks are too expensive to run that often.
  */
 const CHECK_INTERVAL_MS = 5_000
 /**
@@ -199,8 +199,8 @@ export class WatchedCluster {
 }
 
 /**
- * Adds the clean shutdowns that were found in the nodes' journals. A shutdown is included until its node is online
- * again.
+ * Returns `indicators` merged with the clean shutdowns that were found in the nodes' journals. Journal entries for
+ * nodes that are online again are ignored.
  */
 function withJournalShutdowns(
   indicators: CleanStopIndicators,

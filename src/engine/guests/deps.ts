@@ -15,7 +15,7 @@ import type { VmApi } from '../../ports/vms.ts'
 export type GuestMonitorDeps = {
   readonly clock: Clock
   readonly watch: Pick<ClusterWatch, 'cluster' | 'refresh' | 'inspectGuest' | 'permissions'>
-  /** Set if several instances run, in which case only the leader monitors guests. */
+  /** Set in a multi-instance setup, where only the leader monitors guests. */
   readonly gate?: LeaderGate
   readonly vms: VmApi
   readonly model: () => ClusterModel
@@ -37,8 +37,8 @@ export type GuestMonitorDeps = {
     work: VmActionRequest,
   ) => Promise<ActionResult>
   /**
-   * Probes a guest. `known` lists addresses that replied earlier, because the agent of a hung guest no longer reports
-   * them.
+   * Probes a guest. `knownAddresses` lists addresses that replied earlier. They are needed because the agent of a hung
+   * guest no longer reports its addresses.
    */
   readonly probe: (guest: GuestModel, knownAddresses: readonly string[]) => Promise<ProbeReplies>
   readonly ownAddresses: () => readonly string[]

@@ -4,7 +4,10 @@ import { diagnoseVmWatchdog, type WatchdogFacts } from '../../core/guests/diagno
 import type { GuestMonitorState } from '../../core/state/features/guests.ts'
 import type { Vm, VmApi, VmOutcome } from '../../ports/vms.ts'
 
-/** Reads the state of one VM's watchdog, as far as the privileges allow. Only `inspect` runs a command in the guest. */
+/**
+ * Reads as much of a VM's watchdog state as the API token's privileges allow. A command is run inside the guest only if
+ * `depth` is `inspect`.
+ */
 export async function readWatchdogFacts(
   vms: VmApi,
   vm: Vm,
@@ -26,8 +29,8 @@ export async function readWatchdogFacts(
 const MAX_AUDITED_VMS_PER_NODE = 20
 
 /**
- * Audits the running VMs that have a watchdog device, except those that are known to keep its timer refreshed. VMs for
- * which data about the current boot is available are audited first.
+ * Audits the running VMs that have a watchdog device, skipping those whose watchdog timer is known to be active. VMs
+ * whose boot information has already been read are audited first.
  */
 export async function auditGuests(
   vms: VmApi,

@@ -19,7 +19,10 @@ import { formatGuestWithNode } from './tracker.ts'
 const FALLBACK_REBOOT_DELAY_S = 120
 const BOOT_TIMEOUT_MS = 300_000
 const POLL_MS = 2_000
-/** The failure codes that prove that the command did not run. After any other failure it may have run. */
+/**
+ * The failure codes which guarantee that the command to hang the VM did not run. After any other failure, it may have
+ * run.
+ */
 const NOT_RUN_CODES: readonly string[] = [
   'not-leader',
   'forbidden',

@@ -17,7 +17,7 @@ import { GuestTracker } from './tracker.ts'
 
 /** The maximum number of guest agents per node that are queried in one poll. */
 const MAX_AGENT_CHECKS = 8
-/** Permissions are reread at this interval, because privileges may be granted later. */
+/** How often the API token's permissions are read again, so that newly granted privileges are noticed. */
 const PERMISSIONS_REFRESH_MS = 600_000
 
 /**
@@ -29,8 +29,8 @@ export class GuestMonitor {
   readonly guestStates: GuestTracker
   #recovery: GuestRecovery
   /**
-   * The VMs in which an operator command found a watchdog device. They are tracked here because the polled cluster data
-   * can take an hour to show a new device.
+   * The IDs of the VMs whose watchdog device was discovered while handling an operator command. They are tracked here
+   * because the polled cluster data can take an hour to show a new device.
    */
   readonly #vmsWithWatchdog = new Set<string>()
   readonly #unreadableNodes = new Set<string>()
@@ -57,8 +57,8 @@ export class GuestMonitor {
   }
 
   /**
-   * Reloads the stored VM records, because another instance may have reset VMs, which counts against their daily
-   * limits, or reported resets in the meantime.
+   * Reloads the stored VM records after this instance's role has changed. While another instance was the leader, it may
+   * have reported resets or reset VMs itself, which counts against their daily reset limits.
    */
   handleRoleChange(): void {
     this.guestStates.reload()
@@ -114,7 +114,10 @@ export class GuestMonitor {
     }
   }
 
-  /** Reading files in guests is optional, so it is not attempted without the privilege. */
+  /**
+   * Refreshes the cached permissions of the API token if they are stale. Reading files in a guest is optional, and is
+   * only attempted if the token has the required privilege.
+   */
   async #readPermissions({ nodes, at: cachedAt }: ClusterModel): Promise<void> {
     if (
       this.#cachedPermissions !== undefined &&
@@ -151,7 +154,10 @@ export class GuestMonitor {
     }
   }
 
-  /** Returns the guests that are still on the node. */
+  /**
+   * Fetches and records a status sample for each of `guests`. Returns those that are still on the node, or an empty
+   * list if the request failed.
+   */
   async #sampleGuests(node: string, guests: readonly GuestModel[]): Promise<readonly GuestModel[]> {
     const outcome = await this.deps.vms.samples(node)
     if (!outcome.ok) {
@@ -188,8 +194,8 @@ export class GuestMonitor {
     const { observations, record } = this.guestStates.getState(guest.id)
     const boot = await vms.readBootInfo(guest, observations.boot)
     if (!boot.ok) return
-    // Read the VM's status again, because a snapshot rollback may have restored an earlier boot, including the flag
-    // which says that the watchdog caused that boot.
+    // The guest reports a new boot that was caused by its watchdog. Read the VM's status again first, because a
+    // snapshot rollback may have restored an earlier boot together with its `causedBoot` flag.
     if (boot.value.timer?.causedBoot === true && boot.value.id !== record.run.bootId) {
       const sample = await vms.sample(guest)
       if (!sample.ok) return

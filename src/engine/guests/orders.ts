@@ -24,7 +24,10 @@ export type GuestOrderDeps = {
 
 type OrderCheckResult = { readonly hold: Hold } | { readonly hold?: undefined; guest: GuestModel; target: HoldTarget }
 
-/** The page waits three minutes for a response, so the result must be reported before then. */
+/**
+ * The timeout for starting or resuming a guest. It must be shorter than the three minutes that the web UI waits for a
+ * response.
+ */
 const ORDER_TIMEOUT_MS = 150_000
 
 export class GuestOrderService implements GuestOrders {
@@ -89,7 +92,7 @@ export class GuestOrderService implements GuestOrders {
     const target = { cluster, ...toHoldTarget(guest, model) }
     const hold = listActiveHolds(state(), 'guest-order', target, clock.now())[0] ?? checkGuestOrder(order, guest, model)
     if (hold !== undefined) return { hold }
-    // Starting and resuming both need the same privilege as starting a guest that failed to start at boot.
+    // The `start-missed` feature requires VM.PowerMgmt, which is also the privilege needed to start or resume a guest.
     if (!permissions.ok || hasPrivilegesOnGuest('start-missed', guest.vmid, permissions.value)) return { guest, target }
     const command = `${guest.type === 'qemu' ? 'qm' : 'pct'} ${order} ${guest.vmid}`
     const sentence = `The watchdog’s API token lacks the privilege VM.PowerMgmt on /vms/${guest.vmid}. Grant it, or run \`${command}\` on ${guest.node}.`

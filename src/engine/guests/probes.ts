@@ -16,7 +16,9 @@ type GuestProbeDeps = {
 const MAX_ADDRESSES = 4
 const DEADLINE_MS = 8_000
 
-/** Returns the entry under `hosts` that matches the guest's name, or failing that, one of its addresses. */
+/**
+ * Returns the configured host that has the same name as the guest or, if there is none, one of the guest's addresses.
+ */
 export function findHostForGuest(
   hosts: readonly Host[],
   guest: Guest,

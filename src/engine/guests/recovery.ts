@@ -76,7 +76,9 @@ export class GuestRecovery {
     if (decision.action === 'hold') this.#reportBlockedReset(guest, decision.hold)
   }
 
-  /** Rereads all state and repeats the decision immediately before a reset. */
+  /**
+   * Fetches the current state of the cluster and the VM, and resets the VM only if the decision is still to reset it.
+   */
   async #resetAfterFinalCheck(guest: GuestModel): Promise<void> {
     const { watch, vms, clock, signal } = this.#deps
     const reportCheckFailure = (sentence: string) => this.#reportBlockedReset(guest, { code: 'last-look', sentence })
@@ -107,8 +109,8 @@ export class GuestRecovery {
   }
 
   /**
-   * Sends the reset exactly once. A reset that fails or times out may still have taken effect, so it counts against the
-   * daily limit.
+   * Resets the VM, without retrying. A reset that fails or times out may still have taken effect, so it also counts
+   * against the daily reset limit.
    */
   async #reset(guest: GuestModel, stateWithReset: GuestMonitorState): Promise<void> {
     const before = this.#tracks.getState(guest.id)

@@ -51,7 +51,10 @@ export class DisarmService implements NodeWatchdogs {
     this.#store = deps.store
   }
 
-  /** Resumes the operations of the previous process, and arms any watchdog whose deadline has passed. */
+  /**
+   * Resumes the disarm operations that were stored before the restart, and rearms any watchdog whose deadline has
+   * passed.
+   */
   start(): void {
     const now = this.#clock.now()
     for (const storedRow of this.#store.load()) {
@@ -163,7 +166,8 @@ export class DisarmService implements NodeWatchdogs {
   }
 
   /**
-   * Builds a disarm record for a node that was disarmed outside this program, or reports that there is nothing to arm.
+   * Builds a disarm record for a node whose watchdog was disarmed outside this program, so that it can be rearmed.
+   * Returns a response instead if there is nothing to arm or the cluster's status is unknown.
    */
   async #recordForExternalDisarm(
     node: string,

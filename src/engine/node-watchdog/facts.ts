@@ -15,7 +15,7 @@ export type NodeFactsDeps = {
 }
 
 /**
- * The period after boot that is read from the journal. watchdog-mux and softdog log at boot, and HA logs when it
+ * How many seconds of the journal are read, starting at boot. watchdog-mux and softdog log at boot, and HA logs when it
  * acquires or releases the watchdog.
  */
 const BOOT_LOG_WINDOW_S = 600

@@ -13,7 +13,7 @@ import type { DisarmStore, NodeWatchdogProgress } from '../../ports/node-watchdo
 
 export type DisarmRunDeps = {
   readonly clock: Clock
-  /** Returns the cluster's client. It is called each time, because a configuration reload may replace the client. */
+  /** Returns the cluster's client. Do not cache the result, because a configuration reload may replace the client. */
   readonly watch: () => ClusterWatch | undefined
   readonly shell: () => NodeShell | undefined
   readonly actions: Pick<Actions, 'perform'>
@@ -21,7 +21,10 @@ export type DisarmRunDeps = {
   /** Returns the other operations that need HA to stay disarmed. */
   readonly owners: () => DisarmObservation['owners']
   readonly report: (row: DisarmRow, sentence: string, kind: 'begun' | 'disarmed' | 'armed' | 'trouble') => void
-  /** Reports that the watchdog was not armed again in time. `sentence` is undefined once it has been armed. */
+  /**
+   * Reports that rearming the watchdog is overdue. It is called with an undefined `sentence` to clear the report once
+   * the watchdog has been rearmed.
+   */
   readonly reportRearmOverdue: (row: DisarmRow, sentence: string | undefined) => void
 }
 
@@ -39,7 +42,10 @@ const PERMANENT_FAILURES: ReadonlySet<string> = new Set([
   'unauthorized',
 ])
 
-/** Moves one node's watchdog to the requested state step by step, and runs until all changes have been undone. */
+/**
+ * Disarms and rearms one node's watchdog step by step. The run continues until every change made for disarming has been
+ * undone.
+ */
 export class DisarmRun {
   readonly #deps: DisarmRunDeps
   readonly #closing = new AbortController()
@@ -96,11 +102,12 @@ export class DisarmRun {
         // Arming proceeds even if this write fails, because a restarted process would also find the deadline expired.
         this.#saveRow(row)
         this.#addProgress(row.note)
-        // Report the cancellation, because an operator may still be waiting for the watchdog to be disarmed.
+        // If the deadline passed before disarming finished, report the cancellation, because an operator may still be
+        // waiting for the watchdog to be disarmed.
         if (before.settledAt === undefined) this.#deps.report(row, row.note, 'trouble')
       }
       const observation = await this.#observe(row)
-      // A new request may have arrived in the meantime.
+      // Discard the observation if a new request arrived or the run was closed during `#observe`.
       if (this.#row !== row || this.#closing.signal.aborted) continue
       await this.#executeStep(nextNodeWatchdogStep(row, observation), row, observation)
     }
@@ -169,10 +176,11 @@ export class DisarmRun {
     this.#addProgress(requestedRow.note)
     if (observation.trusted && observation.armedState === 'disarmed') return
     const result = await this.#perform('disarm', row, { do: 'quiet-ha', method: 'disarm', mode: row.mode })
-    // A new request may have arrived in the meantime.
+    // Ignore a failure if the operator sent a new request for this node during the API call.
     if (result.outcome === 'done' || this.#row !== requestedRow) return
     this.#addProgress(result.sentence)
-    // A refused request had no effect, but changes from earlier requests must still be undone.
+    // HA refused this request, so there is nothing new to undo. Restore the previous `mustRearmHa`, because a change
+    // made by an earlier request must still be undone.
     if (PERMANENT_FAILURES.has(result.code))
       this.#cancelDisarm({ ...requestedRow, mustRearmHa: row.mustRearmHa }, result.sentence)
   }
@@ -251,7 +259,10 @@ export class DisarmRun {
     )
   }
 
-  /** Sleeps until the next poll. Once the watchdog is disarmed, no polling is needed before the deadline. */
+  /**
+   * Sleeps until the next poll. Once the watchdog is disarmed, polling is unnecessary, so this sleeps until the rearm
+   * deadline instead, for at most `MAX_SLEEP_MS`.
+   */
   async #sleep(row: DisarmRow): Promise<void> {
     const { clock } = this.#deps
     const isDisarmed = row.settledAt !== undefined && row.goal === 'disarmed'

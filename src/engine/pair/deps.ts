@@ -13,7 +13,10 @@ export type PairSettings = WitnessPolicy & {
   readonly leaseMs: number
 }
 
-/** This instance's replication position, which survives a restart. */
+/**
+ * How far this instance has replicated: the number of transactions seen, and the mapping between its local clock and
+ * the shared clock. It is stored so that it survives a restart.
+ */
 export type ReplicationPosition = { readonly count: number; readonly anchor: SharedClockMapping }
 
 /**

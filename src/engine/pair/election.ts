@@ -45,7 +45,7 @@ export class Election {
   #leaseToRevoke: string | undefined
   #etcdError: string | undefined
   #stateLossReason: string | undefined
-  /** The last time at which etcd showed a leader to follow, or confirmed this instance as leader. */
+  /** The last time at which this instance saw another leader in etcd or had its own leadership confirmed. */
   #leaderSeenMs: number
   /** The last time at which no other instance was healthier than this one. */
   #lastHealthiestMs: number
@@ -106,7 +106,8 @@ export class Election {
   }
 
   /**
-   * Switches this instance to running on its own if no instance has been seen as the leader for a whole lease period.
+   * Switches this instance to the `detached` role if it has not seen a leader for a whole lease period. A detached
+   * instance keeps monitoring and alerting, but does not switch anything off.
    */
   checkLeaderTimeout(): void {
     const { leaseMs, name } = this.#deps.settings
@@ -132,7 +133,7 @@ export class Election {
     const { lease } = leaseResult
     const requestedAt = this.#deps.clock.now()
     const liveKeys = await this.#read([LIVE_KEY_PREFIX])
-    // The term and its lease may have ended in the meantime.
+    // Stop if the read failed, or if this instance gave up its lease while the read was in progress.
     if (!liveKeys.ok || this.#lease !== lease) return liveKeys
     const { entries } = liveKeys
     this.leader = parseLeader(entries.get(LEADER_KEY))
@@ -192,8 +193,8 @@ export class Election {
   }
 
   /**
-   * Reports whether this instance should try to become leader now. A healthier instance gets a head start, but only for
-   * a limited time.
+   * Reports whether this instance should try to become leader now. If another instance is healthier, this one waits for
+   * a third of the lease period so that the healthier instance can win the election.
    */
   #mayCampaign(): boolean {
     const { observer, leaseMs } = this.#deps.settings
@@ -285,8 +286,8 @@ export class Election {
   }
 
   /**
-   * Gives up the leadership if another instance has been healthier for some time. The delay shows whether the other
-   * instance develops the same problem.
+   * Gives up the leadership if another instance has been healthier for a whole grace period. The grace period avoids a
+   * pointless handover if the other instance is about to detect the same problem.
    */
   async #stepDownIfUnhealthy(term: LeadershipTerm): Promise<void> {
     const { intervalMs, deviceCheckMs } = this.#deps.state().policy
@@ -301,8 +302,8 @@ export class Election {
   }
 
   /**
-   * Handles the loss of the etcd lease. If no etcd error preceded the loss, this machine and its clocks must have been
-   * frozen.
+   * Steps down after the etcd lease was lost. If no etcd error preceded the loss, this machine must have been frozen
+   * along with its clocks, so a stall is reported to the core.
    */
   #handleLostLease(sentence: string): void {
     const wasStalled = this.etcdError === undefined
@@ -339,7 +340,10 @@ export class Election {
     if (extraFields.rows !== undefined) this.#deps.onChange('rows')
   }
 
-  /** Sends the election state to the core only if it has changed, because each decision iterates over all hosts. */
+  /**
+   * Sends the election state to the core if it has changed. Unchanged state is not sent, because every input makes the
+   * core iterate over all hosts.
+   */
   #reportStateIfChanged(): void {
     const reportedStatus = getRoundState(this.#deps.state()).pair
     if (

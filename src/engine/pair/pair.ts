@@ -39,7 +39,8 @@ export class LeadershipCoordinator implements Leadership, PairControl {
   /** Starts the instance as a follower. If the local state is incomplete, `stateLossReason` gives the reason. */
   start(stateLossReason: string | undefined): void {
     this.#election.begin(stateLossReason)
-    // The loops run separately, so that an unresponsive etcd delays neither stepping down nor switching an outlet on.
+    // The election and the health check run in separate loops, so that an unresponsive etcd cannot delay stepping down
+    // or switching an outlet back on.
     this.#running = Promise.all([
       this.#runEveryTick(() => this.#election.tick()),
       this.#runEveryTick(() => this.#checkHealth()),
@@ -115,8 +116,8 @@ export class LeadershipCoordinator implements Leadership, PairControl {
   }
 
   /**
-   * Allows a power-on even if etcd is unreachable. It is only refused if etcd reports promptly that this instance is no
-   * longer the leader.
+   * Decides whether a power-on command may be sent. It is permitted even if etcd is unreachable, and refused only if
+   * this instance is no longer the leader. Waits at most a third of the lease period for etcd to respond.
    */
   async #permitPowerOn(): Promise<LeaderPermit> {
     const { clock, settings } = this.#deps

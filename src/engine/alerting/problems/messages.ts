@@ -12,11 +12,12 @@ import type { ProblemMember } from '../../../core/problems/types.ts'
 import type { AlertTransaction } from '../transaction-runner.ts'
 import { getProblemRecord, saveChannelRecord } from './records.ts'
 
-// This file collects the information about a problem that a channel may receive, and records which messages were sent.
+// This file builds the messages that each notification channel receives about a problem (a group of alerts with a
+// common cause), and records which messages were sent.
 
 export type StoredMember = ProblemMember & { readonly incident: Incident; readonly hasLeft: boolean }
 
-/** Identifies the problem of an outgoing message. */
+/** The send options of a message about a problem, together with the key of that problem's record. */
 export type SentProblem = ProblemSendOptions & { readonly key: number }
 
 const MAX_TIMELINE_ENTRIES = 20
@@ -36,8 +37,8 @@ export function loadProblemMembers(
 }
 
 /**
- * Returns the next message about a problem for a channel. Routing and silences are applied to each alert before it is
- * included.
+ * Returns the next message to send to `channel` about a problem, or undefined if there is nothing to send. Alerts that
+ * are silenced or not routed to the channel are left out.
  */
 export function buildNextProblemMessage(
   tx: AlertTransaction,
@@ -87,7 +88,7 @@ export function recordProblemSent(tx: AlertTransaction, channel: string, sent: S
   )
 }
 
-/** Forgets a message that the channel can no longer edit. */
+/** Removes the stored reference to a sent message, because the channel can no longer edit that message. */
 export function forgetProblemMessage(tx: AlertTransaction, channel: string, { key, ref }: SentProblem): void {
   const record = getProblemRecord(tx, key)
   const sent = record && getChannelRecord(record, channel)

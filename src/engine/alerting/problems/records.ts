@@ -13,7 +13,10 @@ import type { AlertTransaction } from '../transaction-runner.ts'
 // This file stores which incidents belong to which problem. Only the watchdog's built-in alerts can belong to a
 // problem.
 
-/** Alerts beyond these limits are sent as ordinary messages, which hold fifty alerts each. */
+/**
+ * Limits on the number of stored problems and on the number of alerts per problem. An alert that would exceed either
+ * limit is sent in an ordinary notification instead, which holds up to 50 alerts.
+ */
 export const MAX_PROBLEM_RECORDS = 100
 export const MAX_PROBLEM_MEMBERS = 200
 
@@ -21,10 +24,13 @@ const GROUP_PREFIX = 'problem/'
 
 type SiteSnapshot = { readonly context: ProblemContext; readonly causes: readonly Cause[] }
 
-/** The records are cached for one transaction, so a rollback cannot leave them stale. */
+/** Caches the problem records per transaction, so that changes that were rolled back cannot remain in the cache. */
 const recordCaches = new WeakMap<AlertTransaction, Map<number, ProblemRecord>>()
 
-/** Processing the alerts from one decision takes many transactions, so the causes are cached for this long. */
+/**
+ * How long the list of current root causes is cached. One decision of the core can raise alerts that take many
+ * transactions to process, and each transaction would otherwise recompute the list.
+ */
 const SNAPSHOT_CACHE_MS = 1_000
 const snapshotCache = new WeakMap<ProblemContext['state'], SiteSnapshot>()
 
@@ -83,7 +89,10 @@ export function isProblemOpen({ ending }: ProblemRecord): boolean {
   return ending === undefined
 }
 
-/** Returns the site and its current causes, or undefined if the alert path was created without a site. */
+/**
+ * Returns the current state of the monitored site and the root causes found in it. Returns undefined if the alert
+ * pipeline was created without a `site` function.
+ */
 export function getSiteSnapshot(tx: AlertTransaction): SiteSnapshot | undefined {
   if (tx.setup.site === undefined) return undefined
   const site = tx.setup.site()
@@ -105,7 +114,10 @@ function findIncidentProblem(tx: AlertTransaction, { id, source }: Incident): Pr
   )
 }
 
-/** Adds an incident to the problem that explains it, and starts that problem if necessary. */
+/**
+ * Adds an incident to the problem whose root cause explains it, creating the problem's record if necessary. Returns the
+ * record, or undefined if the incident was not assigned to a problem.
+ */
 export function joinProblem(tx: AlertTransaction, incident: Incident): ProblemRecord | undefined {
   if (findCorrelationRule(incident.labels.alertname) === undefined && !canCauseOtherAlerts(incident.labels))
     return undefined
@@ -115,8 +127,8 @@ export function joinProblem(tx: AlertTransaction, incident: Incident): ProblemRe
   const { context, causes } = snapshot
   const alert = toProblemAlert(incident, context)
   const openRecords = listProblemRecords(tx).filter(isProblemOpen)
-  // A final step or an explanation can arrive after the cause is gone, and still belongs to the problem. A consequence
-  // that arrives that late is reported separately.
+  // An alert that reports a step or a reboot reason can arrive after the root cause has cleared, so it is also matched
+  // against the causes of problems that are still open. Any other alert is matched only against the current causes.
   const mayBeLate = ['step', 'why'].includes(findCorrelationRule(alert.name)?.role ?? '')
   const placement = assignAlertToCause(
     context,
@@ -135,14 +147,15 @@ export function joinProblem(tx: AlertTransaction, incident: Incident): ProblemRe
   const { host, cluster } = cause
   const isHostCause = cause.kind === 'host' && host !== undefined && cluster !== undefined
   const guests = isHostCause ? listExpectedGuests(context, host, cluster).map(({ id }) => `${cluster}/${id}`) : []
-  // An incident that has outlasted its first problem may start another.
+  // The key is normally the incident's ID, but it must be higher than all existing keys. An incident that is still
+  // firing after its problem has ended can start a second problem, which needs a different key.
   const key = listProblemRecords(tx).reduce((nextKey, candidate) => Math.max(nextKey, candidate.key + 1), incident.id)
   return saveRecord(tx, { key, cause, members: [member], guests, channels: {} })
 }
 
 /**
- * Splits the events of a group by problem, and returns them keyed by the name of each problem's group. Events that do
- * not belong to a problem are keyed by `group`.
+ * Splits the events of a notification group by problem. The returned map is keyed by `problemGroupName`, except that
+ * events without a problem stay under the original name, `group`.
  */
 export function splitByProblem(
   tx: AlertTransaction,
@@ -152,7 +165,8 @@ export function splitByProblem(
 ): ReadonlyMap<string, readonly AlertEvent[]> {
   return Map.groupBy(events, ({ incident: id }) => {
     const incident = incidents.get(id)
-    // The cause may have been detected during the event's group wait.
+    // If no notification has been queued for the incident yet, try again to assign it to a problem. Its root cause may
+    // have been detected while the event was waiting to be grouped.
     const record = incident && (incident.told ? findIncidentProblem(tx, incident) : joinProblem(tx, incident))
     return record === undefined ? group : problemGroupName(record)
   })
@@ -173,8 +187,8 @@ export function listRelatedIncidentIds(tx: AlertTransaction, incident: Incident)
 }
 
 /**
- * Returns the other unacknowledged firing incidents in the same problem, if that problem merely groups alerts of the
- * same kind.
+ * Returns the other firing, unacknowledged incidents in the same problem as `incident`. Returns an empty list unless
+ * the problem is just a group of alerts of the same kind (`cause.isGroup`).
  */
 export function listSiblingIncidents(tx: AlertTransaction, incident: Incident): readonly Incident[] {
   if (findIncidentProblem(tx, incident)?.cause.isGroup !== true) return []
@@ -185,8 +199,9 @@ export function listSiblingIncidents(tx: AlertTransaction, incident: Incident): 
 }
 
 /**
- * Treats incidents as acknowledged if their problem was acknowledged through an alert that is routed to the same
- * receiver. An alert that escalates the problem must be acknowledged separately.
+ * Returns `incidents` with their problem's acknowledgement applied. A problem is treated as acknowledged if one of its
+ * primary or urgent alerts is firing, acknowledged and routed to `receiver`. Urgent alerts do not inherit the
+ * acknowledgement and must be acknowledged separately.
  */
 export function withProblemAcknowledged(
   tx: AlertTransaction,

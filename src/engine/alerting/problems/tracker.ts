@@ -25,19 +25,19 @@ import {
 /** The interval at which open problems are re-evaluated, because the state can change without raising an alert. */
 const ACTIVE_INTERVAL_MS = 5_000
 const IDLE_INTERVAL_MS = 60_000
-/** The minimum interval between edits of a message that only report progress. */
+/** The minimum interval between edits of a sent message, if the edits only report progress. */
 const MIN_EDIT_INTERVAL_MS = 60_000
-/** How long a consequence may outlast its cause before it becomes a separate problem. */
+/** How long an alert may keep firing after its root cause has cleared before it is reported separately. */
 export const CONSEQUENCE_GRACE_MS = 120_000
 /** How long an ended problem is retained. This is long enough for events deferred by quiet hours to be sent. */
 const ENDED_RETENTION_MS = 26 * 3_600_000
 
-/** Keeps the messages about problems up to date, and ends the problems whose cause is gone. */
+/** Keeps the notifications about each problem up to date, and closes a problem once its root cause has cleared. */
 export class ProblemTracker {
   #lastCheckMs = Number.NEGATIVE_INFINITY
   #hasActiveProblems = false
 
-  /** The longest time that the dispatcher may sleep. */
+  /** The maximum time that the dispatcher may sleep before it calls `inspect` again. */
   get sleepMs(): number {
     return this.#hasActiveProblems ? ACTIVE_INTERVAL_MS : Number.POSITIVE_INFINITY
   }
@@ -55,7 +55,10 @@ export class ProblemTracker {
   }
 }
 
-/** Updates one problem and queues any messages for its channels. Returns true if the problem is not finished yet. */
+/**
+ * Updates one problem and queues any messages for its channels. Returns true if the problem is still open or its
+ * channels may need further messages.
+ */
 function updateProblem(tx: AlertTransaction, key: number): boolean {
   const stored = getProblemRecord(tx, key)
   if (stored === undefined || isFinished(tx, stored)) return false
@@ -100,7 +103,8 @@ function isFinished({ setup }: AlertTransaction, record: ProblemRecord): boolean
 }
 
 /**
- * Updates a record from the current state. The problem ends once its cause is gone and its consequences have settled.
+ * Updates a problem's record from the current state and returns it. The problem is closed once its root cause has
+ * cleared and its alerts have either resolved or outlasted `CONSEQUENCE_GRACE_MS`.
  */
 export function advanceProblem(tx: AlertTransaction, record: ProblemRecord): ProblemRecord {
   const snapshot = isProblemOpen(record) ? getSiteSnapshot(tx) : undefined
@@ -109,7 +113,8 @@ export function advanceProblem(tx: AlertTransaction, record: ProblemRecord): Pro
   const members = loadProblemMembers(tx, record)
   const firing = members.filter(({ alert, role }) => alert.status === 'firing' && role !== 'why')
   const currentCause = causes.find(({ id }) => id === record.cause.id)
-  // A failed host no longer counts as a failure once an operator has put it into maintenance.
+  // Treat a host failure as cleared once an operator has put the host into maintenance and none of the problem's alerts
+  // is firing.
   const isNowInMaintenance =
     currentCause?.kind === 'host' && currentCause.planned && !record.cause.planned && firing.length === 0
   if (currentCause !== undefined && !isNowInMaintenance) {
@@ -121,7 +126,7 @@ export function advanceProblem(tx: AlertTransaction, record: ProblemRecord): Pro
   const goneMs = Math.min(record.goneMs ?? tx.nowMs, tx.nowMs)
   const clearedRecord = goneMs === record.goneMs ? record : saveRecord(tx, { ...record, goneMs })
   const lingering = findClearedFiringAlerts(context.state)
-  // The alerts of the decision that ended the cause may still be in the inbox.
+  // Also wait while the inbox is not empty, because it may hold alerts that were raised when the root cause cleared.
   const isUnsettled = firing.length > 0 || tx.rows.inbox(1).length > 0
   if (firing.some(({ alert }) => lingering.has(alert.fingerprint))) return clearedRecord
   if (isUnsettled && tx.nowMs - goneMs < CONSEQUENCE_GRACE_MS) return clearedRecord
@@ -136,8 +141,8 @@ export function advanceProblem(tx: AlertTransaction, record: ProblemRecord): Pro
 }
 
 /**
- * Reports whether two causes are equal for the purpose of storing them. The details and the countdown are ignored,
- * because they change too often to justify a write.
+ * Reports whether two causes are similar enough that the stored record need not be rewritten. Their details and
+ * countdowns are ignored, because those change too often to justify a write.
  */
 function isSameForStorage(a: Cause, b: Cause): boolean {
   const serialize = ({ title, doing, planned, milestones }: Cause) =>
@@ -145,15 +150,18 @@ function isSameForStorage(a: Cause, b: Cause): boolean {
   return serialize(a) === serialize(b)
 }
 
-/** Turns a consequence that has outlasted its cause into a separate problem, and sends a notification about it. */
+/**
+ * Handles an alert that is still firing after its problem was closed. The alert is assigned to another problem if
+ * possible, and a reminder is queued so that the alert is not overlooked.
+ */
 function detachConsequence(tx: AlertTransaction, member: StoredMember, { cause, ending }: ProblemRecord): void {
   const { incident } = member
   addTimelineEntries(tx, incident.id, [
     { kind: 'note', sentence: `This alert is no longer part of the problem “${cause.title}”.` },
   ])
   const next = joinProblem(tx, incident)
-  // The summary of a problem that did not end cleanly triggers a notification. That is sufficient for an alert that has
-  // already been posted separately.
+  // An urgent alert already had its own notification, and a problem that did not end cleanly sends another with its
+  // closing summary. No reminder is needed in that case, unless the alert has joined a new problem.
   const isAlreadyReported = isUrgentRole(member) && next === undefined && ending?.isClean === false
   if (!incident.told || incident.muted !== undefined || isAlreadyReported) return
   if (incident.acknowledged === undefined) queueEventForReceivers(tx, incident, 'reminder', tx.nowMs)

@@ -4,7 +4,8 @@ import type { Clock } from '../../../ports/clock.ts'
 import type { SendOutcome } from '../../../ports/notifier.ts'
 import type { AlertObservation } from '../deps.ts'
 
-// This file derives the health of the channels and the uplink from real deliveries, and reports changes.
+// This file derives the health of the notification channels and the internet uplink from the results of delivery
+// attempts, and reports changes.
 
 /** The health of a channel. It is stored on disk, so that failures and requested backoffs survive a restart. */
 export type ChannelHealth = {
@@ -81,17 +82,22 @@ export function parseStoredHealth(value: unknown, nowMs: number, maxPauseMs: num
   }
 }
 
-/** The uplink counts as down once nothing has been reachable for this long. */
+/**
+ * The internet uplink is considered down once every recently tried external channel has been unreachable for this long.
+ */
 const UPLINK_DOWN_MS = 60_000
-/** Delivery attempts older than this are ignored. The limit is longer than the longest retry delay. */
+/**
+ * Delivery attempts older than this are ignored when checking the uplink. The limit exceeds the maximum retry backoff,
+ * so that a channel that is still being retried is taken into account.
+ */
 const MAX_ATTEMPT_AGE_MS = 1_200_000
 const UNREACHABLE_CODES: readonly string[] = ['unreachable', 'timeout']
 
 type LastAttempt = { readonly atMs: number; readonly failingSinceMs: number | undefined }
 
 /**
- * Detects a failure of the watchdog's own uplink: every recently tried external channel has been unreachable for a
- * minute. Times are monotonic.
+ * Detects an outage of the watchdog's internet uplink. The uplink is considered down if every recently tried external
+ * channel has been unreachable for a minute. All times are from the monotonic clock.
  */
 export class UplinkMonitor {
   readonly #channels = new Map<string, LastAttempt>()
@@ -101,7 +107,7 @@ export class UplinkMonitor {
    */
   #down: boolean | undefined
 
-  /** Records the result of an attempt, and returns the observation to report, if any. */
+  /** Records the result of a delivery attempt. Returns an observation to report if the uplink's state has changed. */
   recordAttempt(channel: ChannelPolicy, outcome: SendOutcome, nowMs: number): AlertObservation | undefined {
     if (channel.local) return undefined
     const isUnreachable = !outcome.ok && UNREACHABLE_CODES.includes(outcome.code)

@@ -29,7 +29,7 @@ type StoredDrillState = {
 }
 
 const DAY_MS = 86_400_000
-/** The delay between startup and the first drill, which is a test of alert delivery. */
+/** The minimum delay between startup and the first scheduled drill (a test of alert delivery). */
 const STARTUP_DELAY_MS = 30_000
 const MAX_SLEEP_MS = 3_600_000
 const STORE_KEY = 'state'
@@ -84,8 +84,8 @@ export class DrillRunner {
   }
 
   /**
-   * Tests delivery on one channel or on all of them. If a test of all channels is already running, a second request for
-   * one shares its result. Never rejects.
+   * Runs a drill on `channel`, or on all channels if it is undefined. Concurrent requests to test all channels share a
+   * single drill and its result. Never rejects.
    */
   drill(channel: string | undefined): Promise<DrillReport> {
     if (channel !== undefined) return this.#drillChannels([channel])
@@ -115,7 +115,10 @@ export class DrillRunner {
     }
   }
 
-  /** Returns the stored time of the next drill, or a new time if the stored one is later than the settings allow. */
+  /**
+   * Returns the time of the next drill, or undefined if drills are disabled or there are no channels. Computes and
+   * stores a new time if none is stored or the stored time is later than the settings allow.
+   */
   #scheduledDrillMs(nowMs: number): number | undefined {
     const settings = this.#settings
     if (settings === undefined || this.#channels(undefined).length === 0) return undefined
@@ -129,8 +132,8 @@ export class DrillRunner {
 
   #nextDrillMs({ everyMs, atMinute }: DrillSettings, nowMs: number): number {
     if (atMinute === undefined) return nowMs + everyMs
-    // Choose the day on which the configured time of day is closest to the current time plus the interval between
-    // tests.
+    // The drill runs at a fixed time of day. Start searching half a day early, to find the occurrence of that time that
+    // is closest to `nowMs + everyMs`.
     const earliestMs = nowMs + Math.max(0, everyMs - DAY_MS / 2)
     return nextTimeOfDayMs(atMinute, this.#deps.localMinuteOfDay(earliestMs), earliestMs)
   }
@@ -221,7 +224,7 @@ export type TestMessageSenderDeps = {
   readonly closeSignal: AbortSignal
 }
 
-/** A drill alert that was sent to Alertmanager must come back within this time. */
+/** How long to wait for Alertmanager to send a drill's test alert back to the watchdog's webhook. */
 const ROUND_TRIP_TIMEOUT_MS = 120_000
 const MAX_ATTEMPTS = 3
 const MAX_RETRY_DELAY_MS = 60_000
@@ -231,19 +234,23 @@ type TestMessageAttempt = { readonly outcome: SendOutcome; readonly found: ReadB
 /** Sends drill and test messages through channels, and reports each result and how it was verified. */
 export class TestMessageSender {
   readonly #deps: TestMessageSenderDeps
-  /** The callbacks for drill alerts that are expected back through the webhook, keyed by message key. */
+  /**
+   * Callbacks for the test alerts that Alertmanager is expected to send back to the watchdog's webhook, by message key.
+   */
   readonly #pendingRoundTrips = new Map<string, () => void>()
 
   constructor(deps: TestMessageSenderDeps) {
     this.#deps = deps
   }
 
-  /** Handles a drill alert that came back through the webhook. */
+  /** Handles a drill's test alert that Alertmanager has sent back to the watchdog's webhook. */
   handleReturnedAlert({ labels }: AlertUpdate): void {
     this.#pendingRoundTrips.get(labels.drill_id ?? '')?.()
   }
 
-  /** Sends a message through one channel, with up to `maxAttempts` attempts if the failure is temporary. Never rejects. */
+  /**
+   * Sends a message through one channel, with up to `maxAttempts` attempts if the failure is temporary. Never rejects.
+   */
   async sendToChannel(channel: string, message: Message, maxAttempts = MAX_ATTEMPTS): Promise<ChannelTestResult> {
     const { clock, loopsBack } = this.#deps
     const startedMs = clock.now().monoMs
@@ -265,7 +272,9 @@ export class TestMessageSender {
     }
   }
 
-  /** Waits for a drill alert to come back. The promise resolves to false on timeout. */
+  /**
+   * Waits for Alertmanager to send a drill's test alert back to the webhook. The promise resolves to false on timeout.
+   */
   #waitForRoundTrip(key: string): { readonly promise: Promise<boolean>; readonly cancel: () => void } {
     const cleanup = new AbortController()
     const promise = new Promise<boolean>((resolve) => {
@@ -318,7 +327,9 @@ async function sendAndReadBack(message: Message, sender: DirectSender): Promise<
   return { outcome, found: ref === undefined ? undefined : await sender.readBack?.(ref) }
 }
 
-/** Appends the note about a partial delivery to a successful result. */
+/**
+ * Appends `note`, which describes a partial delivery, to the text of a test result. Does nothing if it is undefined.
+ */
 function withPartialDeliveryNote(result: ChannelTestResult, note: string | undefined): ChannelTestResult {
   return note === undefined ? result : { ...result, sentence: `${result.sentence} However, ${note}.` }
 }

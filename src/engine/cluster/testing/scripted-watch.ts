@@ -11,7 +11,7 @@ export class ScriptedWatch implements ClusterWatch {
   readonly started: string[] = []
   readonly refreshed: Section[] = []
   readonly listeners = new Set<() => void>()
-  /** Returns the result of starting a guest. */
+  /** Called when a guest is started. Tests can replace it to control the result. */
   onStart: (guest: string, signal?: AbortSignal) => Promise<ApiOutcome<TaskOutcome>> = async () => ({
     ok: true,
     value: { upid: 'UPID', exitStatus: 'OK', ok: true },

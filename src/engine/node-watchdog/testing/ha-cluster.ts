@@ -17,12 +17,12 @@ export class FakeHaCluster implements WritableCluster {
   services: readonly string[] = ['vm:100']
   serviceState: string | undefined
   nodesHoldingWatchdog: string[] = ['pve1', 'pve2']
-  /** If true, a local resource manager waits forever for one of its workers to finish. */
+  /** If true, disarming never finishes, as if a local resource manager were waiting forever for one of its workers. */
   stuck = false
   specs: NonNullable<TestClusterSpec['specs']> = {}
   lines: readonly string[] = []
   readonly receivedRequests: string[] = []
-  /** The failures to return for the next requests, instead of applying them. */
+  /** Failures to return for the next requests, in order. A request that fails does not change the cluster's state. */
   queuedFailures: ApiOutcome<undefined>[] = []
   onRequest: (request: string) => void = () => {}
   readonly #clock: Clock

@@ -2,7 +2,7 @@ import type { NodeWatchdogFacts } from '../../../core/node-watchdog/inspection.t
 import { nodeFactsFixture } from '../../../core/node-watchdog/testing/observations.ts'
 import type { NodeCommand, NodeShell } from '../../../ports/node-shell.ts'
 
-/** A fake shell on one node, which applies commands to its watchdog-mux and records them. */
+/** A fake shell for one node. It records the commands that it receives and simulates their effect on watchdog-mux. */
 export class FakeWatchdogMuxShell implements NodeShell {
   readonly cluster = 'home'
   running = true
