@@ -14,7 +14,8 @@ export function basicAuthorization(username: string, password: string): string {
 }
 
 /**
- * Sends one request to a device and returns the response with any status. Only a switching call can have taken effect.
+ * Sends one request to a device and returns the response, whatever its HTTP status. A failure is marked as possibly
+ * having taken effect only if the request was a switch command and may have reached the device.
  */
 export async function httpRequest(request: HttpCall, call: DeviceCall): Promise<DeviceOutcome<HttpResponse>> {
   const response = await httpCall({ ...request, ...call })
@@ -30,8 +31,8 @@ export function httpsRedirectPort({ status, headers }: HttpResponse): number | u
 }
 
 /**
- * Parses a 2xx response as JSON of the given shape. `authErrorMessage` is the error text for a 401 or 403. The body of an
- * error response is never quoted, because it may echo a secret from the request.
+ * Parses a 2xx response as JSON and validates it against `schema`. `authErrorMessage` is the error text for a 401 or
+ * 403. The body of an error response is never quoted, because it may echo a secret from the request.
  */
 export function parseJsonResponse<T>(
   response: DeviceOutcome<HttpResponse>,

@@ -1,16 +1,16 @@
 import { hash } from 'node:crypto'
 
 /**
- * The first few logins are not delayed, because a rejection may be a glitch and an outlet may be waiting to be turned
- * on.
+ * The number of rejected logins after which the backoff starts. Earlier retries are not delayed, because a rejection
+ * may be transient and an outlet may urgently need to be turned on.
  */
 const LOGINS_BEFORE_BACKOFF = 3
 const INITIAL_BACKOFF_MS = 60_000
 const MAX_BACKOFF_MS = 900_000
 
 /**
- * Delays logins with credentials that a device has rejected. After too many failures, devices lock the account even for
- * its owner and for the correct password. Changed credentials are tried immediately.
+ * Delays further logins with credentials that a device has rejected. After too many failed logins, devices lock the
+ * account, which also locks out the owner with the correct password. New credentials are tried immediately.
  */
 export class LoginBackoff {
   readonly #monoMs: () => number

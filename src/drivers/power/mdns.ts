@@ -58,7 +58,7 @@ export function parseAnnouncements(datagram: Buffer, service: string, sender: st
       const addresses = addressRecords.filter(({ data }) => data.length === 4).map(({ data }) => data.join('.'))
       return {
         instance: sanitizeDeviceText(name.slice(0, -service.length - 1)) ?? '',
-        // The announced address is preferred, because behind an mDNS reflector the sender is the router.
+        // Prefer the address in the announcement, because behind an mDNS reflector the datagram comes from the router.
         address: addresses.includes(sender) ? sender : (addresses[0] ?? sender),
         port: srv?.data.readUInt16BE(4),
         txt: new Map(findRecords(RECORD_TYPES.txt, name).flatMap(({ data }) => parseTxtRecord(data))),

@@ -3,7 +3,10 @@ import { duration } from '../../config/values.ts'
 /** The timeouts of a device, in milliseconds. */
 export type Timing = { readonly timeout: number; readonly verifyWithin: number }
 
-/** Returns the timing settings that all drivers based on `VerifiedDevice` share, with the given defaults. */
+/**
+ * Returns the schema fields for the timeouts, with the given defaults. All drivers based on `VerifiedDevice` share
+ * these fields.
+ */
 export const timingSchemaFields = (timeout = '5s', verifyWithin = '5s') => ({
   timeout: duration(100, 120_000).prefault(timeout).describe('The timeout for each response from the device.'),
   verifyWithin: duration(0, 300_000)
@@ -11,10 +14,13 @@ export const timingSchemaFields = (timeout = '5s', verifyWithin = '5s') => ({
     .describe('How long to wait after switching for the outlet to report its new state.'),
 })
 
-/** Returns the maximum duration of a call: a reading with one retry, the command, and reading back. */
+/**
+ * Returns the maximum duration of a call, which covers reading the device (with one retry), sending the command and
+ * verifying the new state.
+ */
 export const callBudgetMs = ({ timeout, verifyWithin }: Timing): number => 4 * timeout + verifyWithin
 
-/** The extra time for an aborted call to finish and for a busy event loop to notice. */
+/** A margin on top of the call timeout, which allows for an aborted call to finish and for event loop delays. */
 const TIMEOUT_MARGIN_MS = 1000
 
 export const slowestCommandMs = (timing: Timing): number => callBudgetMs(timing) + TIMEOUT_MARGIN_MS

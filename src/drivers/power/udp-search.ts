@@ -12,14 +12,14 @@ const MAX_DEVICES = 1024
 export type UdpSearchOptions<Found> = {
   /** The name of the search target in error messages, such as `Kasa devices`. */
   readonly targetDescription: string
-  /** The source address, which also selects the interface. */
+  /** The local IP address to send from, which also selects the network interface. */
   readonly bindAddress?: string
   /** The destination, which is a broadcast or multicast address or the address of one device. */
   readonly address: string
   readonly queries: readonly { readonly port: number; readonly datagram: Uint8Array }[]
   readonly waitMs: number
   readonly signal?: AbortSignal
-  /** Parses the devices in a response. `before` is the device already found at the sender's address, if any. */
+  /** Parses the devices in a response. `previous` is the device already found at the sender's address, if any. */
   read(datagram: Buffer, from: RemoteInfo, previous: Found | undefined): readonly Found[]
 }
 

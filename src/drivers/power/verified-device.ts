@@ -23,14 +23,15 @@ export type SwitchCommand = {
   readonly outlet: string
   readonly state: 'on' | 'off'
   /**
-   * The delay after which the device turns the outlet back on. It is set only for an OFF, after `arm` has succeeded.
+   * The delay after which the device turns the outlet back on. It is set only for a power-off command, after `arm` has
+   * succeeded.
    */
   readonly autoOnDelaySeconds?: number
 }
 
 /**
- * The protocol of one kind of device. Its error messages are clauses, such as `it refuses the password`. Methods may
- * throw `SecretMissing`.
+ * The protocol of one kind of device. Error messages get a prefix that names the device, so they are lower-case
+ * fragments such as `the device rejected the login`. Methods may throw `SecretMissing`.
  */
 export interface DeviceProtocol {
   /** Reads from the device itself, never from a cache. If `outlet` is given, the other outlets may be omitted. */
@@ -51,8 +52,8 @@ export type DeviceOptions = {
   /** Whether a reading lists all outlets. The default is true. */
   readonly listsAllOutlets?: boolean
   /**
-   * Whether reading the device is so slow that a power-off could miss its deadline. If so, the identity from the
-   * preceding `identify` is trusted instead.
+   * Whether reading the device is so slow that a power-off could miss its deadline. If so, the device is not read again
+   * before a power-off, and the result of the preceding `identify` call is trusted.
    */
   readonly hasSlowReads?: boolean
   /**
@@ -79,8 +80,8 @@ export function sanitizeDeviceText(value: unknown): string | undefined {
 }
 
 /**
- * Implements a power device on top of a protocol. It verifies the device's identity before switching, enforces the
- * deadline of an OFF, reads the state back, and ends every call within `callBudgetMs`.
+ * Implements `PowerDevice` on top of a `DeviceProtocol`. It verifies the device's identity before switching, enforces
+ * the deadline for sending a power-off command, reads the state back, and limits every call to `callBudgetMs`.
  */
 export class VerifiedDevice implements PowerDevice {
   readonly name: string
@@ -125,7 +126,8 @@ export class VerifiedDevice implements PowerDevice {
     autoOnDelaySeconds?: number,
   ): Promise<DeviceOutcome<OutletReading>> {
     const command = { outlet, state: 'off', autoOnDelaySeconds } as const
-    // The deadline is also compared with the clock, because a suspended process can resume before its timers fire.
+    // Check the clock as well as the abort signal. If the process is suspended past the deadline, this code can run
+    // before the timeout has fired.
     const deadlineMs = performance.now() + withinMs
     const canSend = () => performance.now() < deadlineMs
     return this.#call(`turning ${formatOutletName(outlet)} off`, signal, async (call) => {
@@ -168,7 +170,7 @@ export class VerifiedDevice implements PowerDevice {
 
   /**
    * Reads the device and retries once, because Wi-Fi occasionally drops a connection. Switch commands are not retried
-   * here; the caller decides that.
+   * by this class; that is left to the caller.
    */
   async #readWithRetry(call: DeviceCall, outlet?: string): Promise<DeviceOutcome<DeviceIdentity>> {
     const identity = await this.#protocol.inspect(call, outlet)

@@ -11,7 +11,7 @@ import { DISCOVERY_PORT_V2, PROBE_V2 } from './wake.ts'
 const HEADER_BYTES_V2 = 16
 
 export type BroadcastOptions = {
-  /** The source address, which also selects the interface. */
+  /** The local IP address to send from, which also selects the network interface. */
   readonly bindAddress?: string | undefined
   /** The destination, which is a broadcast address or the address of one device. */
   readonly broadcastAddress: string
@@ -71,7 +71,10 @@ const v2ResponseSchema = z.looseObject({
   }),
 })
 
-/** Parses a legacy discovery response, which is an obfuscated get_sysinfo. Returns undefined for any other datagram. */
+/**
+ * Parses a legacy discovery response, which is an XOR-obfuscated reply to `get_sysinfo`. Returns undefined for any
+ * other datagram.
+ */
 export function parseLegacyResponse(datagram: Uint8Array, address: string): DiscoveredKasaDevice | undefined {
   const info = legacyResponseSchema.safeParse(parseJsonObject(xorDecrypt(datagram))).data?.system.get_sysinfo
   if (info === undefined) return undefined
@@ -88,8 +91,8 @@ export function parseLegacyResponse(datagram: Uint8Array, address: string): Disc
 }
 
 /**
- * Parses a newer discovery response, which every kind of TP-Link device sends. Returns undefined for any other
- * datagram.
+ * Parses a response in the newer (v2) discovery protocol. All kinds of TP-Link devices respond, not only plugs and
+ * power strips. Returns undefined for any other datagram.
  */
 export function parseV2Response(datagram: Buffer, address: string): DiscoveredKasaDevice | undefined {
   const result = v2ResponseSchema.safeParse(parseJsonObject(datagram.subarray(HEADER_BYTES_V2).toString('utf8'))).data

@@ -12,10 +12,12 @@ type TimerResult = { readonly ok: true } | QueryFailure
 
 const SUCCESS: TimerResult = { ok: true }
 
-/** Reports whether the device responded, even with an error. Only then is it worth sending the next request. */
+/**
+ * Reports whether the device responded, even if with an error. If it did not, sending further requests is pointless.
+ */
 const deviceResponded = (result: TimerResult): boolean => result.ok || result.errorCode !== undefined
 
-/** Deletes all countdown rules and then adds the new one. */
+/** Deletes all of the outlet's countdown rules, then adds a rule that turns the outlet on after `seconds`. */
 async function replaceRule(
   { queue, timers, target }: Countdown,
   seconds: number,
@@ -27,8 +29,8 @@ async function replaceRule(
 }
 
 /**
- * Verifies that the rule exists or is absent, as wanted. If the firmware cannot list its rules, its acknowledgement is
- * trusted.
+ * Verifies that the outlet has a turn-on rule if `shouldExist` is true, and that it has none otherwise. If the firmware
+ * cannot list its rules, the preceding change is assumed to have succeeded.
  */
 async function verifyTimerRule(
   { queue, timers, target }: Countdown,
@@ -49,8 +51,9 @@ async function verifyTimerRule(
 }
 
 /**
- * Arms the device's countdown to turn the outlet on after `seconds`. An outlet holds one rule. If the rule table is
- * still full, it is cleared again, because the first attempt may have added the rule and lost the response.
+ * Arms the device's countdown timer to turn the outlet on after `seconds`. An outlet can have only one countdown rule.
+ * If the device reports that a rule already exists, the rules are cleared and the rule is added again, because an
+ * earlier attempt may have succeeded even though its response was lost.
  */
 export async function armTimer(countdown: Countdown, seconds: number, signal: AbortSignal): Promise<TimerResult> {
   let added = await replaceRule(countdown, seconds, signal)

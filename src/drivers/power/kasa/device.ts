@@ -25,7 +25,8 @@ import { tpapHandshake } from './transports/tpap/session.ts'
 import { wakeDevice } from './wake.ts'
 
 /**
- * For this long, the outlet IDs from the last reading are reused, so that a power-off command can be sent immediately.
+ * How long the outlet IDs from the last reading are cached. With cached IDs, a power-off command can be sent without
+ * reading the device first.
  */
 const SNAPSHOT_MAX_AGE_MS = 60_000
 
@@ -52,7 +53,8 @@ function findOutlet(info: Sysinfo, outlet: string): KasaResult<Outlet> {
 }
 
 /**
- * A Kasa or Tapo strip or plug. Between calls it keeps its session, the last working transport and the last reading.
+ * A Kasa or Tapo power strip or plug. The session, the last working transport and the last reading are cached between
+ * calls.
  */
 export class KasaDevice implements PowerDevice {
   readonly name: string
@@ -144,7 +146,7 @@ export class KasaDevice implements PowerDevice {
       const armed = await armTimer(this.#createCountdown(found.value), seconds, within)
       const dueMonoMs = this.#runtime.monoMs() + seconds * 1000
       if (armed.ok) this.#unconfirmedTimers.set(outlet, { deviceId: found.value.info.deviceId, dueMonoMs })
-      // The power-off command comes next, so the session is opened now to avoid a delay.
+      // Open a session now, so that the power-off command that follows does not have to wait for a handshake.
       await this.#queue.prepareSession(within)
       return armed.ok ? { ok: true, value: undefined } : armed
     })
@@ -241,7 +243,8 @@ export class KasaDevice implements PowerDevice {
   async #switchOff(outlet: string, withinMs: number, signal: AbortSignal): Promise<KasaResult<unknown>> {
     const deadlineMonoMs = this.#runtime.monoMs() + withinMs
     const deadline = startDeadline(withinMs, [signal])
-    // The deadline is also compared with the clock, because a suspended process can resume before its timers fire.
+    // Check the clock as well as the abort signal. If the process is suspended past the deadline, this code can run
+    // before the timeout has fired.
     const mayLeave = () => this.#runtime.monoMs() < deadlineMonoMs
     const snapshot = this.#recentSnapshot()
     const switched = await this.#switch(outlet, 'off', deadline.signal, mayLeave, snapshot).finally(() =>
@@ -263,10 +266,14 @@ export class KasaDevice implements PowerDevice {
   }
 
   /**
-   * Sends a switch command. A command for a single plug contains no ID, so a power strip that had taken over the plug's
-   * address would switch all its outlets. The device is therefore identified before each attempt. Each retry to a plug
-   * starts with a new handshake, because some firmware drops the session after every request. A command for a strip may
-   * reuse the outlet ID from an earlier reading (`snapshot`), because any other device would reject that ID.
+   * Sends a switch command.
+   *
+   * A command for a single plug contains no outlet ID, so a power strip that had taken over the plug's address would
+   * switch all its outlets. A plug is therefore identified before each attempt. Each retry also starts with a new
+   * handshake, because some firmware drops the session after every request.
+   *
+   * A command for a power strip may use the outlet ID from an earlier reading (`snapshot`) without identifying the
+   * device again, because any other device would reject that ID.
    */
   async #switch(
     outlet: string,
@@ -311,7 +318,10 @@ export class KasaDevice implements PowerDevice {
   }
 }
 
-/** The abort signal of one call. It fires when any source signal aborts or the call times out. */
+/**
+ * A timeout for one call. `signal` aborts when the timeout expires or when any of the source signals passed to
+ * `startDeadline` aborts.
+ */
 export type Deadline = {
   readonly signal: AbortSignal
   /** Reports whether the timeout expired before any source signal aborted. */

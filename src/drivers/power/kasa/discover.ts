@@ -5,8 +5,8 @@ import type { KasaSettings } from './driver.ts'
 export type DiscoverOptions = Partial<Omit<KasaSettings, 'address'>> & { readonly signal?: AbortSignal }
 
 /**
- * Identifies the Kasa device at one address and reads its meters, if it has any. Without an account, the default
- * accounts are tried. `timeout` is in milliseconds and defaults to 5000.
+ * Identifies the Kasa device at `address` and reads its energy meters, if it has any. If no credentials are given,
+ * TP-Link's default credentials are tried. `timeout` is in milliseconds and defaults to 5000.
  */
 export async function discoverKasa(
   address: string,
@@ -18,7 +18,8 @@ export async function discoverKasa(
   try {
     const identity = await device.identify(signal)
     if (!identity.ok) return identity
-    // Identification does not read the meters. Their values help the user find an outlet, but are optional.
+    // `identify` does not read the energy meters, so read them separately. The values only help the user find the right
+    // outlet, so a failure is ignored.
     const readings = await device.readAll(signal)
     return readings.ok ? { ok: true, value: { ...identity.value, outlets: readings.value } } : identity
   } finally {

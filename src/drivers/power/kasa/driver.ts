@@ -45,7 +45,7 @@ export const schema = z
 
 export type KasaSettings = z.output<typeof schema>
 
-/** The extra time for an aborted call to finish and for a busy event loop to notice. */
+/** A margin on top of the call timeout, which allows for an aborted call to finish and for event loop delays. */
 const TIMEOUT_MARGIN_MS = 1000
 
 /**

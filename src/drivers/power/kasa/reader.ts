@@ -22,12 +22,15 @@ export const toOutletReading = ({ outlet, state, alias, faults }: Outlet, watts?
 })
 
 /**
- * Reads a device's description and energy meters, and detects which JSON protocol it uses. It never changes the
- * device's state.
+ * Reads a device's system information and energy meters, and detects which JSON protocol the device uses. It never
+ * changes the device's state.
  */
 export class DeviceReader {
   readonly #queue: RequestQueue
-  /** The JSON protocol that last worked over each transport, initially the most common one. */
+  /**
+   * The JSON protocol to use with each transport. Each entry starts as the most common protocol for that transport and
+   * is switched if the device replies in the other protocol.
+   */
   readonly #dialects: Record<TransportKind, Dialect> = {
     klap: iotDialect,
     legacy: iotDialect,
@@ -56,7 +59,9 @@ export class DeviceReader {
     return sysinfo.ok ? { ok: true, value: { ...sysinfo.value, transport: response.transport, dialect } } : sysinfo
   }
 
-  /** Returns the outlets' readings with their watts. The watts are omitted for a meter that fails. */
+  /**
+   * Returns a reading for each outlet, including its power in watts. `watts` is undefined if the meter cannot be read.
+   */
   async readMeters(
     snapshot: DeviceSnapshot,
     outlets: readonly Outlet[],
@@ -69,8 +74,9 @@ export class DeviceReader {
   }
 
   /**
-   * Reads an outlet's watts. A method that fails for the whole device is removed from `meters`, so that other outlets
-   * skip it.
+   * Reads an outlet's power in watts, trying each API method in `meters`. To avoid repeating a failure for the
+   * remaining outlets, it removes unsupported methods from `meters`, and clears `meters` if the device sends no valid
+   * response.
    */
   async #readWatts({ target }: Outlet, meters: Set<Meter>, signal: AbortSignal): Promise<number | undefined> {
     for (const meter of meters) {

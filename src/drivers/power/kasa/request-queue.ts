@@ -56,7 +56,9 @@ type DeviceReply = {
   readonly transport: TransportLabel
 }
 
-/** Converts a device's reply to a result. `mayHaveLanded` says whether an earlier attempt may have taken effect. */
+/**
+ * Converts a device's reply to a `QueryResult`. `mayHaveLanded` is true if an earlier attempt may have taken effect.
+ */
 function toQueryResult({ reply, transport }: DeviceReply, changes: boolean, mayHaveLanded: boolean): QueryResult {
   if (reply.kind === 'answer') return { ok: true, value: reply.value, transport }
   if (reply.kind === 'malformed') {
@@ -68,8 +70,8 @@ function toQueryResult({ reply, transport }: DeviceReply, changes: boolean, mayH
 }
 
 /**
- * Sends messages to one device, one at a time and with retries. Retrying is safe because every message sets a state
- * rather than toggling it. `mayHaveLanded` records whether any attempt may have changed the device.
+ * Sends messages to one device, one at a time and with retries. Retrying is safe because every command sets a state
+ * rather than toggling it. On failure, `mayHaveTakenEffect` reports whether any attempt may have changed the device.
  */
 export class RequestQueue {
   readonly #detector: TransportDetector
@@ -169,7 +171,8 @@ export class RequestQueue {
         mayHaveTakenEffect,
       })
       if (NON_RETRYABLE_CAUSES.includes(result.cause)) return fail(result.cause, result.description)
-      // If the session expired since the last request, the first retry does not count as an attempt.
+      // A cached session may have expired since the last request, so retry once with a new session without counting the
+      // failed attempt.
       if (result.reusedSession === true && result.cause !== 'timeout' && !sessionRenewed) {
         sessionRenewed = true
         continue

@@ -15,9 +15,9 @@ export const PROBE_V2 = Buffer.from('020000010000000000000000463cb5d3', 'hex')
 let cachedRsaProbe: Promise<Buffer> | undefined
 
 /**
- * Sends discovery datagrams to one device, without waiting for an answer. After a power loss, a Tapo plug with firmware
- * 1.4.6 keeps its HTTP port closed until it has been discovered. Reports do not say which of the two probes it needs, so
- * both are sent.
+ * Sends discovery datagrams to one device, without waiting for a response. After a power loss, a Tapo plug with
+ * firmware 1.4.6 keeps its HTTP port closed until it has been discovered. It is not known whether the plug needs the
+ * fixed probe or the RSA probe, so both are sent.
  */
 export function wakeDevice(address: string): void {
   send(PROBE_V2, address)
@@ -25,7 +25,7 @@ export function wakeDevice(address: string): void {
   cachedRsaProbe.then((probe) => send(probe, address)).catch(() => {})
 }
 
-/** Sends one datagram and ignores errors, because the next request reports if the device is still unreachable. */
+/** Sends one datagram. Errors are ignored, because the next request fails anyway if the device is still unreachable. */
 function send(datagram: Buffer, address: string): void {
   const socket = createSocket(isIPv6(address) ? 'udp6' : 'udp4').unref()
   socket.once('error', () => socket.close())

@@ -39,8 +39,9 @@ const ERROR_CODE_BY_FAILURE: Readonly<Record<NutFailure, DeviceErrorCode>> = {
 }
 
 /**
- * Matches the reliable outlet states, including the variants of the bcmxcp driver, whose older versions write `On` and
- * `Off`. Any other state, such as `pendingOn`, `cycling`, `lockon` or `failed and closed`, counts as unknown.
+ * Matches the outlet states that clearly mean on or off, including the variants that the bcmxcp driver reports (older
+ * versions use `On` and `Off`). Any other state, such as `pendingOn`, `cycling`, `lockon` or `failed and closed`, is
+ * treated as unknown.
  */
 const STATUS_PATTERN = /^(on|off)(?:\/closed|\/open| with pending)?$/
 
@@ -52,9 +53,9 @@ export function createNutDevice(name: string, settings: NutOutletSettings): Powe
 }
 
 /**
- * Switches outlets through upsd, which serves its driver's last poll (up to 30 s old by default) and cannot be made to
- * poll again. After a command, an outlet is therefore unknown until its state changes, or until enough time has passed
- * for a poll to confirm it or mark it stale.
+ * Switches outlets through upsd. upsd returns the values from its driver's last poll (up to 30 s old by default) and
+ * cannot be forced to poll again. After a command, the outlet's state is therefore reported as unknown until it changes
+ * or `verifyWithin` has passed. By then, the driver should have polled again or marked its data as stale.
  */
 class NutProtocol implements DeviceProtocol {
   readonly #settings: NutOutletSettings
@@ -111,7 +112,8 @@ class NutProtocol implements DeviceProtocol {
 
   async #loadVariablesAndCommands(upsd: NutConnection, shouldLogIn: boolean): Promise<DeviceOutcome<void>> {
     const { upsName } = this.#settings
-    // upsd checks a password only when it is used, and LOGIN is the only use that does not affect the device.
+    // upsd checks the password only when a command requires it. LOGIN is the only such command that does not affect the
+    // device.
     const login = shouldLogIn ? await upsd.sendCommand('LOGIN', upsName) : undefined
     if (login?.ok === false && login.code === 'access-denied') {
       return failed(

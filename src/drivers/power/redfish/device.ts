@@ -27,7 +27,10 @@ const LOGIN_REJECTED_MESSAGE = 'the device rejected the username and password'
 const MAX_SYSTEMS_IN_MESSAGE = 16
 const MAX_REDIRECTS = 3
 
-/** Only links that are paths are followed, so that a response cannot direct the password to another server. */
+/**
+ * Links must be absolute paths, not full URLs, so that a response cannot cause the password to be sent to another
+ * server.
+ */
 const pathSchema = z.string().regex(/^\/[!-~]*$/)
 const linkSchema = z.object({ '@odata.id': pathSchema }).transform((link) => link['@odata.id'])
 const optionalTextSchema = z.unknown().transform(sanitizeDeviceText).optional()
@@ -48,7 +51,10 @@ const computerSystemSchema = z.object({
   Actions: z.object({ '#ComputerSystem.Reset': resetActionSchema.optional() }).optional(),
 })
 
-/** Maps a power state, ignoring case because firmware varies. `PoweringOn` and `PoweringOff` count as unknown. */
+/**
+ * Converts a Redfish `PowerState` to an outlet state, ignoring case because it varies between firmware versions.
+ * `PoweringOn` and `PoweringOff` are treated as unknown.
+ */
 function parsePowerState(powerState: string | undefined): OutletReading['state'] {
   const state = powerState?.toLowerCase()
   if (state === 'on' || state === 'paused') return 'on'
@@ -61,8 +67,9 @@ export function createRedfishDevice(name: string, settings: Settings): PowerDevi
 }
 
 /**
- * Controls a system over Redfish. It authenticates each request, because a BMC has few sessions and a crash would leak
- * one. It does not read watts, because a sensor that reports 0 would make a hung host look shut down.
+ * Controls a system over Redfish. Each request uses basic authentication instead of a session, because a BMC allows
+ * only a few sessions and a crash would leak one. Power consumption is not read, because a sensor that reports 0 W
+ * would make a hung host appear to be shut down.
  */
 class RedfishProtocol implements DeviceProtocol {
   readonly #settings: Settings
@@ -107,7 +114,8 @@ class RedfishProtocol implements DeviceProtocol {
     const onResetType = allowed.includes('ForceOn') && !allowed.includes('On') ? 'ForceOn' : 'On'
     const type = state === 'on' ? onResetType : 'ForceOff'
     let response = await this.#authenticatedRequest(target, call, JSON.stringify({ ResetType: type }))
-    // A BMC may list its reset types in a separate ActionInfo resource, or not at all.
+    // If `On` is rejected and the supported reset types are unknown, try `ForceOn`. A BMC may list its reset types in a
+    // separate ActionInfo resource, or not at all.
     if (type === 'On' && allowed.length === 0 && response.ok && response.value.status === 400) {
       response = await this.#authenticatedRequest(target, call, JSON.stringify({ ResetType: 'ForceOn' }))
     }
@@ -124,7 +132,7 @@ class RedfishProtocol implements DeviceProtocol {
     const current = await this.inspect({ signal: call.signal })
     if (current.ok && current.value.outlets[0]?.state === state) return SUCCESS_OUTCOME
     const reason = /"MessageId"\s*:\s*"([\w.]{1,100})"/.exec(response.value.text)?.[1]
-    // 302 and 303 may point to the result of a command that was accepted.
+    // An HTTP 302 or 303 may redirect to the result of a command that was accepted.
     const mayHaveLanded = status >= 500 || status === 302 || status === 303
     return failed(
       'refused',
@@ -197,9 +205,9 @@ class RedfishProtocol implements DeviceProtocol {
 }
 
 /**
- * Returns the URL at which to repeat a redirected request, for example on firmware that requires a trailing slash. The
- * result always has the configured scheme, address and port. A command is repeated only at the same resource, so that a
- * redirect cannot switch another system.
+ * Returns the URL to follow for a redirect, or undefined if it must not be followed. Some firmware redirects to add a
+ * trailing slash. The result always has the configured scheme, address and port. A command follows a redirect only to
+ * the same resource, so that a redirect cannot cause another system to be switched.
  */
 function resolveRedirect({ status, headers }: HttpResponse, url: string, isCommand: boolean): string | undefined {
   if (![301, 302, 307, 308].includes(status) || typeof headers.location !== 'string') return undefined
@@ -212,7 +220,8 @@ function resolveRedirect({ status, headers }: HttpResponse, url: string, isComma
 const getResourceId = (resource: string) => sanitizeDeviceText(posix.basename(resource))
 
 /**
- * Selects the system to control. If there are several, one must be configured, because the first may be another host.
+ * Selects the system to control. If the BMC manages several, the `system` setting is required, because defaulting to
+ * the first could switch the wrong host.
  */
 function chooseSystem(members: readonly string[], systemId: string | undefined): DeviceOutcome<string> {
   const [match, ...otherMatches] = members.filter(

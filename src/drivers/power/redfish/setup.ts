@@ -51,7 +51,7 @@ async function search({ bindAddress, ssdp, waitMs }: DiscoveryNetwork): Promise<
     queries: [{ port, datagram: Buffer.from(request) }],
     read(datagram, from): FoundDevice[] {
       const header = (name: string) => new RegExp(`^${name}: *(.*)`, 'im').exec(datagram.toString())?.[1] ?? ''
-      // Some televisions and bridges respond to every search.
+      // Some televisions and bridges respond to every SSDP search, regardless of the search target.
       if (!header('ST').startsWith(SEARCH_TARGET)) return []
       return [
         {

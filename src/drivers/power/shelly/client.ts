@@ -8,14 +8,17 @@ import type { ShellySettings } from './driver.ts'
 export type ResolvedSettings = ShellySettings & { readonly port: number }
 
 /**
- * An HTTP client for one Shelly. It answers the latest challenge: basic authentication on Gen 1, and digest since Gen
- * 2.
+ * An HTTP client for one Shelly device. It authenticates according to the device's most recent challenge: Gen 1 uses
+ * basic authentication, and Gen 2 and later use digest authentication.
  */
 export class ShellyClient {
   readonly #settings: ResolvedSettings
   #challenge = ''
   #nonceCount = 0
-  /** Whether digest authentication is required. Once it is, the password itself is never sent to this address. */
+  /**
+   * Whether digest authentication is required. Once true, the client never falls back to basic authentication, which
+   * would reveal the password.
+   */
   #requiresDigest: boolean
 
   constructor(settings: ResolvedSettings) {

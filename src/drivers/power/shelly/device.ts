@@ -19,8 +19,8 @@ import { type ResolvedSettings, ShellyClient } from './client.ts'
 import { GEN_1_API, GEN_2_API, type Relay, type RelaySettings, type ShellyConfig } from './generations.ts'
 
 /**
- * How long a relay state that was read from the device may still be written back to it. Writing an older state could
- * undo a change that someone has made in the meantime.
+ * The maximum age of the relay state that `disarm` writes back to the device to cancel a timer. Writing an older state
+ * could undo a change that a user has made in the meantime.
  */
 const MAX_STATE_AGE_MS = 2000
 
@@ -64,9 +64,9 @@ export function createShellyDevice(name: string, settings: ResolvedSettings): Po
 }
 
 /**
- * Controls a Shelly. Its built-in timer toggles the relay, so on an outlet that is on it would cut power to a running
- * host. The timer is therefore set only as part of a power-off command, and a power-on succeeds only if no timer is
- * left running.
+ * Controls a Shelly device. The built-in timer toggles the relay, so a timer on an outlet that is on would cut power to
+ * a running host. The timer is therefore set only as part of a power-off command, and a power-on succeeds only if no
+ * timer is left running.
  */
 class ShellyProtocol implements DeviceProtocol {
   readonly #client: ShellyClient
@@ -118,7 +118,9 @@ class ShellyProtocol implements DeviceProtocol {
     return SUCCESS_OUTCOME
   }
 
-  /** Cancels the timer by setting the current state again without one, because the API has no cancel call. */
+  /**
+   * Cancels the timer. The API has no call for this, so the relay is set to its current state again, without a timer.
+   */
   async disarm(outlet: string, call: DeviceCall): Promise<DeviceOutcome<void>> {
     const before = await this.#readRelay(outlet, call)
     if (!before.ok) return before

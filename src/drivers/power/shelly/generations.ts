@@ -11,7 +11,9 @@ export type Relay = {
   readonly on: boolean
   readonly watts?: number
   readonly hasTimer: boolean
-  /** The protections that have tripped, by their Gen 2 names, such as `overtemp`. */
+  /**
+   * The protection errors that the device reports, such as `overtemp`. Gen 1 errors are converted to their Gen 2 names.
+   */
   readonly errors: readonly string[]
 }
 
@@ -53,8 +55,8 @@ const gen1StatusSchema = z
   .transform(({ relays, meters, overtemperature: isHot }) =>
     relays.map(({ ison, has_timer, overpower, overtemperature }, index): Relay => {
       const meter = meters.length === relays.length ? meters[index] : undefined
-      // A model without a power meter reports a constant power value and no energy total. If its 0 W were treated as a
-      // real measurement, the watchdog would not recover the host.
+      // A model without a power meter reports a constant power value and no energy total. If a constant 0 W were
+      // treated as a real measurement, the host would appear to be shut down and the watchdog would not recover it.
       const hasMeter = meter?.total !== undefined && meter.is_valid !== false
       const errors = [...(isHot || overtemperature ? ['overtemp'] : []), ...(overpower ? ['overpower'] : [])]
       return { outlet: String(index), on: ison, hasTimer: has_timer, errors, watts: hasMeter ? meter.power : undefined }
@@ -101,7 +103,7 @@ async function callRpc(
   )
 }
 
-/** Returns the `switch:N` components that match the shape, each paired with its N. */
+/** Returns the `switch:N` components that match `schema`, as pairs of N and the parsed value. */
 function parseSwitchComponents<T>(components: Components, schema: z.ZodType<T>): [string, T][] {
   return Object.entries(components).flatMap(([key, component]) => {
     const id = /^switch:(\d{1,3})$/.exec(key)?.[1]
@@ -128,7 +130,8 @@ export const GEN_2_API: GenerationApi = {
     if (!status.ok) return status
     const relays = parseSwitchComponents(status.value, switchStatusSchema).map(
       ([outlet, { output, apower, timer_duration, errors, source }]) => {
-        // The error clears when the device has cooled down, but `source` still names what turned the relay off.
+        // An `overtemp` error is cleared once the device has cooled down, but `source` still reports why the relay was
+        // turned off.
         const causes = output || source === undefined ? errors : [...errors, source]
         return { outlet, on: output, errors: causes, watts: apower, hasTimer: (timer_duration ?? 0) > 0 }
       },

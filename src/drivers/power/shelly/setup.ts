@@ -31,7 +31,8 @@ export const setup: DeviceSetup = {
     ]
     return { ok: true, value }
   },
-  // Every generation announces its web server as shellyMODEL-ID. Only Gen 2 and later include `gen`.
+  // Every generation announces its web server over mDNS as shellyMODEL-ID. Only Gen 2 and later include `gen` in the
+  // TXT record.
   search: (network) =>
     searchMdns(network, '_http._tcp.local', ({ instance, txt }) => {
       const model = /^(shelly.*)-[0-9a-f]+$/i.exec(instance)?.[1]
@@ -58,8 +59,8 @@ async function detectWebInterface({ address, port, overrides }: SetupTarget): Pr
     const redirectPort = response.ok ? httpsRedirectPort(response) : undefined
     if (response.ok && redirectPort === undefined)
       return { port, generation: Number(parseJsonObject(response.text)?.gen ?? 1) }
-    // If `--set` has fixed the scheme or the port, the detected values cannot be saved, so the driver has to follow the
-    // redirect itself.
+    // If the user has overridden the scheme or the port with `--set`, the detected values cannot be saved, so the
+    // driver has to follow the redirect at run time.
     const isFixed = overrides.https === false || (redirectPort !== undefined && overrides.port !== undefined)
     if (isFixed || (!response.ok && response.code === 'timeout')) return fallback
     securePort = redirectPort ?? securePort

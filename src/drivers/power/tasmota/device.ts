@@ -40,14 +40,15 @@ const pulseTimeSchema = z.union([
 ])
 
 /**
- * The result of querying `PulseTime`. Every Tasmota version supports it, so an empty response indicates other firmware.
+ * The result of querying `PulseTime`. `isIgnored` is true if the response was empty. Every Tasmota version supports the
+ * command, so an empty response means that the device runs different firmware.
  */
 type PulseTimeSettings = { readonly times: readonly number[]; readonly isIgnored: boolean }
 
 const statusSchema = z.object({
   Status: z.object({
     FriendlyName: z.array(z.unknown()).catch([]),
-    // The bit mask is needed if `StateText` has replaced the words ON and OFF.
+    // The relay states as a bit mask. It is used if the `StateText` setting has replaced the words ON and OFF.
     Power: bitMaskSchema,
     PowerLock: bitMaskSchema.catch(0),
     PowerOnState: z.int().optional().catch(undefined),
@@ -68,8 +69,8 @@ export function createTasmotaDevice(name: string, settings: TasmotaSettings): Po
 }
 
 /**
- * Controls a Tasmota device. The timer is `TimedPower`, which is used only to turn an outlet back on. `PulseTime` is
- * never set, because it is persistent and turns a relay off.
+ * Controls a Tasmota device. The power-on timer is implemented with `TimedPower`, which is used only to turn an outlet
+ * back on. `PulseTime` is never set, because that setting is persistent and turns the relay off.
  */
 class TasmotaProtocol implements DeviceProtocol {
   readonly #settings: TasmotaSettings
@@ -114,14 +115,15 @@ class TasmotaProtocol implements DeviceProtocol {
   async disarm(outlet: string, call: DeviceCall): Promise<DeviceOutcome<void>> {
     const response = await this.#sendCommand(`TimedPower${outlet}`, call)
     if (!response.ok) return response
-    // Firmware that ignores `TimedPower` would also ignore a power-off that is sent with that command.
+    // Verify that the firmware recognised `TimedPower`. A power-off with a timer is sent as that command, so it would
+    // otherwise be ignored.
     const isSupported = Object.keys(response.value).some((key) => /^TimedPower/i.test(key))
     return isSupported ? SUCCESS_OUTCOME : failed('not-supported', 'the device ignores the TimedPower command')
   }
 
   /**
-   * Queries `PulseTime` without changing it. On failure the previous result is kept, so that the outlet can still be
-   * turned on.
+   * Queries `PulseTime` without changing it. If the query fails, the previous result is kept and the error is ignored,
+   * so that the failure does not prevent turning an outlet on.
    */
   async #readPulseTimes(call: DeviceCall): Promise<void> {
     const response = await this.#sendCommand('PulseTime', call)

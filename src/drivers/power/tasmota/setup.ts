@@ -19,7 +19,7 @@ export const setup: DeviceSetup = {
       { key: 'password', value: secret, example: '{ env: TASMOTA_PASSWORD }' },
     ],
   }),
-  // Only builds with USE_DISCOVERY announce themselves (MdnsAddServiceHttp).
+  // Only firmware built with USE_DISCOVERY announces itself over mDNS (see MdnsAddServiceHttp in Tasmota).
   search: (network) =>
     searchMdns(network, '_http._tcp.local', ({ instance, txt }) =>
       txt.get('devicetype') === 'tasmota' ? { model: 'Tasmota', alias: instance, protocol: 'HTTP' } : undefined,

@@ -5,17 +5,23 @@ export type FpingPlan = {
   /** The time that each attempt waits for a reply. */
   readonly attemptTimeoutMs: number
   readonly tries: number
-  /** The number of addresses that fit in the round. It is lower than requested if even the fastest rate is too slow. */
+  /**
+   * The number of addresses that can be pinged in the probe round. It is lower than requested if even the fastest send
+   * rate is too slow for all of them.
+   */
   readonly capacity: number
 }
 
-/** The processing time per packet in this process and fping, on top of the interval. It was measured at 0.08 ms. */
+/**
+ * The time that this process and fping spend on each packet, in addition to the send interval. It was measured at 0.08
+ * ms.
+ */
 const PACKET_OVERHEAD_MS = 0.1
 /** The time reserved for starting both fping runs, reading their final output, and killing one that hangs. */
 const PROCESS_OVERHEAD_MS = 500
 /**
- * With a hundred or more addresses, the packets are spread over one second, but by default at most one is sent per
- * millisecond. Switches and old hosts can handle that rate.
+ * The preferred time for sending one packet to every address. The resulting interval is clamped to between 1 ms and 10
+ * ms, a rate that switches and old hosts can handle.
  */
 const SEND_WINDOW_MS = 1_000
 const SLOWEST_INTERVAL_MS = 10
@@ -24,15 +30,15 @@ const DEFAULT_INTERVAL_MS = 1
 const FASTEST_INTERVAL_MS = 0.3
 /**
  * The fractions of the configured timeout to try, in order of preference. With less than half of the timeout, a missing
- * reply would be meaningless.
+ * reply would not be good evidence that a host is down.
  */
 const TIMEOUT_FRACTIONS = [1, 0.75, 0.5]
 
 /**
  * Plans how to ping `count` addresses within `budgetMs`, even if none replies, with `minTries` to `maxTries` echo
- * requests each. `timeoutMs` covers all attempts for one address. If time is short, the plan first raises the rate,
- * then drops attempts, then shortens the timeout by up to half, and finally drops addresses. Returns undefined if not
- * even half of the timeout fits.
+ * requests each. `timeoutMs` covers all attempts for one address. If the budget is too small, the plan first raises the
+ * send rate, then reduces the number of attempts, then shortens the timeout by up to half, and finally skips addresses.
+ * Returns undefined if the budget does not allow even half of the timeout.
  */
 export function planFping(
   count: number,

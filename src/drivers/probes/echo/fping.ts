@@ -4,7 +4,8 @@ import { type EchoReport, inconclusiveReport, isLoopback, LOOPBACK_ADDRESSES } f
 
 export type FpingRoundOptions = {
   /**
-   * The addresses to ping. The loopback addresses come first, so that they are pinged even if not all addresses fit.
+   * The addresses to ping. The loopback addresses come first, so that they are pinged even if there is not enough time
+   * for all addresses.
    */
   readonly addresses: readonly string[]
   readonly timeoutMs: number
@@ -109,8 +110,8 @@ async function pingAllOnce(options: FpingRunOptions): Promise<FpingRun | 'missin
 }
 
 /**
- * Sends up to `plan.tries` echo requests to each address until it replies. fping prints a line for every address and
- * every send error, and flushes each line, so the output is usable even if it dies. `-B 1` gives every attempt the same
+ * Sends up to `plan.tries` echo requests to each address until it replies. fping prints and flushes a line for every
+ * address and every send error, so the output is usable even if fping is killed. `-B 1` gives every attempt the same
  * timeout.
  */
 async function pingWithRetries(options: FpingRunOptions): Promise<FpingRun | 'missing'> {

@@ -8,7 +8,10 @@ export type ChildTarget = { readonly kind: 'child'; readonly childId: string }
 /** The target of a command. `plug` is a device that reported a single relay and no children. */
 export type OutletTarget = ChildTarget | { readonly kind: 'plug' }
 
-/** A parsed reply. `refused` is an error from the device, and `busy` is an error that a new session may avoid. */
+/**
+ * A parsed reply. `refused` means that the device rejected the request. `busy` is a transient error, after which the
+ * request may succeed in a new session.
+ */
 export type ParsedReply =
   | { readonly kind: 'answer'; readonly value: JsonObject }
   | { readonly kind: 'refused'; readonly code: DeviceErrorCode; readonly errorCode: number; readonly message: string }
@@ -18,7 +21,7 @@ export type ParsedReply =
 /** A request to the device, with the parser for its reply. */
 export type KasaRequest = {
   readonly text: string
-  /** Whether the request changes the device's state, so that a lost reply leaves the outcome unknown. */
+  /** Whether the request changes the device's state. If the reply to such a request is lost, the outcome is unknown. */
   readonly isWrite: boolean
   read(reply: JsonObject): ParsedReply
 }
@@ -32,8 +35,8 @@ export type QueryFailure = {
   /** The error code that the device returned, if any. */
   readonly errorCode?: number
   /**
-   * Whether the device replied in the other JSON protocol (IOT or SMART), which means that it did not understand the
-   * request.
+   * Whether the device did not understand the request because it uses a different JSON protocol (SMART instead of IOT,
+   * or vice versa).
    */
   readonly isProtocolMismatch?: boolean
 }
@@ -47,7 +50,7 @@ export const failed = (code: DeviceErrorCode, description: string, mayHaveTakenE
   mayHaveTakenEffect,
 })
 
-/** An outlet as the device reports it, with the target for commands to it. */
+/** An outlet as reported by the device. `target` is used to address commands to the outlet. */
 export type Outlet = {
   readonly outlet: string
   readonly state: OutletReading['state']
@@ -72,21 +75,29 @@ export type Meter = { message(target: OutletTarget): KasaRequest; parseWatts(res
 
 /** The JSON protocol of a family of devices, independent of the transport. */
 export type Dialect = {
-  /** Returns the request for the device's description. */
+  /** Builds the request for the device's system information. */
   buildInfoRequest(): KasaRequest
-  /** Parses the device's description and requests any details that it lacks. */
+  /**
+   * Parses the device's system information, and sends further requests for anything missing, such as the outlet list.
+   */
   readSysinfo(response: JsonObject, send: SendRequestFn): Promise<KasaResult<Sysinfo>>
   buildRelayRequest(target: OutletTarget, state: 'on' | 'off'): KasaRequest
-  /** The methods for reading watts, starting with the most precise. */
+  /** The API methods that report power consumption, most precise first. */
   readonly meters: readonly Meter[]
   readonly timers: {
     clear(target: OutletTarget): KasaRequest
-    /** Returns the request for a rule that turns the outlet on after `seconds`. An outlet holds one rule. */
+    /**
+     * Builds the request that adds a countdown rule to turn the outlet on after `seconds`. An outlet can have only one
+     * rule.
+     */
     add(target: OutletTarget, seconds: number): KasaRequest
     list(target: OutletTarget): KasaRequest
-    /** Reports whether the list has an active rule that turns the outlet on, or undefined if that is unclear. */
+    /**
+     * Reports whether `list` contains an enabled rule that turns the outlet on. Returns undefined if `list` cannot be
+     * parsed.
+     */
     hasTurnOnRule(list: JsonObject): boolean | undefined
-    /** The error codes for adding a timer that may mean that the outlet already has one. */
+    /** The error codes that the device may return for `add` if the outlet already has a timer. */
     readonly timerExistsCodes: readonly number[]
   }
 }

@@ -10,8 +10,8 @@ export type ParsedSysinfo =
 const CHILD_ID_PATTERN = /^[0-9A-Za-z_-]+$/
 
 /**
- * Returns the target with a child's full ID, which is usually the device ID followed by two digits. Firmware 1.1.2 has
- * been seen to report only the two digits, in which case the device ID is prepended.
+ * Returns the command target for an outlet of a power strip. A full outlet ID is usually the device ID followed by two
+ * digits. Firmware 1.1.2 has been seen to report only the two digits, in which case the device ID is prepended.
  */
 export function childTarget(deviceId: string, id: string): ChildTarget {
   assert.match(id, CHILD_ID_PATTERN)
@@ -86,7 +86,10 @@ function parseStripOutlets(info: RawSysinfo): Outlet[] | string {
   }))
 }
 
-/** Sorts children by the socket number at the end of their IDs, if all have one, because the list order may vary. */
+/**
+ * Sorts the outlets by the socket number in the last two digits of their IDs, because the device may list them in any
+ * order. The order is left unchanged unless the numbers are consecutive from 00.
+ */
 function sortBySocketNumber<T extends { readonly target: { readonly childId: string } }>(
   children: readonly T[],
 ): readonly T[] {

@@ -60,7 +60,10 @@ const errorReplySchema = z.looseObject({
   err_msg: z.unknown().optional(),
 })
 
-/** Extracts the method's result from a reply, or the nearest error that encloses it. */
+/**
+ * Extracts the result of the called method from a reply. The device can report an error at the method, module or top
+ * level; the innermost error is returned.
+ */
 function parseReply(message: { module: string; method: string; isWrite: boolean }, reply: JsonObject): ParsedReply {
   const module = recordSchema.safeParse(reply[message.module]).data
   const method = recordSchema.safeParse(module?.[message.method]).data
@@ -90,7 +93,8 @@ function parseReply(message: { module: string; method: string; isWrite: boolean 
 }
 
 /**
- * Returns the watts in a reply to `emeter.get_realtime`. Newer firmware reports milliwatts, and older firmware watts.
+ * Returns the power in watts from a reply to `emeter.get_realtime`. Newer firmware reports milliwatts, and older
+ * firmware reports watts.
  */
 export function parseWatts(response: JsonObject): number | undefined {
   return toWatts(response.power_mw, 1000) ?? toWatts(response.power, 1)
@@ -100,7 +104,10 @@ const ruleListSchema = z.looseObject({
   rule_list: z.array(z.looseObject({ enable: z.number().optional(), act: z.number().optional() })),
 })
 
-/** Reports whether a reply to `count_down.get_rules` has an active turn-on rule, or undefined if that is unclear. */
+/**
+ * Reports whether a reply to `count_down.get_rules` contains an enabled rule that turns the outlet on. Returns
+ * undefined if the reply cannot be parsed.
+ */
 export function hasTurnOnRule(response: JsonObject): boolean | undefined {
   const list = ruleListSchema.safeParse(response).data?.rule_list
   return list?.some((rule) => rule.enable !== 0 && rule.act === 1)

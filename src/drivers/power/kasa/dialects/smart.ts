@@ -36,7 +36,7 @@ const ERROR_TEXTS: Readonly<Record<number, string>> = {
  */
 const TRANSIENT_ERROR_CODES = [9999, -40_401, 1002, 1112, -1301]
 
-/** This limit is generous, since the largest strip has six outlets. */
+/** The maximum number of outlets that a device may report. The largest real power strip has six. */
 const MAX_CHILDREN = 64
 
 /**
@@ -56,8 +56,8 @@ function buildMessage(target: OutletTarget | 'device', method: string, params?: 
     isWrite,
     read(reply) {
       const parsed = parseReply(reply, method)
-      // The outer result only says that the strip forwarded the call to the outlet, so the nested result is checked
-      // too.
+      // A successful outer result means only that the power strip forwarded the call to the outlet, so the nested
+      // result is checked too.
       return isChild && parsed.kind === 'answer' ? parseReply(parsed.value.responseData, method) : parsed
     },
   }
@@ -108,7 +108,10 @@ const childListPageSchema = z.object({
 
 type Child = z.output<typeof childSchema>
 
-/** Returns the outlet's faults. Any status other than `normal` counts, including the `cooldown` after overheating. */
+/**
+ * Returns the outlet's faults. Any protection status other than `normal` is a fault, including `cooldown`, which
+ * follows overheating.
+ */
 function parseFaults(info: z.output<typeof relaySchema>): Outlet['faults'] {
   const isAbnormal = (status = 'normal') => status !== 'normal'
   const isHot = info.overheated === true || isAbnormal(info.overheat_status)

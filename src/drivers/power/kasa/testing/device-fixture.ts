@@ -9,7 +9,7 @@ import { ScriptedDevice } from './scripted-device.ts'
 export const PASSWORD = 'sesame-open'
 
 /**
- * The fixture of one test: a scripted device and its clients. `monoMs` is the clients' fake clock, so they never really
+ * A test fixture with a scripted device and its clients. The clients use a fake clock (`monoMs`), so they never really
  * sleep.
  */
 export type DeviceFixture = {
@@ -17,7 +17,7 @@ export type DeviceFixture = {
   clients: KasaDevice[]
   sleepDurationsMs: number[]
   monoMs: number
-  /** Called during each pause of the client, so that a test can change the device between two attempts. */
+  /** Called whenever a client sleeps, so that a test can change the device between two attempts. */
   onSleep: () => void | Promise<void>
 }
 
@@ -67,7 +67,7 @@ export function connect(fixture: DeviceFixture, overrides: Partial<KasaSettings>
   return client
 }
 
-/** Returns the error of an outcome that must have failed, and asserts that its message contains no secret. */
+/** Asserts that `outcome` is a failure whose message contains no secret, and returns the error. */
 export function expectFailure<T>(outcome: DeviceOutcome<T>) {
   if (outcome.ok) throw new TypeError('a failure was expected')
   expect(outcome.error.sentence).not.toContain(PASSWORD)
@@ -80,6 +80,8 @@ export const listRelayMessages = ({ device }: DeviceFixture) =>
     context?: object
   }[]
 
-/** Returns the switch commands that named no outlet. A strip must never receive one. */
+/**
+ * Returns the received switch commands that did not specify an outlet. A power strip must never receive such a command.
+ */
 export const listCommandsWithoutOutlet = (fixture: DeviceFixture) =>
   listRelayMessages(fixture).filter(({ context }) => context === undefined)

@@ -29,7 +29,7 @@ export type ScriptedFault =
 
 type Json = Record<string, unknown>
 
-/** A minimal fake device for client tests, which misbehaves as the test scripts it. */
+/** A minimal fake Kasa device for client tests, with scriptable faults. */
 export class ScriptedDevice {
   readonly deviceId = '8006AAAABBBBCCCCDDDDEEEEFFFF00001111AB12'
   readonly receivedRequests: Json[] = []
@@ -61,7 +61,7 @@ export class ScriptedDevice {
     return device
   }
 
-  /** Queues the behaviour for the next messages of a stage, in order. */
+  /** Queues faults for the next messages of a protocol stage, one fault per message. `ok` produces a normal reply. */
   script(stage: Stage, ...faults: (ScriptedFault | 'ok')[]): void {
     this.#queuedFaults.set(stage, [...(this.#queuedFaults.get(stage) ?? []), ...faults])
   }
@@ -231,7 +231,7 @@ export class ScriptedDevice {
     if (system?.get_sysinfo !== undefined) return { system: { get_sysinfo: this.sysinfo() } }
     if (system?.set_relay_state !== undefined) {
       const { state } = system.set_relay_state as { state: number }
-      // Like a real strip, it switches all outlets if the command has no context.
+      // Like a real power strip, switch all outlets if the command has no `context` field.
       for (const outletIndex of this.states.keys())
         if (index === -1 || index === outletIndex) this.states[outletIndex] = state
       return { system: { set_relay_state: { err_code: 0 } } }

@@ -11,7 +11,10 @@ const DEFAULT_ACCOUNTS: readonly Credentials[] = [
   { username: '', password: '' },
 ]
 
-/** With three capitalizations per word, this allows 243 candidates, which take a few milliseconds to hash. */
+/**
+ * The maximum number of words in the username whose capitalization is varied. With three variants per word, there are
+ * at most 243 candidates, which take a few milliseconds to hash.
+ */
 const MAX_RECAPITALIZED_WORDS = 5
 
 type ConfiguredAccount = { readonly username?: string | Secret | undefined; readonly password?: Secret | undefined }
@@ -38,8 +41,8 @@ export class Account {
   }
 
   /**
-   * Yields all plausible credentials, most likely first, for protocols in which a wrong guess does not count as a
-   * login.
+   * Yields all plausible credentials, most likely first. Use it only with protocols that can check credentials offline,
+   * so that a wrong guess is not a failed login.
    */
   *candidates(): Generator<Credentials> {
     const credentials = this.read()
@@ -48,12 +51,15 @@ export class Account {
     for (const username of listCapitalizations(credentials.username)) yield { ...credentials, username }
   }
 
-  /** Remembers the capitalization that the device accepted, for protocols in which only one spelling can be tried. */
+  /**
+   * Records the capitalization of the username that the device accepted, for later use by protocols that cannot try
+   * every variant.
+   */
   rememberAccepted({ username }: Credentials): void {
     this.#acceptedUsername = username
   }
 
-  /** Returns the same as `read`, but with the capitalization that the device has accepted. */
+  /** Like `read`, but capitalizes the username as the device last accepted it, if known. */
   preferredCredentials(): Credentials | string {
     const credentials = this.read()
     const username = this.#acceptedUsername

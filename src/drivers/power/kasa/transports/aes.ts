@@ -49,9 +49,9 @@ type Tunnel = {
 
 /**
  * Implements the AES ("securePassthrough") handshake, following transports/aestransport.py in python-kasa at a29d061.
- * The device sends a session key encrypted with the client's RSA key, and the client uses that key to encrypt its
- * login. The device is not authenticated, so anyone at its address receives the login. The oldest firmware needs the
- * password itself rather than its hash, which is sent only with `mayRevealPassword`.
+ * The device sends a session key encrypted with the client's RSA key, and the client encrypts its credentials with the
+ * session key. The device is not authenticated, so any server at its address receives the credentials. The oldest
+ * firmware needs the password itself instead of a hash. The password itself is sent only if `mayRevealPassword` is set.
  */
 export function aesHandshake(
   { endpoint, account }: TransportContext,
@@ -120,8 +120,8 @@ async function openTunnel(
 }
 
 /**
- * Returns the last 32 bytes of the PKCS#1 v1.5 block. The padding is not checked, to avoid a padding oracle; a wrong
- * key fails later.
+ * Decrypts the session key, which is the last 32 bytes of the PKCS#1 v1.5 block. The padding is not checked, to avoid a
+ * padding oracle. If the key is wrong, the login that follows fails.
  */
 function decryptSessionKey(encryptedKey: string, key: KeyObject): Buffer | undefined {
   try {

@@ -20,7 +20,8 @@ export type DetectedReply = {
 }
 
 /**
- * Failure causes from most to least informative, so that a closed second port does not hide why the first one failed.
+ * Failure causes, from most to least informative. If several transports fail, the most informative cause is reported,
+ * so that a closed fallback port does not hide the real error.
  */
 const CAUSES_BY_RELEVANCE: readonly FailureCause[] = [
   'aborted',
@@ -37,10 +38,10 @@ const CAUSES_BY_RELEVANCE: readonly FailureCause[] = [
 ]
 
 /**
- * Detects and remembers the transport that a device supports. That can change at any time: the account's "Third-Party
- * Compatibility" switch opens the legacy port, a power cut closes it, and a firmware update replaces AES with KLAP or
- * KLAP with TPAP. If a failure suggests such a change, the other transports are tried immediately, or on the next
- * attempt after a timeout.
+ * Detects and remembers which transport a device supports. The supported transport can change at any time: the
+ * account's "Third-Party Compatibility" setting opens the legacy port, a power cut closes that port, and a firmware
+ * update replaces AES with KLAP or KLAP with TPAP. If a failure suggests such a change, the other transports are tried
+ * immediately. After a timeout, they are not tried until the next attempt.
  */
 export class TransportDetector {
   readonly #transports: readonly Transport[]
@@ -59,7 +60,10 @@ export class TransportDetector {
     return (this.#transports[this.#preferredIndex] as Transport).prepareSession(signal)
   }
 
-  /** Sends one request. `buildPayload` builds it for the transport that is about to carry it. */
+  /**
+   * Sends one request. `buildPayload` is called for each transport that is tried, because the payload can depend on the
+   * transport.
+   */
   async exchange(
     buildPayload: (kind: TransportKind) => string,
     signal: AbortSignal,
@@ -92,7 +96,10 @@ export class TransportDetector {
     return this.#combineFailures(failures)
   }
 
-  /** Combines the failures. Unsupported protocols are mentioned only if the device supports none of them. */
+  /**
+   * Combines the failures of all attempted transports into one. Failures that only mean "protocol not supported" are
+   * omitted unless the device supports none of the protocols.
+   */
   #combineFailures(failures: readonly ExchangeFailure[]): ExchangeFailure {
     const others = failures.filter(({ cause }) => cause !== 'foreign')
     const foreignCount = failures.length - others.length
@@ -131,8 +138,8 @@ async function exchangeJson(
 }
 
 /**
- * Reports whether the failure may mean that the device does not support this transport. After a successful handshake, a
- * failure concerns only the session.
+ * Reports whether the failure may mean that the device does not support this transport. A failure after a successful
+ * handshake does not, because the handshake proves that the transport is supported.
  */
 function suggestsOtherTransport(transport: Transport, failure: ExchangeFailure): boolean {
   if (failure.cause === 'aborted' || failure.cause === 'late' || failure.cause === 'unreachable') return false

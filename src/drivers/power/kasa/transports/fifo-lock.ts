@@ -9,7 +9,10 @@ export class FifoLock {
   #queueTail: Promise<void> = Promise.resolve()
   #waiterCount = 0
 
-  /** Acquires the lock and returns the function that releases it, or `aborted` or `crowded` if it was not acquired. */
+  /**
+   * Acquires the lock and returns a function that releases it. Returns `aborted` if `signal` aborts first, or `crowded`
+   * if too many callers are already waiting.
+   */
   async acquire(signal: AbortSignal): Promise<(() => void) | 'aborted' | 'crowded'> {
     if (signal.aborted) return 'aborted'
     if (this.#waiterCount >= MAX_WAITERS) return 'crowded'

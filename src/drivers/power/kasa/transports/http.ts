@@ -28,8 +28,8 @@ export type Headers = Readonly<Record<string, string>>
 type Failure = Omit<Extract<HttpReply, { ok: false }>, 'ok' | 'connected'>
 
 /**
- * Returns a minimal set of headers, because some firmware responds to others with 400. Connections are not reused,
- * because some firmware closes them anyway.
+ * Returns a minimal set of headers, because some firmware responds with HTTP 400 to additional headers. Connections are
+ * not reused, because some firmware closes them anyway.
  */
 function buildHeaders({ address, port }: Endpoint, body: Buffer, extraHeaders: Headers): Headers {
   const host = isIPv6(address) ? `[${address}]` : address
@@ -41,8 +41,8 @@ function buildHeaders({ address, port }: Endpoint, body: Buffer, extraHeaders: H
 }
 
 /**
- * Posts `body` and reads the whole response within the endpoint's timeout. On failure, `connected` says whether any of
- * the body may have reached the device. It never rejects.
+ * Posts `body` and reads the whole response within the endpoint's timeout. On failure, `connected` is true if any part
+ * of the body may have reached the device. The returned promise never rejects.
  */
 export function post(
   endpoint: Endpoint,
@@ -123,7 +123,7 @@ function readResponse(
     })
     response.on('error', () => fail(closedEarly))
   })
-  // An error caused by extra bytes after a complete response, such as a duplicate, does not invalidate the response.
+  // Ignore errors once the response is complete. They can be caused by trailing bytes, such as a duplicate response.
   outgoing.on('error', (error) => {
     if (incoming?.complete !== true) fail(classifySocketError(error, port))
   })

@@ -41,8 +41,8 @@ export function clientProof(
 }
 
 /**
- * Finds the account and hash version that match the device's proof. This is done offline, so wrong guesses cost no
- * handshake.
+ * Finds the credentials and hash version that match the device's proof. The comparison is local, so trying another
+ * candidate does not need another handshake.
  */
 export function matchProof(
   proof: Uint8Array,

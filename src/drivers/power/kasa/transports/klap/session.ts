@@ -15,8 +15,8 @@ const SEED_BYTES = 16
 const PROOF_BYTES = 32
 
 /**
- * Implements KLAP ("SHIP 2.0"): a two-step HTTP handshake in which the device authenticates first, then encrypted
- * requests.
+ * Implements KLAP ("SHIP 2.0"). A session starts with a two-step HTTP handshake in which the device authenticates
+ * first. All later requests are encrypted.
  */
 export function klapHandshake({ endpoint, account, runtime }: TransportContext): Handshake {
   return async (signal) => {

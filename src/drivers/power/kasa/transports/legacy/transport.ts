@@ -12,7 +12,9 @@ import {
 import type { Endpoint } from '../http.ts'
 import { readFrame, xorFrame } from './cipher.ts'
 
-/** This limit is generous, since `get_sysinfo` of a strip with six outlets is about 2 KiB. */
+/**
+ * The size limit for a reply. For comparison, the `get_sysinfo` reply of a power strip with six outlets is about 2 KiB.
+ */
 const MAX_REPLY_BYTES = 256 * 1024
 
 /** Implements the legacy protocol, which exchanges one obfuscated request and reply per TCP connection. */

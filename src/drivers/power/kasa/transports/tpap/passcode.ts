@@ -18,8 +18,8 @@ export function deriveDefaultPasscode(mac: string): string {
 }
 
 /**
- * Returns the passcode of an account, or undefined for an unsupported format such as crypt(3). A guess would count as a
- * failed login.
+ * Derives the passcode from an account's credentials. Returns undefined for an unsupported password format, such as
+ * crypt(3), instead of guessing, because the device would count a wrong guess as a failed login.
  */
 export function deriveAccountPasscode(
   { username, password }: Credentials,

@@ -20,13 +20,17 @@ import { prove } from './spake2plus.ts'
 
 /*
  * TP-Link has not documented TPAP. This implementation follows python-kasa's pull request 1592 at e708447
- * (transports/tpaptransport.py) and the owners' reports in its thread, such as the lockout after 15 failed logins.
+ * (transports/tpaptransport.py) and the reports of device owners in that pull request, such as the lockout after 15
+ * failed logins.
  */
 
 const SUITE_P256_SHA256 = 1
 const CIPHER = 'aes_128_ccm'
 const TAG_BYTES = 16
-/** Devices request 3000 iterations. The number is capped because hashing cannot be aborted. */
+/**
+ * The maximum number of PBKDF2 iterations that a device may request. Real devices request 3000. The limit is needed
+ * because hashing cannot be aborted.
+ */
 const MAX_ITERATIONS = 200_000
 const PAKE_UNBOUND_TYPE = 0
 const PAKE_ACCOUNT_TYPES = [2, 5]
@@ -81,7 +85,10 @@ type Passcode = { readonly type: 'userpw' | 'default_userpw'; derive(format: Pas
 const unsupportedVariantFailure = (variant: string): ExchangeFailure =>
   handshakeFailure('unsupported', `the device uses an unsupported TPAP variant (${variant}): ${COMPATIBILITY_HINT}`)
 
-/** Implements TPAP: a SPAKE2+ login in which both sides prove that they know the password, then AES-CCM requests. */
+/**
+ * Implements TPAP. A session starts with a SPAKE2+ login, in which both sides prove that they know the password. All
+ * later requests are encrypted with AES-CCM.
+ */
 export function tpapHandshake(context: TransportContext): Handshake {
   const backoff = new LoginBackoff(() => context.runtime.monoMs())
   return async (signal) => {
@@ -189,7 +196,8 @@ async function logIn(
   const share = {
     user_share: proof.share.toString('base64'),
     user_confirm: proof.confirmation.toString('base64'),
-    // The nonce asks the device for a certificate. That certificate only identifies the manufacturer, so it is ignored.
+    // Sending this nonce makes the device return a certificate. The certificate only identifies the manufacturer, so it
+    // is ignored.
     dac_nonce: tpap.dac ? runtime.randomBytes(32).toString('base64') : undefined,
   }
   const grant = await sendLoginStep(endpoint, 'pake_share', share, sessionGrantSchema, signal)
@@ -205,8 +213,8 @@ async function logIn(
 }
 
 /**
- * Returns the function that sends requests. A message consists of a sequence number, the ciphertext and the tag. The
- * nonce ends with the sequence number.
+ * Returns a function that sends encrypted requests. Each message consists of a sequence number, the ciphertext and the
+ * authentication tag. The sequence number also forms the last four bytes of the nonce.
  */
 function createRequestSender(
   endpoint: Endpoint,

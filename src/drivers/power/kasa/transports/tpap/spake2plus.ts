@@ -16,8 +16,8 @@ export type ProverInput = {
   readonly idProver?: string
   readonly idVerifier?: string
   /**
-   * Big-endian numbers of any length. `w0` and `w1` are the halves of the password hash, and `x` is random for each
-   * login.
+   * `w0`, `w1` and `x` are big-endian integers of any length. `w0` and `w1` are the two halves of the password hash,
+   * and `x` is chosen at random for each login.
    */
   readonly w0: Buffer
   readonly w1: Buffer
@@ -101,8 +101,9 @@ function ecdhFromSecret(secret: bigint): ECDH {
 }
 
 /**
- * Computes kP with OpenSSL, so that the secret is not handled in JavaScript arithmetic. ECDH yields only the x
- * coordinate. Of the two points with that x, the correct one gives the x of (k + 1)P when P is added.
+ * Computes the scalar multiple kP with OpenSSL, so that the secret k is not multiplied in JavaScript. ECDH yields only
+ * the x coordinate, which two points share. To pick the correct point, P is added to one candidate and the x coordinate
+ * of the sum is compared with that of (k + 1)P.
  */
 function multiply(point: Buffer, k: bigint): Buffer {
   const even = validatePoint(Buffer.concat([Buffer.of(2), ecdhFromSecret(k).computeSecret(point)]))
