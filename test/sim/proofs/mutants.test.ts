@@ -16,14 +16,14 @@ const MUTANTS: readonly (readonly [name: string, file: string, from: string, to:
   [
     'an outlet that contradicts the load is cut',
     'updates/proof/cut.ts',
-    "says === 'contradicts'",
+    "outcome === 'contradicts'",
     'false',
     'the load finds',
   ],
   [
     'an unclear load test counts as evidence',
     'updates/proof/cut.ts',
-    "says === 'unclear' && !acceptsRisk",
+    "outcome === 'unclear' && !acceptsRisk",
     'false',
     'an unclear load',
   ],
@@ -37,7 +37,7 @@ const MUTANTS: readonly (readonly [name: string, file: string, from: string, to:
   [
     'HA need not let go',
     'updates/proof/cut.ts',
-    'site.ha.holding.includes(node.node)',
+    'clusterState.ha.nodesHoldingWatchdog.includes(node.node)',
     'false',
     'the cut waits until HA',
   ],
@@ -87,7 +87,7 @@ const MUTANTS: readonly (readonly [name: string, file: string, from: string, to:
   [
     'two nodes are tested without a QDevice',
     'updates/proof/checks.ts',
-    'site.nodes.length === 2',
+    'clusterState.nodes.length === 2',
     'false',
     'two nodes without',
   ],
@@ -116,7 +116,7 @@ const MUTANTS: readonly (readonly [name: string, file: string, from: string, to:
   [
     'the node of the QDevice is tested',
     'updates/checks.ts',
-    'site.qdeviceNode === node',
+    'clusterState.qdeviceNode === node',
     'false',
     'a node that runs the QDevice',
   ],
