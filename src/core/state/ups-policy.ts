@@ -16,23 +16,26 @@ export type UpsPolicy = {
   readonly nodeDownMs: number
   /** A node that is not off after this time is reported, and the plan continues without it. */
   readonly nodeDeadlineMs: number
-  /** The time that HA gets to release the watchdogs. */
+  /** The maximum time to wait for Proxmox HA to release the nodes' fencing watchdogs. */
   readonly haDeadlineMs: number
-  /** The time for which mains power must be continuously present before it counts as restored. */
+  /** How long mains power must be present without interruption before it is treated as restored. */
   readonly stableMs: number
   /** The minimum battery charge at which hosts are started again. */
   readonly returnChargePercent: number
   /** The time to wait for a host's firmware to power it on after mains returns. */
   readonly firmwareWaitMs: number
-  /** A host that does not respond this long after being switched on is reported and tried again. */
+  /**
+   * How long to wait for a host to respond after powering it on. After that, the failure is reported and the start is
+   * retried.
+   */
   readonly bootPatienceMs: number
-  /** The off time when an outlet is cycled to start a host that is already down. */
+  /** How long the outlet stays off when it is power-cycled to start a host that is already down. */
   readonly outletHoldMs: number
 }
 
 export type UpsUnitPolicy = {
   readonly name: string
-  /** The UPS counts as not responding after this time without a reply, like DEADTIME in upsmon. */
+  /** The UPS is treated as not responding after this long without a reply, like DEADTIME in upsmon. */
   readonly deadMs: number
   /** The capacity of the UPS, used if it does not report one. */
   readonly nominalWatts?: number
@@ -42,19 +45,23 @@ export type UpsUnitPolicy = {
 export type UpsHostPolicy = {
   readonly host: string
   readonly units: readonly string[]
-  /** Whether a host with several UPSes counts as on battery when any of them is, or only when all are. */
+  /**
+   * Whether a host with several UPSes is treated as on battery when any of them is on battery, or only when all are.
+   */
   readonly onBatteryWhen: 'any' | 'all'
   /** The shutdown methods, in order. An empty list means that the host cannot be shut down, which is reported. */
   readonly shutdownBy: readonly ('api' | 'ssh')[]
   /** The start methods, which are tried in order until the host responds. */
   readonly startBy: readonly ('firmware' | 'wake' | 'outlet')[]
-  /** The MAC address for Wake-on-LAN. Without it, a running node of the same cluster sends the packet. */
+  /**
+   * The MAC address for Wake-on-LAN. If it is not set, a running node of the same cluster is asked to wake the host.
+   */
   readonly mac?: string
 }
 
 export type StagePolicy = {
   readonly name: string
-  /** The triggers of the stage. It begins as soon as any one of them is met. */
+  /** This field and the next two are the stage's triggers. The stage begins as soon as any one of them is met. */
   readonly afterMs?: number
   readonly chargeBelowPercent?: number
   readonly runtimeBelowMs?: number

@@ -18,7 +18,10 @@ export function stopIf(condition: boolean, code: string, sentence: string): Hold
   return condition ? [{ code, sentence, lasting: true }] : []
 }
 
-/** Returns a reason to wait if a power failure is in progress. An update waits for it to end without a deadline. */
+/**
+ * Returns a blocking condition if a power failure is in progress. An update waits without a deadline until the power
+ * failure is over.
+ */
 export function powerFailureBlocker(state: State, now: Instant): Hold | undefined {
   return listActiveHolds(state, 'update', {}, now, ['battery'])[0]
 }
@@ -70,7 +73,10 @@ function isDisarmedByUpdate(state: State): boolean {
   return activeUpdateRun(state)?.hosts.some(({ haRelease }) => haRelease?.method === 'disarm') === true
 }
 
-/** Checks that the cluster keeps quorum and stays observable without this node. A single node is exempt. */
+/**
+ * Returns blocking conditions if the cluster would lose quorum, or have no responding API endpoint, while this node is
+ * down. Single-node clusters are exempt.
+ */
 function quorumBlockers(state: State, { clusterState, node: { node } }: HostContext): Hold[] {
   const { margin, nodes, ha } = clusterState
   if (nodes.length === 1) return []
@@ -93,7 +99,8 @@ function quorumBlockers(state: State, { clusterState, node: { node } }: HostCont
     const remedy = `Add a QDevice or a node${isTwoNodeCluster ? ', or set updates.twoNodes to disarm-ha' : ''}.`
     return [{ code: 'quorum-cost', sentence: lasting ? `${sentence} ${remedy}` : sentence, lasting }]
   }
-  // The margin treats the QDevice as independent of the nodes.
+  // The quorum margin assumes that the QDevice runs outside the cluster. If it runs on this node, the QDevice's votes
+  // are lost together with the node's vote.
   if (clusterState.qdeviceNode === node && margin.presentVotes - 1 - margin.qdeviceVotes < margin.neededVotes) {
     const sentence = `${node} runs the QDevice of its own cluster, so the cluster would lose quorum without it. Move the QDevice to another machine.`
     return [{ code: 'quorum-cost', sentence, lasting: true }]
@@ -111,8 +118,8 @@ export function cephBlockers({ ceph }: UpdateClusterState): Hold[] {
 }
 
 /**
- * Returns the blocking conditions that are checked only before work on a host begins, because the update itself raises
- * alerts and delays replication.
+ * Returns the conditions that block starting work on a host. They are not rechecked later, because the update itself
+ * raises alerts and delays replication.
  */
 export function updateStartBlockers(state: State, policy: UpdatesPolicy, context: HostContext, now: Instant): Hold[] {
   const { clusterState, node, alerts, isPatching } = context
@@ -156,7 +163,10 @@ export function hostProblemBlockers(problems: readonly HostProblem[], reboots: b
   )
 }
 
-/** Proxmox does not write /run/reboot-required for a new kernel, so the kernels are compared. */
+/**
+ * Returns the reasons why the host needs a reboot. Proxmox does not write /run/reboot-required for a new kernel, so the
+ * running kernel is compared with the kernel that would boot next.
+ */
 export function listRebootReasons({ boot, rebootReasons }: HostFacts): readonly string[] {
   return [...(boot.runningKernel === boot.nextKernel ? [] : [`kernel ${boot.nextKernel}`]), ...rebootReasons]
 }

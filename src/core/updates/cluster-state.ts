@@ -18,7 +18,7 @@ export type UpdateClusterSources = {
   readonly permissions?: Permissions
   /** The status that each node has reported for its own storages since `freshnessCutoff`. */
   readonly storagesByNode?: Readonly<Record<string, readonly StorageStatus[] | undefined>>
-  /** The status of failed tasks with the reason from their logs, by task ID. */
+  /** The status text of each failed task, including the failure reason from the task's log, keyed by task ID. */
   readonly taskFailureReasons?: ReadonlyMap<string, string>
   /** Readings from before this time are ignored. */
   readonly freshnessCutoff: Instant
@@ -36,8 +36,8 @@ export const UPDATE_STATUS_SECTIONS: readonly Section[] = [
 const REPLICATION_GRACE_S = 600
 
 /**
- * Returns the cluster's state for an update, or undefined unless a node with quorum has just reported every essential
- * section.
+ * Returns the cluster state on which update decisions are based. Returns undefined unless a node with quorum has
+ * reported every required status section since `sources.freshnessCutoff`.
  */
 export function buildUpdateClusterState(
   model: ClusterModel,
@@ -98,7 +98,7 @@ export function buildUpdateClusterState(
 const MIGRATION_AND_START_TASKS = ['qmigrate', 'vzmigrate', 'qmstart', 'vzstart']
 const RECENT_FAILURE_WINDOW_S = 3_600
 
-/** Returns the last migration or start of each HA guest, by VMID, if it failed recently. */
+/** Returns, by VMID, the most recent migration or start task of each HA guest, if that task failed in the last hour. */
 export function findFailedHaTasks({ tasks, ha, at }: ClusterModel): ReadonlyMap<number, Task> {
   const haGuestIds = new Set(ha?.value.services.map(({ sid }) => sid.split(':')[1]))
   const finishedTasks = tasks.filter(
@@ -149,7 +149,10 @@ function listMissingPrivileges(
     .map(({ privilege, path }) => `${privilege} on ${path}`)
 }
 
-/** Returns the other node if this is a cluster of two without a QDevice, which has no quorum without `node`. */
+/**
+ * Returns the other node of a two-node cluster that has no QDevice and would lose quorum without `node`. Returns
+ * undefined for any other cluster.
+ */
 export function findTwoNodePeer({ nodes, margin }: UpdateClusterState, node: string): string | undefined {
   if (nodes.length !== 2 || margin.qdevice !== 'none' || margin.isQuorumCritical[node] !== true) return undefined
   return nodes.find((candidate) => candidate.node !== node)?.node
@@ -170,7 +173,7 @@ export function findGuestById(clusterState: UpdateClusterState, id: string): Upd
   return indexGuestsById(clusterState.guests).get(id)
 }
 
-/** Guests whose state is unknown count as running. */
+/** Returns the guests that are running on a node. Guests whose state is unknown are treated as running. */
 export function runningGuestsOnNode(clusterState: UpdateClusterState, node: string): readonly UpdateGuest[] {
   return guestsOnNode(clusterState, node).filter((guest) => guest.running !== false)
 }

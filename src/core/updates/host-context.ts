@@ -12,8 +12,8 @@ import { getClusterFeeds } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 
 /**
- * Cluster data in an observation older than this is discarded. Such an age means that the process was stalled or that
- * the API is too slow.
+ * The maximum age of an observation whose cluster data is still used. An observation only gets this old if the process
+ * was stalled or the Proxmox API is too slow.
  */
 export const MAX_OBSERVATION_AGE_MS = 2 * 60_000
 
@@ -71,8 +71,8 @@ export function buildInspectedHostContext(
   if (!result.ok) return result
   const { inspection } = result.context
   if (inspection.ok) return { ok: true, context: { ...result.context, facts: inspection.facts } }
-  // Once work on the host has begun, an SSH failure counts as temporary, so that a lost connection does not leave the
-  // host out of service.
+  // Once work on the host has begun, an SSH failure is treated as temporary, so that a lost connection does not stop
+  // the update and leave the host out of service.
   return { ok: false, code: 'ssh', sentence: inspection.sentence, lasting: host.startedAt === undefined }
 }
 

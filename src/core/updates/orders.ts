@@ -16,7 +16,10 @@ import { endRun } from './steps/finish.ts'
 
 type OrderResponse = { readonly ok: boolean; readonly code: string; readonly sentence: string }
 
-/** Handles an operator's request about updates. Each request gets exactly one response. */
+/**
+ * Handles an operator command that starts or controls an update or an outlet test. Each command gets exactly one
+ * response.
+ */
 export function handleUpdateOrder(draft: Draft, order: UpdateOrder): void {
   const { ok, code, sentence } = dispatchOrder(draft, order)
   if (!ok) {
@@ -103,7 +106,7 @@ function startUpdate(draft: Draft, order: UpdateOrder & RunOptions): OrderRespon
   return { ok: true, code: 'started', sentence }
 }
 
-/** Creates an update run for testing one host. `planOutletTest` then adds the details of the test. */
+/** Creates an update run for an outlet test of one host. `planOutletTest` then adds the details of the test. */
 export function createOutletTestRun(
   state: State,
   host: string,

@@ -8,8 +8,9 @@ import type { UpdateRunEditor } from './run-editor.ts'
 const UPTIME_TOLERANCE_S = 30
 
 /**
- * Stops the run when another node leaves the cluster. The update may be the cause, so the run stays stopped if the node
- * returns. A node that fenced itself while the cluster had no quorum is detected by its uptime.
+ * Stops the update when another node leaves the cluster. From the `booting` step on, the stop is deferred until the
+ * current host is back in service. The update may have caused the failure, so it does not resume when the node returns.
+ * Uptimes are compared to detect a node that fenced itself and rebooted while the cluster had no quorum.
  */
 export function watchOtherNodes(editor: UpdateRunEditor, observation: UpdateObservation): void {
   const { host, cluster, startedAt, step, uptimes } = editor.host

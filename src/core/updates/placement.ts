@@ -16,8 +16,8 @@ import { findVolumeMigrationBlocker } from './volumes.ts'
 export type PlacementResult = { readonly placements: readonly Placement[]; readonly objections: readonly Hold[] }
 
 /**
- * Decides what happens to each running guest of a host, and lists them in Proxmox's shutdown order. Each guest goes to
- * the node with the most remaining memory.
+ * Decides what happens to each running guest of a host, and returns the placements in Proxmox's shutdown order. Unless
+ * HA chooses the target, a guest migrates to the eligible node with the most free memory.
  */
 export function placeGuests(policy: UpdatesPolicy, context: HostContext, willReboot: boolean): PlacementResult {
   const { clusterState, node } = context
@@ -62,14 +62,15 @@ export function placeGuests(policy: UpdatesPolicy, context: HostContext, willReb
       const reason = unmovableReason ?? formatList(otherNodes.map((other) => `${other.node} ${findRejection(other)}`))
       const placement = placeUnmovableGuest(policy, context, guest, reason, willReboot)
       placementByGuest.set(guest, placement)
-      // The obstacle is only temporary if a node is offline, because that node may have room for the guest once it is
-      // back.
+      // If no target was found while another node is out of service, the problem is treated as temporary, because that
+      // node may have room for the guest once it is back.
       const lasting = unmovableReason !== undefined || otherNodes.every(acceptsGuests)
       if (placement.handling === 'blocked')
         objections.push({ code: 'guest-unmovable', sentence: placement.sentence, lasting })
       continue
     }
-    // HA's default scheduler only counts services, and ignores memory, storage and replication.
+    // HA's default scheduler only counts services, and ignores memory, storage and replication. HA is therefore left to
+    // choose the target only if every node that it could choose is suitable.
     const allowedNodes = otherNodes.filter((other) => constraints.value.haAllowedNodes?.includes(other.node) !== false)
     const isSafeHaTarget = (other: UpdateNode) =>
       findRejection(other) === undefined && (initialFreeBytes.get(other) ?? 0) >= haBytes
@@ -119,7 +120,10 @@ function findUnmovableReason(
   return `it has disks on local storage (${formatList(localNames)}), which are moved only if updates.localDisks is set to copy`
 }
 
-/** Returns why a guest cannot migrate to this node, as text that follows the node's name. */
+/**
+ * Returns why a guest cannot migrate to `target`, or undefined if it can. The text is meant to follow the node's name,
+ * for example "is not in service".
+ */
 function findTargetRejection(
   guest: UpdateGuest,
   constraints: MigrationConstraints,
@@ -131,7 +135,8 @@ function findTargetRejection(
   if (guest.ha && constraints.haAllowedNodes?.includes(target.node) === false) return 'is excluded by an HA rule'
   if (replicatedTo.length > 0 && !replicatedTo.includes(target.node))
     return 'is not a replication target for this guest'
-  // For a VM, Proxmox also enforces jobs that are disabled or being removed (`prepare` in PVE/QemuMigrate.pm).
+  // For a VM, Proxmox restricts the migration targets even if the replication jobs are disabled or being removed
+  // (`prepare` in PVE/QemuMigrate.pm).
   const jobs = guest.guest.startsWith('qemu/') ? (guest.replicationJobs ?? []) : []
   const job = jobs.find((candidate) => candidate.target === target.node)
   if (job === undefined && jobs.length > 0) return 'is not a replication target for this guest'
@@ -177,8 +182,8 @@ function placeUnmovableGuest(
     const advice = `To shut it down during the update, ${tag}set updates.unmovableGuests: shut-down`
     return createPlacement(guest, 'blocked', `cannot be moved off ${context.host}: ${reason}. ${advice}`)
   }
-  // On the watchdog's own host, any guest may be the one that runs the watchdog. If that guest were shut down, nothing
-  // would start it again.
+  // On the watchdog's own host, the watchdog may be running in any of the guests, and could not start that guest again
+  // after shutting it down. Guests that start at boot are therefore left to stop and start with the host.
   if ((guest.runsWatchdog || context.runsWatchdog) && startsOnBoot) {
     return createPlacement(guest, 'with-host', `stops and starts with the reboot: ${reason}`)
   }

@@ -21,16 +21,16 @@ import type { Instant } from '../time.ts'
 
 export const MAX_ATTEMPTS = 3
 /**
- * The time to wait for an action to become visible. Proxmox shows a change, and HA acts on a command, within two rounds
- * of ten seconds.
+ * The time to wait for the effect of an action to become visible. Proxmox updates its status, and HA processes
+ * commands, in ten-second cycles, and a change takes up to two cycles.
  */
 export const ACTION_SETTLE_MS = 30_000
 const BRIEF_WAIT_MS = 5 * 60_000
 const ACTION_TIMEOUT_MS = 10 * 60_000
-/** Deadlines do not expire this soon after a start, so that the watchdog can first observe the cluster. */
+/** No deadline expires for this long after the watchdog starts, so that it can first observe the cluster. */
 const STARTUP_GRACE_MS = 2 * 60_000
 
-/** Edits the active rolling update during one decision. Every change is written to the pending state immediately. */
+/** Edits the active rolling update during one decision. Every change is written to the draft state immediately. */
 export class UpdateRunEditor {
   readonly draft: Draft
   readonly policy: UpdatesPolicy
@@ -93,7 +93,7 @@ export class UpdateRunEditor {
     this.set({ turn: this.run.turn + 1, waiting: undefined })
   }
 
-  /** The progress of the current host's test. Use it only in steps that run as part of a test. */
+  /** The progress of the current host's outlet test. Use it only in steps that run as part of a test. */
   get proof(): ProofProgress {
     return this.host.proof as ProofProgress
   }
@@ -111,7 +111,10 @@ export class UpdateRunEditor {
     return proof !== undefined && proof.outcome === undefined && !isRestoring
   }
 
-  /** Records the result of the test, and starts putting the host back into service unless it may be without power. */
+  /**
+   * Records the result of the outlet test, and starts putting the host back into service. The step is left unchanged if
+   * it is `booting`, because the host may be without power, or `observing`, because the host is still in service.
+   */
   finishTest(ok: boolean, code: string, reason: string): void {
     const { host, step } = this.host
     const sentence = ok ? reason : `The ${this.proof.kind.replace('-', ' ')} of ${host} did not pass. ${reason}`
@@ -135,14 +138,14 @@ export class UpdateRunEditor {
     this.draft.report('update-progress', `${proof ? 'Testing' : 'Updating'} ${host}: ${what}.`, { host })
   }
 
-  /** Waits without a deadline, for a condition that ends by itself or has its own alert. */
+  /** Makes the run wait without a deadline. Use this for a condition that clears by itself or has its own alert. */
   waitWithoutDeadline(code: string, sentence: string): void {
     if (this.run.waiting?.sentence !== sentence) this.set({ waiting: { code, sentence } })
   }
 
   /**
-   * Waits with a deadline. The deadline is measured from the last progress, so a change in the reason for waiting does
-   * not extend it.
+   * Makes the run wait, and stops it once the deadline has passed. The deadline is measured from when the run last made
+   * progress, so a change in the reason for waiting does not extend it.
    */
   wait(code: string, sentence: string, deadlineMs = this.#stepDeadlineMs()): void {
     const { waiting } = this.run
@@ -156,8 +159,8 @@ export class UpdateRunEditor {
   }
 
   /**
-   * Waits for a few minutes at most. Use this method if the host may be down, because the update suppresses the host's
-   * alerts.
+   * Makes the run wait for at most `BRIEF_WAIT_MS`, and then stops it. Use this if the host may be down, because the
+   * update suppresses the host's alerts and a long wait would hide the outage.
    */
   waitBriefly(code: string, sentence: string): void {
     const { waiting } = this.run
@@ -201,8 +204,8 @@ export class UpdateRunEditor {
   }
 
   /**
-   * Sends an action, or waits for its last attempt to take effect. `hostPatch` are stored with the action. Returns an error
-   * message once the attempts are used up.
+   * Sends an action, unless the previous attempt may still take effect. `hostPatch` is applied to the current host's
+   * record when the action is sent. Returns an error message after `MAX_ATTEMPTS` attempts, and undefined otherwise.
    */
   trySendAction(work: UpdateActionPayload, hostPatch: Partial<HostUpdate> = {}): string | undefined {
     const { draft, run } = this
@@ -255,7 +258,10 @@ export function applyActionResult(draft: Draft, last: SentAction, result: Action
   return { ...endAttempt(draft, last, result, () => ACTION_SETTLE_MS), id, what, subject, epoch, at: draft.now, result }
 }
 
-/** Pauses the run and alerts the operator. The first reason is kept until the run is resumed. */
+/**
+ * Stops the run until it is resumed, and alerts the operator. If the run is already stopped, the original reason is
+ * kept.
+ */
 export function stopRun(draft: Draft, run: UpdateRun, code: string, reason: string): void {
   if (hasUpdateStopped(run)) return
   const sentence = reason + formatQuorumAdvice(currentHost(run))
@@ -264,7 +270,11 @@ export function stopRun(draft: Draft, run: UpdateRun, code: string, reason: stri
   draft.report('update-stopped', `The ${getRunDisplayName(run)} has stopped: ${sentence}`, { guards: [code] })
 }
 
-/** The watchdog never forces quorum itself: if the other node were alive, both could run the same guest. */
+/**
+ * Returns advice on restoring quorum if a node of a two-node cluster is not back from its reboot, or an empty string
+ * otherwise. The watchdog never forces quorum itself: if the missing node were still alive, both nodes could run the
+ * same guest.
+ */
 function formatQuorumAdvice(update: HostUpdate | undefined): string {
   const survivor = update?.step === 'booting' ? update.reboot?.survivor : undefined
   if (survivor === undefined) return ''

@@ -42,8 +42,9 @@ const RESTARTED_RESULT: ActionResult = {
 }
 
 /**
- * Advances the rolling update. One action is in flight at a time, and each is based on an observation that began after
- * the previous action ended. It runs after the power failure plan and before recovery.
+ * Advances the rolling update. Only one action is in flight at a time, and each is based on an observation that began
+ * after the previous action finished. In each decision, this function runs after the power failure plan and before host
+ * recovery.
  */
 export function stepUpdates(draft: Draft, input: Input): void {
   if (input.kind === 'update-order') handleUpdateOrder(draft, input.order)
@@ -54,8 +55,9 @@ export function stepUpdates(draft: Draft, input: Input): void {
 }
 
 /**
- * Performs the parts of a test that cannot wait for the next observation. A power failure ends the test and withdraws
- * its power request. That cancels the cut if it has not begun, and immediately turns the outlet back on if it is off.
+ * Performs the parts of an outlet test that cannot wait for the next observation. If mains power fails, the test is
+ * cancelled and its power cycle request is withdrawn. This prevents the power cut if it has not begun, and immediately
+ * turns the outlet back on if it is off.
  */
 function superviseOutletTest(draft: Draft): void {
   const run = activeUpdateRun(draft.state)
@@ -103,8 +105,8 @@ function stepRun(draft: Draft, run: UpdateRun, input: Input): void {
 }
 
 /**
- * Reports whether a host has come up after the update gave up waiting for it. The host may then run guests for days, so
- * its alerts and recovery must be enabled again.
+ * Reports whether a host has come up after the update gave up waiting for it. The update may stay stopped for days
+ * while the host runs guests, so the host's alerts and automatic recovery must be enabled again.
  */
 function isHostUpAfterUpdateStopped(state: State, run: UpdateRun): boolean {
   const host = currentHost(run)
@@ -113,7 +115,10 @@ function isHostUpAfterUpdateStopped(state: State, run: UpdateRun): boolean {
   return hostStatus?.verdict === 'up' && hostStatus.failures === 0 && hostStatus.wedgedRounds === 0
 }
 
-/** Returns what to observe for the next decision, or undefined if no observation could change anything. */
+/**
+ * Returns the data that must be collected for the run's next decision, or undefined if no new data could affect the
+ * run.
+ */
 export function nextObservationRequest(state: State, run: UpdateRun, now: Instant): ObservationRequest | undefined {
   const current = currentHost(run)
   if (current === undefined || (run.lastAction !== undefined && run.lastAction.result === undefined)) return undefined
@@ -138,8 +143,8 @@ export function nextObservationRequest(state: State, run: UpdateRun, now: Instan
 }
 
 /**
- * Reports whether the update is paused or stopped. A reboot is still monitored during an operator's pause, because
- * nothing else would report a hang.
+ * Reports whether the update is paused or stopped. An operator's pause is ignored while the host is booting, because
+ * nothing else would report a hung reboot.
  */
 function isRunSuspended(run: UpdateRun, { step }: HostUpdate): boolean {
   return hasUpdateStopped(run) || (run.paused !== undefined && step !== 'booting')
@@ -189,8 +194,8 @@ export function advanceHostUpdate(editor: UpdateRunEditor, observation: UpdateOb
 }
 
 /**
- * Reports whether the run may act. An abort is an operator's request, so a pause of automatic actions does not block
- * it.
+ * Reports whether the run may act, and makes it wait or stop otherwise. Pausing automatic actions does not block the
+ * cleanup after an abort, because an operator requested the abort.
  */
 function mayAct(editor: UpdateRunEditor): boolean {
   const { state, now } = editor.draft
@@ -222,7 +227,10 @@ function runDisruptiveStep(
   })
 }
 
-/** Runs a step that puts the host back into service, which only requires the host to be online. */
+/**
+ * Runs a step that puts the host back into service. Such a step requires the host to be online, but skips the cluster
+ * health checks and the SSH check.
+ */
 function runRestoreStep(
   editor: UpdateRunEditor,
   observation: UpdateObservation,
@@ -236,8 +244,8 @@ function runRestoreStep(
 }
 
 /**
- * Keeps recovery from acting on the host that is being updated. A paused update releases the host, unless dpkg or a
- * reboot is in progress.
+ * Acquires or renews the lease that keeps automatic recovery from acting on the host that is being updated. A paused
+ * update releases the lease, unless dpkg or a reboot is in progress.
  */
 function renewUpdateLease(draft: Draft): void {
   const run = activeUpdateRun(draft.state)

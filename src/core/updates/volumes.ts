@@ -1,13 +1,14 @@
 import type { UpdateGuest, UpdateNode, Volume } from '../state/features/update-observation.ts'
 
 const COPYABLE_STORAGE_TYPES = ['dir', 'btrfs', 'zfspool', 'lvmthin', 'lvm']
-/** These storage types can send a volume with its snapshots. They are also the only ones that replicate. */
+/** The storage types that can transfer a volume together with its snapshots. Only these types support replication. */
 const SNAPSHOT_STORAGE_TYPES = ['zfspool', 'btrfs']
 
 /**
- * Returns why Proxmox would refuse to migrate a running guest with this volume to any node, or undefined if it would not.
- * The rules are those of `prepare` and `scan_local_volumes` in PVE/QemuMigrate.pm, and of `prepare` and `phase1` in
- * PVE/LXC/Migrate.pm. Proxmox's own precheck reports none of them, and a container is already shut down when most are found.
+ * Returns why Proxmox would refuse to migrate a running guest with this volume to any node, or undefined if it would
+ * not. The rules come from `prepare` and `scan_local_volumes` in PVE/QemuMigrate.pm, and from `prepare` and `phase1` in
+ * PVE/LXC/Migrate.pm. Proxmox's migration precheck reports none of these problems, and a container migration detects
+ * most of them only after it has shut the container down.
  */
 export function findVolumeMigrationBlocker(guest: UpdateGuest, volume: Volume, source: UpdateNode): string | undefined {
   const { id, storage } = volume

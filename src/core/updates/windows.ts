@@ -34,7 +34,7 @@ export function parseWeekday(name: string): number {
   return DAYS.findIndex((day) => name === day || name === day.slice(0, 3))
 }
 
-/** Returns for how many minutes a window has been open, or undefined if all are closed. */
+/** Returns the number of minutes since the current update window opened, or undefined if no window is open. */
 function minutesSinceWindowOpened(windows: readonly UpdateWindow[], minuteOfWeek: number): number | undefined {
   const openDurations = windows.flatMap(({ opens, minutes }) =>
     opens
@@ -57,8 +57,8 @@ export function msUntilNextWindow(windows: readonly UpdateWindow[], minuteOfWeek
 }
 
 /**
- * Reports whether an automatic run is due, which happens once per window. The extra hour covers the night when the
- * clocks go back.
+ * Reports whether an automatic update is due: a window is open, and the last run was before the window opened. The
+ * extra 61 minutes prevent a second run in the same window when the clocks go back at the end of DST.
  */
 export function isRunDue(windows: readonly UpdateWindow[], minuteOfWeek: number, sinceLastRunMs: number): boolean {
   const openMinutes = minutesSinceWindowOpened(windows, minuteOfWeek)

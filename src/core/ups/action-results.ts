@@ -14,8 +14,8 @@ const MAX_RETRY_MS = 60_000
 const ACCEPTED_RETRY_MS = 60_000
 
 /**
- * Routes the result of an action to the host, cluster or guest that sent it. The result of a superseded action is
- * ignored.
+ * Records the result of an action on the host, cluster or guest for which the action was sent. The result of a
+ * superseded action is ignored.
  */
 export function handleActionResult(editor: OutageEditor, action: string, result: ActionResult): void {
   for (const host of editor.hosts()) {
@@ -36,8 +36,8 @@ export function handleActionResult(editor: OutageEditor, action: string, result:
 }
 
 /**
- * An action with an unclear outcome may have worked. Repeating it is harmless, but the backoff is longer than after a
- * definite failure.
+ * Returns the delay before an action is retried. An action with an unclear outcome may have succeeded. Repeating it is
+ * harmless, but the minimum delay is longer than after a definite failure.
  */
 const backoff: Backoff = (outcome, attempts) => {
   if (outcome === 'done') return ACCEPTED_RETRY_MS
@@ -81,6 +81,7 @@ function handleGuestResult(editor: OutageEditor, guest: GuestProgress, result: A
     return
   }
   if (guest.step === 'stopping') return recordGuestStopped(editor, guest)
-  // The guest counts as started only once it is seen running, because HA accepts the command and starts it later.
+  // Do not mark the guest as started until it is seen running, because HA accepts the command first and starts the
+  // guest later.
   editor.setGuest(key, { ...guest, attempt })
 }

@@ -29,13 +29,14 @@ import type { HostForecast, UpdateForecast } from './types.ts'
 const MAX_DECISIONS_PER_HOST = 100
 const MAX_DECISIONS_PER_GUEST = 10
 /**
- * An update recomputes the migration targets of all remaining guests after each migration, which takes quadratic time
- * to simulate. Above this number of guests, the forecast keeps the first targets.
+ * A real update recomputes the migration targets of all remaining guests after each migration, which takes quadratic
+ * time to simulate. If a host has more guests than this, the forecast keeps the targets that it computed first.
  */
 const MAX_GUESTS_FOR_REPLANNING = 20
 
 /**
- * The input of an update forecast. `observation` must include the packages and migration constraints of every host in `run`.
+ * The input of an update forecast. `observation` must include the packages and migration constraints of every host in
+ * `run`.
  */
 export type UpdateForecastInput = {
   readonly state: State
@@ -46,8 +47,8 @@ export type UpdateForecastInput = {
 }
 
 /**
- * Simulates a run with the real decision code. Guests return after each host, so every host starts from the current
- * state of the cluster.
+ * Simulates an update run with the real decision code. An update moves the guests back before it continues with the
+ * next host, so each host is simulated from the current state of the cluster.
  */
 export function forecastUpdate(input: UpdateForecastInput): UpdateForecast {
   const { state, policy, run, observation, now } = input
@@ -208,7 +209,8 @@ function simulateHostUpdate(
 }
 
 /**
- * Removes the guests that block the host from the model, so that the rest of its update can be shown, and returns them.
+ * Removes the guests that block the host's update from the simulation, so that the remaining steps can still be
+ * forecast. Returns the placements of the blocked guests.
  */
 function removeBlockingGuests(
   policy: UpdatesPolicy,

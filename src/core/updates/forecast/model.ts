@@ -64,7 +64,7 @@ export class HostSimulator {
     return this.#clusterState
   }
 
-  /** Removes the guests that an operator would have to deal with first. */
+  /** Removes the node's running guests that match `isBlocking`, as if an operator had already dealt with them. */
   remove(isBlocking: (guest: UpdateGuest) => boolean): void {
     for (const { guest } of runningGuestsOnNode(this.clusterState, this.#node).filter(isBlocking))
       this.#guests.delete(guest)
@@ -132,8 +132,9 @@ export class HostSimulator {
         }
         const isHaReleased = findTwoNodePeer(this.clusterState, this.#node) !== undefined
         for (const { guest, onboot, ha, isStoppedInHa } of guestsOnNode(this.clusterState, this.#node)) {
-          // While HA is disarmed, the boot also starts HA guests. Those that the update has shut down still have to be
-          // started through HA.
+          // In a two-node cluster, HA is disarmed during the reboot, so Proxmox also starts HA guests that have
+          // `onboot` set. HA guests that the update shut down are not marked as running here, because they still have
+          // to be started through HA.
           if (onboot && (!ha || (isStoppedInHa && isHaReleased))) this.#setGuest(guest, { running: true })
         }
         return ESTIMATED_REBOOT_MS

@@ -2,7 +2,7 @@ import type { Hold } from '../../codes.ts'
 import type { PendingUpgrade } from '../../state/features/update-host.ts'
 import type { HostStep, Placement } from '../../state/features/updates.ts'
 
-/** A preview of a run that begins now and is not blocked. Times are rough estimates. */
+/** A preview of an update run, assuming that it begins now and nothing blocks it. Times are rough estimates. */
 export type UpdateForecast = {
   readonly securityOnly: boolean
   /** The time until the next update window, or 0 if the run would begin at once. */
@@ -24,7 +24,9 @@ export type HostForecast = {
   /** A message that says what happens if the reboot hangs. */
   readonly ifRebootHangs?: string
   readonly guests: readonly Placement[]
-  /** The planned actions, each `atMs` after the start of the run. It is empty for a host that is up to date. */
+  /**
+   * The planned actions, or an empty list if the host is up to date. `atMs` is the offset from the start of the run.
+   */
   readonly steps: readonly { readonly atMs: number; readonly step: HostStep; readonly what: string }[]
   readonly takesMs: number
   readonly objections: readonly Hold[]

@@ -72,7 +72,8 @@ function abortUnsafeCut(editor: UpdateRunEditor, observation: UpdateObservation,
 }
 
 /**
- * Records how long the host took to boot and to become ready. Both may happen before the outlet is verified to be on.
+ * Records how long the host took to boot and to rejoin the cluster. The host may do both before the power operation has
+ * confirmed that the outlet is back on.
  */
 function measureBoot(editor: UpdateRunEditor, observation: UpdateObservation, cut: RecoveryTestCut): void {
   const { draft } = editor
@@ -84,8 +85,8 @@ function measureBoot(editor: UpdateRunEditor, observation: UpdateObservation, cu
   if (sinceOnMs === undefined || inspected?.ok !== true || inspected.facts.bootId === reboot?.bootId) return
   if (times.bootMs === undefined) {
     const downMs = measureElapsedMs(draft, cut.offAt ?? operation?.allOffAt)
-    // If the time of the OFF is unknown, the watchdog was not running. The device's timer may have turned the outlet on
-    // in the meantime, so the boot time cannot be measured.
+    // If it is unknown when the outlet was turned off, the watchdog was not running at the time. The device's timer may
+    // have turned the outlet back on in the meantime, so the boot time cannot be measured.
     if (downMs === undefined) return
     editor.setTestProgress({ times: { ...times, bootMs: sinceOnMs, downMs } })
   }
@@ -94,8 +95,8 @@ function measureBoot(editor: UpdateRunEditor, observation: UpdateObservation, cu
 }
 
 /**
- * Handles a power cut that ended before any OFF was sent. The host is checked again and the cut is requested again, up
- * to `MAX_ATTEMPTS` times.
+ * Handles a power operation that ended before any OFF command was sent. The test rechecks the host and requests the
+ * power cut again, and fails after `MAX_ATTEMPTS` attempts.
  */
 function handleUnstartedCut(editor: UpdateRunEditor, { attempt, failure }: RecoveryTestCut): void {
   if (editor.isTestInProgress && attempt >= MAX_ATTEMPTS) {
@@ -121,8 +122,8 @@ function areOtherNodesReady(editor: UpdateRunEditor, { clusterStates }: UpdateOb
 }
 
 /**
- * Waits for the host to boot for as long as a real recovery would. It then tries Wake-on-LAN and waits once more,
- * before it stops the run and notifies the operator.
+ * Waits up to `bootGrace` for the host to boot, as a real recovery would. If the host has not responded by then, tries
+ * Wake-on-LAN and waits once more. If the host is still not back, stops the run and notifies the operator.
  */
 function awaitHostStart(editor: UpdateRunEditor, host: HostPolicy, sshError = ''): void {
   const { state, now } = editor.draft
@@ -200,9 +201,9 @@ function concludeRecoveryTest(editor: UpdateRunEditor, observation: UpdateObserv
 }
 
 /**
- * Reports whether, according to its uptime, the host booted within `bootGrace` of the power being restored. While the
- * watchdog was down, the device's timer may have restored power soon after the OFF, and someone may have started the
- * host by hand much later.
+ * Reports whether the host's uptime shows that it booted within `bootGrace` of the outlet being turned off or on. This
+ * is needed if the watchdog was down during the boot, because the host may have been started by hand much later. The
+ * OFF time is accepted too, because the device's timer may have restored power soon after it.
  */
 function hasBootedInTime(editor: UpdateRunEditor, { clusterStates }: UpdateObservation): boolean {
   const { host, cluster } = editor.host

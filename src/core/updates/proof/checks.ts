@@ -9,7 +9,10 @@ import { hostProblemBlockers, listRebootReasons, packageManagerBlockers, stopIf 
 import { findGuestById, runningGuestsOnNode } from '../cluster-state.ts'
 import type { InspectedHostContext } from '../host-context.ts'
 
-/** The guards that do not clear by themselves. A test does not wait for these to clear. */
+/**
+ * The safety guards that do not clear by themselves. If one of them applies, an outlet test is refused or fails instead
+ * of waiting.
+ */
 const PERSISTENT_GUARDS: readonly GuardCode[] = [
   'unmapped',
   'protected-outlet',

@@ -15,14 +15,14 @@ import { guestsToKeepStopped, setNoout } from '../steps/reboot.ts'
 import { powerCutBlockers } from './checks.ts'
 import { type LoadVerdict, stepLoadTest } from './load.ts'
 
-/** The file systems are synced again if the cut has not been requested within this time. */
+/** The maximum time between syncing the file systems and requesting the power cut. An older sync is repeated. */
 const MAX_SYNC_AGE_MS = 60_000
 const REQUEST_TTL_MS = 2 * 60_000
 
 export const ACCEPT_RISK_ADVICE =
   'Check the cabling. To turn the outlet off anyway, at the risk of cutting power to another machine, pass --accept-risk.'
 
-/** Runs the part of a test between draining the host and requesting the power cut. */
+/** Runs the steps of an outlet test that come between draining the host and requesting the power cut. */
 export function preparePowerCut(editor: UpdateRunEditor, context: InspectedHostContext): void {
   const { state, now } = editor.draft
   const { kind, outcome, mappingHash, times, load } = editor.proof
@@ -61,8 +61,8 @@ function applyLoadVerdict(editor: UpdateRunEditor, verdict: LoadVerdict | undefi
 }
 
 /**
- * Reports whether it is safe to cut the power of the drained host. If it is not yet safe, the function waits or starts
- * the next preparation step.
+ * Reports whether it is safe to cut the power of the drained host. If it is not yet safe, makes the run wait or sends
+ * the next preparatory action.
  */
 function isReadyForPowerCut(editor: UpdateRunEditor, context: InspectedHostContext): boolean {
   const { host, clusterState, node } = context

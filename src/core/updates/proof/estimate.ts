@@ -6,10 +6,10 @@ import type { State } from '../../state/types.ts'
 import { findGuestById } from '../cluster-state.ts'
 import { ESTIMATED_REBOOT_MS, estimateMigrationMs } from '../forecast/model.ts'
 
-/** The time that HA needs to release a node, or to put it back into service. */
+/** The estimated time that HA needs to take a node out of service, or to put it back into service. */
 const HA_TRANSITION_MS = 60_000
 
-/** Estimates the time from the last check before a cut until the host is back in the cluster. */
+/** Estimates the time from the last check before a test's power cut until the host is back in the cluster. */
 export function estimatePowerCutMs(state: State, host: string): number {
   return HA_TRANSITION_MS + VERIFICATION_OFF_TIME_MS + (lastMeasuredMs(state, host, 'readyMs') ?? ESTIMATED_REBOOT_MS)
 }

@@ -14,8 +14,8 @@ export const LOAD_PULSE_MS = 60_000
 const METER_SETTLE_MS = 20_000
 export const LOAD_TEST_MS = LOAD_ROUNDS * (LOAD_PULSE_MS + METER_SETTLE_MS + 20_000)
 /**
- * The maximum number of times that the load is applied. A round is repeated if the meters were not read while the load
- * was running.
+ * The maximum number of times that CPU load is applied in one load test. It exceeds `LOAD_ROUNDS` because a round is
+ * repeated if the power meters were not read while the load was running.
  */
 const MAX_LOAD_PULSES = 2 * LOAD_ROUNDS
 const METER_WAIT_MS = 3 * 60_000
@@ -101,8 +101,8 @@ function saveLoadProgress(editor: UpdateRunEditor, load: LoadProgress): void {
 }
 
 /**
- * Returns the watts of all metered outlets, or undefined unless every responding meter was read between `from` and
- * `until`.
+ * Returns the power draw of every metered outlet, in watts. Returns undefined unless every responding meter was read
+ * between `from` and `until`, and every outlet in `requiredOutlets` has a reading.
  */
 function sampleMeters(
   state: State,
@@ -124,9 +124,9 @@ function sampleMeters(
 }
 
 /**
- * Evaluates power samples taken alternately at idle and under load. The readings of the `tested` outlets must rise and
- * fall with the load. No other readings may do so, except those of the host's fallback devices in `own`, which measure
- * the same power.
+ * Evaluates power samples taken alternately at idle and under load. The readings of `testedOutlets` must rise and fall
+ * with the load. No other outlet's readings may do so, unless the outlet is in `hostOutlets`, because the host's
+ * fallback devices measure the same power.
  */
 export function evaluateLoadSamples(
   host: string,

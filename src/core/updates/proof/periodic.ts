@@ -16,7 +16,10 @@ import type { UpdateRunEditor } from '../run-editor.ts'
 import { powerCutBlockers } from './checks.ts'
 import { estimateGuestMovesMs, estimatePowerCutMs } from './estimate.ts'
 
-/** Reports whether updates are configured to test recovery, and the host's last proof is missing or too old. */
+/**
+ * Reports whether a host is due for a recovery test. This is the case if periodic tests are configured and the host's
+ * recovery has never been verified, or was last verified at least `proveRecoveryAfterMs` ago.
+ */
 export function isRecoveryTestDue(state: State, policy: UpdatesPolicy, host: HostPolicy, now: Instant): boolean {
   if (policy.proveRecoveryAfterMs === undefined || host.levels.length === 0) return false
   const lastProof = findLatestProof(state, host)
@@ -38,7 +41,8 @@ export function findTestSkipReason(
     return `It did not come back by itself in its last test. Fix the cause, then run proxmox-watchdog outlets verify ${name} --drain.`
   const persistentBlockers = powerCutBlockers(state, host, context, moves, now).filter((hold) => hold.lasting)
   if (persistentBlockers[0] !== undefined) return persistentBlockers[0].sentence
-  // The reboot has started these guests, so the test would have to shut them down a second time.
+  // Skip the test if the host has guests that start at boot and were not migrated. The update's reboot has started
+  // them, so the test would have to shut them down a second time.
   const migratedIds = new Set(
     moves.flatMap(({ guest, handling }) => (handling === 'ha' || handling === 'migrate' ? [guest] : [])),
   )

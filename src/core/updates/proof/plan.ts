@@ -19,7 +19,7 @@ import { ACCEPT_RISK_ADVICE } from './cut.ts'
 import { estimateGuestMovesMs, estimatePowerCutMs } from './estimate.ts'
 import { hasMeters, LOAD_PULSE_MS, LOAD_ROUNDS, LOAD_TEST_MS } from './load.ts'
 
-/** What a test would do if it started now. The test can start only if `objections` is empty. */
+/** What an outlet test would do if it started now. The test can start only if `objections` is empty. */
 export type OutletTestPlan = {
   readonly kind: ProofKind
   readonly host: string
@@ -40,7 +40,7 @@ export type OutletTestInput = {
   readonly now: Instant
 }
 
-/** These alerts are resolved by running a test, so they must not block one. */
+/** Running an outlet test is how these alerts get resolved, so they must not block the test. */
 const ALERTS_RESOLVED_BY_TEST = ['OutletMappingSuspect', 'OutletNameMismatch']
 
 const needsDrain = ({ drain, byLoad }: ProofOptions) => drain === true || byLoad !== true
@@ -49,7 +49,7 @@ export function buildTestObservationRequest(run: UpdateRun, options: ProofOption
   return run.hosts.map(({ host, cluster }) => ({ host, cluster, migrationConstraints: needsDrain(options) }))
 }
 
-/** Plans a test. The result includes the run that carries out the test only if there are no objections. */
+/** Plans an outlet test. If nothing blocks the test, the result also includes the run that carries it out. */
 export function planOutletTest(input: OutletTestInput): { readonly plan: OutletTestPlan; readonly run?: UpdateRun } {
   const { state, policy, run, options, observation, now } = input
   const update = run.hosts[0] as HostUpdate
@@ -100,9 +100,9 @@ export function planOutletTest(input: OutletTestInput): { readonly plan: OutletT
 }
 
 /**
- * Returns the host's initial entry in the run. The run starts after the steps in which an older version of the watchdog
- * would check for packages, and `work` tells such a version that there is nothing to install. A load test without a
- * drain does not take the host out of service, so it starts at the `observing` step.
+ * Returns the initial progress record of the host under test. An older watchdog version that takes over the run would
+ * treat it as an update, so the record skips the steps that check for packages, and `work` lists no packages to
+ * install. A load test without a drain does not take the host out of service, so it starts at the `observing` step.
  */
 function createInitialHostUpdate(
   { run, options, now }: OutletTestInput,
@@ -136,8 +136,8 @@ function missingEvidenceBlockers(host: HostPolicy, { byLoad, acceptRisk }: Proof
 }
 
 /**
- * Flattens groups of objections, and drops any whose code appears in an earlier group. The guards and the update checks
- * often report the same problem.
+ * Flattens groups of blocking conditions, and drops any whose code appears in an earlier group. The safety guards and
+ * the update checks often report the same problem.
  */
 function dedupeBlockers(groups: readonly (readonly Hold[])[]): Hold[] {
   return groups.flatMap((group, index) =>

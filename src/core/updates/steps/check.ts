@@ -18,7 +18,10 @@ import { finishHost } from './finish.ts'
 
 type PackageCheckResult = NonNullable<HostUpdate['work']>
 
-/** Upgrading these packages restarts services that an active LRM needs to feed its watchdog. */
+/**
+ * Upgrading these packages restarts services that HA's local resource manager (LRM) needs in order to keep resetting
+ * the node's fencing watchdog.
+ */
 const CLUSTER_PACKAGE_PATTERN = /^(?:corosync|libknet|pve-ha-manager|pve-cluster|ifupdown2|openvswitch-switch|frr)/
 
 /** Checks all hosts before any is changed. Temporary conditions are checked later, when each host's turn comes. */
@@ -64,10 +67,14 @@ export function checkHost(editor: UpdateRunEditor, context: InspectedHostContext
   })
 }
 
-/** Stores the result of the package check, if this observation includes one. */
+/**
+ * Stores the result of the package check, if this observation includes one. Returns the conditions that block the
+ * upgrade.
+ */
 function recordPackageCheck(editor: UpdateRunEditor, context: InspectedHostContext): Hold[] {
   const { upgradeCheck, facts, host } = context
-  // Another apt process makes the check fail, and leaves packages half-configured for a moment.
+  // The package check is unreliable while another apt process is running: it can fail, or find packages that are only
+  // temporarily half-configured.
   if (facts.packagesBusy) return packageManagerBlockers(context)
   if (upgradeCheck === undefined) return []
   if (!upgradeCheck.ok) return [{ code: 'apt', sentence: upgradeCheck.sentence, lasting: true }]

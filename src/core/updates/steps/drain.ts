@@ -10,8 +10,8 @@ import { MAX_ATTEMPTS, type UpdateRunEditor } from '../run-editor.ts'
 export const DEFAULT_GUEST_SHUTDOWN_MS = 180_000
 
 /**
- * Puts the node into HA maintenance. HA guests that cannot move, or that HA might place badly, are handled first,
- * because HA chooses the targets during maintenance.
+ * Puts the node into HA maintenance. HA then chooses the migration targets itself, so HA guests that cannot move, or
+ * that HA might move to an unsuitable node, are shut down or migrated beforehand.
  */
 export function enterMaintenance(editor: UpdateRunEditor, context: HostContext): void {
   if (!context.clusterState.ha.inUse || context.node.inMaintenance) return editor.goToStep('draining')
@@ -41,7 +41,7 @@ function formatHaTargetNote({ name }: GuestMove): string {
   return `HA did not move ${name} on request, so it chose the node itself.`
 }
 
-/** Moves the guests away one at a time, placing each according to the current state of the cluster. */
+/** Moves the guests off the host one at a time, choosing each target from the current state of the cluster. */
 export function drain(editor: UpdateRunEditor, context: HostContext): void {
   const pendingMoves = planGuestMoves(editor, context)
   if (pendingMoves === undefined) return
@@ -67,7 +67,10 @@ export function describeLastTaskFailure(guest: UpdateGuest | undefined): string 
   return guest?.lastFailure === undefined ? '' : ` The last task for ${guest.name} failed with: ${guest.lastFailure}.`
 }
 
-/** Reports whether no guest is left that has to leave the host before a reboot. */
+/**
+ * Reports whether the host is drained: it is in HA maintenance if HA is in use, and its only running guests are those
+ * that are meant to stop and start with the host.
+ */
 export function isDrained({ host }: UpdateRunEditor, { clusterState, node }: HostContext): boolean {
   if (clusterState.ha.inUse && !node.inMaintenance) return false
   const stopsWithHost = new Set(

@@ -52,7 +52,8 @@ export function observeCanary(editor: UpdateRunEditor, context: InspectedHostCon
 export function finishHost(editor: UpdateRunEditor): void {
   const { draft } = editor
   const { host, result, trouble } = editor.host
-  // A standalone test has no further hosts that stopping the run would protect, so reporting the problem is enough.
+  // Stopping a run protects the remaining hosts. A standalone outlet test has only one host, so its problem is only
+  // reported.
   if (trouble !== undefined && !editor.run.isProof) {
     editor.setHost({ trouble: undefined })
     return editor.stop(trouble.code, trouble.sentence)
@@ -65,8 +66,8 @@ export function finishHost(editor: UpdateRunEditor): void {
 }
 
 /**
- * Completes a test. If it produced a new proof, the time taken to move the guests back is added to that proof. If it
- * was part of an update, its result is added to the update's report.
+ * Completes an outlet test. After a successful recovery test, the time taken to move the guests back is added to the
+ * stored test result. If the test was part of an update, its outcome is added to the update's report.
  */
 function finishOutletTest(editor: UpdateRunEditor): void {
   const { draft } = editor

@@ -17,7 +17,7 @@ import { releaseWatchdogs } from './two-nodes.ts'
 
 type RebootProgress = NonNullable<HostUpdate['reboot']>
 
-/** The time for which a guard may block the power cycle of a hung host before the operator is alerted. */
+/** How long a safety guard may block the power cycle of a hung host before the operator is alerted. */
 const GUARD_WAIT_MS = 2 * 60_000
 
 /**
@@ -32,7 +32,8 @@ export function usesKernelTrialBoot(policy: UpdatesPolicy, boot: BootFacts): boo
 export function reboot(editor: UpdateRunEditor, context: InspectedHostContext): void {
   const { facts, clusterState } = context
   const { bootId, boot } = facts
-  // The host has already been rebooted by a person or a power failure, which also uses up a one-shot boot entry.
+  // A changed boot ID means that an operator or a power failure has already rebooted the host. That boot also consumed
+  // any one-shot boot entry, so continue as if the update had rebooted the host.
   if (editor.host.reboot !== undefined && editor.host.reboot.bootId !== bootId) return editor.goToStep('booting')
   if (listRebootReasons(facts).length === 0) return editor.goToStep('starting-guests', { result: 'updated' })
   if (!isDrained(editor, context)) return editor.goToStep('entering-maintenance')
@@ -75,7 +76,10 @@ export function setNoout(editor: UpdateRunEditor, { clusterState }: HostContext)
   return isSet
 }
 
-/** Returns the guests that the next boot will start, although they were already stopped before the run. */
+/**
+ * Returns the IDs of the guests that were already stopped before the run but that the next boot will start. They must
+ * be shut down again after the boot.
+ */
 export function guestsToKeepStopped(editor: UpdateRunEditor, context: HostContext): readonly string[] {
   const movedIds = new Set(editor.host.guests.map(({ guest }) => guest))
   return guestsStartedByReboot(context).flatMap(({ guest }) => (movedIds.has(guest) ? [] : [guest]))
@@ -133,15 +137,16 @@ export function findRejoinBlocker(editor: UpdateRunEditor, observation: UpdateOb
   if (!result.ok) return result
   const { context } = result
   const { clusterState, node } = context
-  // Without corosync a node describes itself as a single node with quorum.
+  // A node on which corosync is not running reports itself as a single-node cluster with quorum, so also check that it
+  // lists its peer.
   const isPeerMissing =
     reboot?.survivor !== undefined && !clusterState.nodes.some((member) => member.node === reboot.survivor)
   if (!node.online || areOtherNodesOffline(clusterState, host) || isPeerMissing)
     return { code: 'not-member', sentence: `${host} has booted, but has not rejoined the cluster.` }
   const [serviceBlocker] = serviceBlockers(context)
   if (serviceBlocker !== undefined) return serviceBlocker
-  // The cluster status is read after the host has reported its new boot ID, so the storages were confirmed after the
-  // reboot.
+  // The cluster status is read after the host has reported its new boot ID, so a storage marked `confirmed` was
+  // reported as active after the reboot.
   const confirmedStorages = node.storages.filter((storage) => storage.confirmed).map(({ storage }) => storage)
   const missingStorages = storages.filter((name) => !confirmedStorages.includes(name))
   if (missingStorages.length === 0) return undefined

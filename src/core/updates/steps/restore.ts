@@ -10,9 +10,12 @@ import { DEFAULT_GUEST_SHUTDOWN_MS, describeLastTaskFailure, findPlacedGuest } f
 import { finishHost, needsCanaryObservation } from './finish.ts'
 import { rearmHa } from './two-nodes.ts'
 
-/** HA moves its guests back once a node leaves maintenance, so a migration is requested only after this time. */
+/**
+ * How long to wait for HA to move its guests back after a node leaves maintenance, before the update requests the
+ * migrations itself.
+ */
 const HA_FAILBACK_WAIT_MS = 90_000
-/** Proxmox begins to start guests a little after its services are up. */
+/** How long to wait for Proxmox to start the `onboot` guests. It begins to do so shortly after its services are up. */
 const ONBOOT_WAIT_MS = 90_000
 
 /**
@@ -20,8 +23,8 @@ const ONBOOT_WAIT_MS = 90_000
  * maintenance has ended.
  */
 export function startGuests(editor: UpdateRunEditor, context: HostContext): void {
-  // HA ignores the shutdown of a guest that it regards as stopped, so such guests are shut down before HA is armed
-  // again.
+  // The reboot may have started HA guests that are meant to stay stopped. Shut them down before HA is re-armed, because
+  // HA ignores a shutdown request for a guest that it regards as stopped.
   if (editor.host.haRelease !== undefined && editor.host.keptStopped?.length) {
     if (!stopGuestsStartedByReboot(editor, context)) return
     if (context.node.isStartingGuests || mayStillAutostartGuests(editor)) return waitForOnboot(editor, context)
@@ -89,7 +92,7 @@ function stopGuestsStartedByReboot(editor: UpdateRunEditor, { clusterState, node
   return true
 }
 
-/** Records, in a single change, the guests that are already running on their host again. */
+/** Marks all guests that are running on their original host again as restored, in a single state update. */
 function recordReturnedGuests(editor: UpdateRunEditor, context: HostContext): void {
   const completedMoves = editor.host.guests.filter(
     (move) => move.step === 'away' && isGuestRestored(context, move, findPlacedGuest(context, move)),
@@ -98,15 +101,15 @@ function recordReturnedGuests(editor: UpdateRunEditor, context: HostContext): vo
 }
 
 function isGuestRestored({ node }: HostContext, { handling }: GuestMove, guest: UpdateGuest | undefined): boolean {
-  // If the host rebooted while HA was disarmed, the guest started without HA's knowledge, and HA would shut it down
-  // again.
+  // A guest that HA regards as stopped is not restored yet, even if it is running. It was started at boot while HA was
+  // disarmed, and HA would shut it down again.
   if (handling === 'shut-down' && guest?.isStoppedInHa) return false
   return guest?.node === node.node && guest.running === true && guest.lock !== 'migrate'
 }
 
 /**
- * Ends HA maintenance. The command is sent even if maintenance is not visible, because the command that enables it may
- * still be queued.
+ * Takes the node out of HA maintenance. The command is sent even if the node is not shown as in maintenance, because
+ * the earlier command that enables maintenance may still be queued.
  */
 export function leaveMaintenance(editor: UpdateRunEditor, { node, host }: HostContext): void {
   const action = { do: 'maintenance', target: node.node, enable: false } as const
@@ -143,8 +146,9 @@ export function returnGuests(editor: UpdateRunEditor, context: HostContext): voi
 }
 
 /**
- * Reports whether the update has to undo a cluster setting. A setting that existed before the update must have been
- * made by hand, because no other feature can own a setting while an update is active. Such a setting is kept.
+ * Reports whether the update changed a cluster setting and therefore has to revert it. A setting that was already in
+ * effect is kept. It must have been made by hand, because no other watchdog feature can own a setting while an update
+ * is active.
  */
 function mustRevertSetting({ draft, host }: UpdateRunEditor, setting: SharedSetting): boolean {
   return listSettingOwners(draft.state, host.cluster, setting).some(({ id }) => id === 'update')
@@ -156,14 +160,14 @@ function listUnrestoredGuests({ host }: UpdateRunEditor): readonly GuestMove[] {
 }
 
 /**
- * Takes the next step to restore one guest. Returns true once the guest is back or restoring it has failed for good, so
- * that one failure does not block the others.
+ * Takes the next step to restore one guest. Returns true once the guest is back. Also returns true if restoring it has
+ * failed permanently, so that one failure does not block the other guests.
  */
 function restoreGuest(editor: UpdateRunEditor, context: HostContext, move: GuestMove, guest: UpdateGuest): boolean {
   const isOnOriginalNode = guest.node === context.node.node
   const isNodeUp = context.clusterState.nodes.some(({ node, online }) => node === guest.node && online)
   if (!isNodeUp) return giveUpOnGuest(editor, move, `${guest.name} is on ${guest.node}, which is offline.`)
-  // After an abort, an earlier migration or shutdown may not be visible yet.
+  // After an abort, a migration or shutdown that was just requested may not be visible in the cluster status yet.
   if (move.step === 'leaving' && editor.isSettling()) return false
   if (isGuestRestored(context, move, guest)) {
     editor.setGuests([{ ...move, step: 'back' }])
@@ -188,7 +192,7 @@ function migrateBack(editor: UpdateRunEditor, context: HostContext, move: GuestM
     editor.wait('ha-moving', `HA has not moved ${name} back to ${context.host} yet.`)
     return false
   }
-  // A person may have stopped the guest on the other node, so the update does not start it.
+  // An operator may have stopped the guest on the other node on purpose, so the update does not start it.
   if (!running)
     return !editor.isSettling() && giveUpOnGuest(editor, move, `${name} was moved to ${node}, and is not running.`)
   if (hasNewerPackages(editor, context, node) && guest.guest.startsWith('qemu/')) {
@@ -224,7 +228,7 @@ function hasNewerPackages(
   )
 }
 
-/** Records that a guest is left as it is, with a note for the report. */
+/** Records that a guest will not be restored, and adds a note to the update's report. */
 function leaveGuestAsIs(editor: UpdateRunEditor, move: GuestMove, sentence: string): true {
   editor.note(sentence)
   editor.setGuests([{ ...move, step: 'left' }])

@@ -9,9 +9,9 @@ import type { UpdateRunEditor } from '../run-editor.ts'
 type HaRelease = NonNullable<HostUpdate['haRelease']>
 
 /**
- * In a two-node cluster without a QDevice, the other node loses quorum when this one reboots or restarts corosync, and
- * fences itself if its LRM holds the watchdog. Returns true if no LRM holds or can take the watchdog. Otherwise it asks
- * HA to release the watchdogs, or waits.
+ * Asks HA to release the nodes' fencing watchdogs in a two-node cluster without a QDevice. When one node reboots or
+ * restarts corosync, the other loses quorum, and fences itself if its local resource manager (LRM) holds the watchdog.
+ * Returns true if no release is needed, or once no LRM holds or can acquire a watchdog.
  */
 export function releaseWatchdogs(editor: UpdateRunEditor, { clusterState, node }: HostContext): boolean {
   if (findTwoNodePeer(clusterState, node.node) === undefined) return true
@@ -36,7 +36,8 @@ function chooseHaReleaseMethod(
   // host's upgrade.
   const isRefused = run.lastAction?.result?.code === 'not-supported'
   if (previousRelease?.method !== 'ignore' && canDisarm && !isRefused) return { method: 'disarm' }
-  // A resource that is ignored already is no longer listed, so its requested state has to be kept from the earlier attempt.
+  // HA resources that an earlier attempt set to `ignored` are no longer listed in `services`, so their original
+  // requested states are carried over from that attempt.
   const ignoredServices = previousRelease?.method === 'ignore' ? previousRelease.services : []
   return {
     method: 'ignore',
@@ -48,8 +49,8 @@ function chooseHaReleaseMethod(
 }
 
 /**
- * Undoes the release of the watchdogs, and reports whether that is done. It is called only while the cluster has
- * quorum.
+ * Re-arms HA after `releaseWatchdogs`, and returns true once there is nothing left to undo. It is called only while the
+ * cluster has quorum.
  */
 export function rearmHa(editor: UpdateRunEditor): boolean {
   const { haRelease, cluster } = editor.host
@@ -65,6 +66,7 @@ export function rearmHa(editor: UpdateRunEditor): boolean {
   } else if (decision.action === 'wait')
     editor.waitWithoutDeadline('ha-disarmed', `HA will stay disarmed for ${decision.reason}.`)
   else editor.send(action, { haRelease: { ...haRelease, isUndoing: true } })
-  // The next step needs a new observation in which HA manages its guests again.
+  // Return false even if HA was just re-armed, because the next step needs a new observation in which HA manages its
+  // guests again.
   return false
 }

@@ -27,8 +27,8 @@ export function upgrade(editor: UpdateRunEditor, context: InspectedHostContext):
   if (host.work?.restartsCluster === true || host.work?.rebootReasons.length !== 0) {
     if (!releaseWatchdogs(editor, context)) return
   }
-  // Each systemd unit runs only once. A start that may have been lost is repeated under the same unit name, and only a
-  // failed upgrade gets a new name.
+  // A systemd unit with a given name runs only once, so a start command that may have been lost can safely be repeated
+  // under the same name. Only a failed upgrade gets a new attempt number, and with it a new unit name.
   const attempt = (host.upgrade?.attempt ?? 1) + (host.upgrade?.state === 'failed' ? 1 : 0)
   const { changedFiles, upgradeDeadlineMs: deadlineMs } = policy
   editor.send(
@@ -38,7 +38,8 @@ export function upgrade(editor: UpdateRunEditor, context: InspectedHostContext):
 }
 
 /**
- * Decides whether to reboot from the host's current state, regardless of what the check before the upgrade predicted.
+ * Decides whether the upgraded host needs a reboot. The decision is based on the host's current state, not on what the
+ * package check predicted before the upgrade.
  */
 function continueAfterUpgrade(editor: UpdateRunEditor, context: InspectedHostContext): void {
   const rebootReasons = listRebootReasons(context.facts)
@@ -50,7 +51,10 @@ function continueAfterUpgrade(editor: UpdateRunEditor, context: InspectedHostCon
   else editor.goToStep('starting-guests', { work, result: 'updated' })
 }
 
-/** Monitors a running upgrade, even during a pause or a power failure, because other features wait for it to end. */
+/**
+ * Monitors a running upgrade. This continues during a pause or a power failure, because other watchdog features wait
+ * for the upgrade to finish.
+ */
 export function watchUpgrade(
   editor: UpdateRunEditor,
   progress: NonNullable<HostUpdate['upgrade']>,

@@ -5,15 +5,18 @@ import { elapsedMs, type Instant } from '../../time.ts'
 /** An input voltage below this means that mains has failed. */
 const MIN_MAINS_VOLTS = 50
 /**
- * The drop in charge that counts as draining. A fully charged battery sometimes loses a percent or two, which is also
- * reported as `DISCHRG`.
+ * The minimum drop in charge that is treated as the battery draining. A fully charged battery sometimes loses a percent
+ * or two on mains power, which the UPS also reports as `DISCHRG`.
  */
 const DRAIN_THRESHOLD_PERCENT = 5
 const DRAIN_DETECTION_WINDOW_MS = 30 * 60_000
 /** A runtime this short is implausible for a battery that is at least half full, unless the UPS reports `LB`. */
 const IMPLAUSIBLE_RUNTIME_MS = 60_000
 const HALF_CHARGE_PERCENT = 50
-/** Some UPSes never report `OL` again, so one on bypass counts as on mains after this long without `OB`. */
+/**
+ * Some UPSes do not report `OL` (online) again after a power failure. A UPS on bypass is therefore assumed to be on
+ * mains power once it has not reported `OB` (on battery) for this long.
+ */
 const BYPASS_ASSUME_MAINS_MS = 10 * 60_000
 
 /** The interpretation of one UPS poll, with implausible values removed. */
@@ -87,7 +90,7 @@ function dropImplausibleValues(raw: UpsReading, workingSensors: InterpretedReadi
   }
 }
 
-/** Reports whether mains is present at the input, or returns undefined if the UPS does not say. */
+/** Reports whether mains power is present at the UPS input. Returns undefined if the reading does not show this. */
 function hasMainsInput(
   { status, inputVolts }: UpsReading,
   workingSensors: InterpretedReading['workingSensors'],
@@ -109,8 +112,8 @@ function findDischargeStart(
 }
 
 /**
- * Reports whether a falling charge shows that the battery is powering the load. That stays true until the charge rises
- * again.
+ * Reports whether a falling charge shows that the battery is powering the load. Once that is detected, the battery is
+ * treated as draining until the charge rises again.
  */
 function isBatteryDraining(
   { status, chargePercent }: UpsReading,
@@ -144,8 +147,8 @@ function derivePowerSource(
 }
 
 /**
- * Returns the power source during bypass or calibration without `OL`. After a power failure, the return of mains is not
- * assumed at once.
+ * Returns the power source of a UPS that reports bypass or calibration without the `OL` (online) flag. If the UPS was
+ * on battery before, the source is `unknown` for `BYPASS_ASSUME_MAINS_MS`, and is then assumed to be mains.
  */
 function inferSourceWithoutOlFlag(stored: StoredUpsState | undefined, at: Instant): UpsPowerSource {
   if (stored === undefined || stored.supply === 'mains') return 'mains'

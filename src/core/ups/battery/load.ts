@@ -6,12 +6,14 @@ import { elapsedMs, type Instant } from '../../time.ts'
 import type { OutageEditor } from '../outage-editor.ts'
 
 /**
- * The assumed share of a UPS's load that comes from other equipment, such as switches, and from its own losses, if that
- * is not measured.
+ * The fraction of a UPS's load that is attributed to other equipment, such as switches, and to the UPS's own losses
+ * when it cannot be measured.
  */
 const ASSUMED_OTHER_LOAD_RATIO = 0.2
 
-/** The interval at which the energy total is updated. Each update causes a write to the state store. */
+/**
+ * The interval at which the total energy delivered by a UPS is updated. Each update causes a write to the state store.
+ */
 const METERING_INTERVAL_MS = 15_000
 
 export type UpsLoadShares = {
@@ -59,8 +61,8 @@ export function getUpsLoadPercent(state: State, policy: UpsPolicy, name: string,
 }
 
 /**
- * Returns a host's load in percent of its UPS's capacity, using the highest value if it has several. Returns undefined
- * if none reports its load.
+ * Returns a host's load as a percentage of its UPS's capacity. If the host has several UPSes, returns the highest
+ * percentage. Returns undefined if none of them reports its load.
  */
 export function hostLoadPercent(
   state: State,
@@ -117,8 +119,8 @@ function meterDischarge(editor: OutageEditor, unit: string, previous: UpsOutageU
   const { now, state } = editor
   if (previous?.since === undefined) {
     const since = state.upsUnits[unit]?.since ?? now
-    // The time on battery is counted from the start of the power failure only if that was observed since the last
-    // reboot.
+    // For the UPS's first period on battery, count from when it switched to battery, unless that was recorded before
+    // the watchdog's machine last booted. Otherwise count from now.
     const from = previous === undefined && since.bootId === now.bootId ? since : now
     return { unit, onBatteryMs: 0, wattMs: 0, ...previous, since: from, meteredAt: now }
   }

@@ -12,7 +12,7 @@ import type { State } from '../../state/types.ts'
 import type { UpsHostPolicy, UpsPolicy, UpsUnitPolicy } from '../../state/ups-policy.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
 
-/** A new process waits this long for its own reading of a UPS before it acts on the stored one. */
+/** How long the watchdog waits after startup for a fresh UPS reading before it acts on the stored status. */
 const FIRST_READING_WAIT_MS = 30_000
 
 /** Returns the host's UPSes that are on battery and whose status is reliable enough to act on. */
@@ -30,9 +30,9 @@ export function dischargingUpses(
 }
 
 /**
- * Reports whether an on-battery status is reliable enough to act on. A status that was stored during the same boot is
- * trusted after a short wait. A status from an earlier boot is not trusted, because mains power may have returned long
- * ago, and shutting down again would cause a boot loop.
+ * Reports whether an on-battery status is reliable enough to act on. A status read by this process always is. A stored
+ * status from the current boot is trusted after `FIRST_READING_WAIT_MS`. A status from an earlier boot is not trusted,
+ * because mains power may have returned long ago, and shutting down again would cause a boot loop.
  */
 function isBatteryStatusReliable(state: State, row: StoredUpsState, now: Instant): boolean {
   if (state.upsNow[row.unit]?.heard !== undefined) return true
@@ -40,7 +40,10 @@ function isBatteryStatusReliable(state: State, row: StoredUpsState, now: Instant
   return elapsedMs(getRoundState(state).startedAt, now) >= FIRST_READING_WAIT_MS
 }
 
-/** Reports whether a new process is still waiting for its first reading of a UPS, which may be back on mains by now. */
+/**
+ * Reports whether the watchdog is still waiting for its first reading of a UPS since startup. The stored status may be
+ * out of date, because the UPS may be back on mains power by now.
+ */
 function isFirstReadingPending(state: State, policy: UpsPolicy, name: string, now: Instant): boolean {
   const liveState = state.upsNow[name]
   if (getStatusReading(liveState) !== undefined || liveState?.heard !== undefined) return false
@@ -57,8 +60,8 @@ export type BatteryStatus = {
 }
 
 /**
- * Returns the remaining battery of a host. With `onBatteryWhen: any` its weakest UPS counts, and with `all` its
- * strongest.
+ * Returns the battery status for a host, or undefined if the host is not on battery. If the host has several UPSes, the
+ * worst values are used with `onBatteryWhen: any`, and the best values with `all`.
  */
 export function computeHostBattery(
   state: State,
@@ -103,7 +106,10 @@ function maxOrMin(numbers: readonly (number | undefined)[], useMax: boolean): nu
   return useMax ? Math.max(...values) : Math.min(...values)
 }
 
-/** Returns the remaining battery of one UPS. If it is not responding, its last reported runtime is counted down. */
+/**
+ * Returns the battery status of one UPS. If the UPS is not responding, the time since its last reading is subtracted
+ * from the last reported runtime.
+ */
 function computeUpsBattery(
   state: State,
   unit: UpsUnitPolicy | undefined,

@@ -9,8 +9,8 @@ import { elapsedMs } from '../../time.ts'
 import { type InterpretedReading, interpretReading } from './interpret.ts'
 
 /**
- * The maximum age of the stored UPS state. The limit is short on battery, because a restarted watchdog continues from
- * the stored state.
+ * How often the UPS state is persisted if nothing important has changed. The interval is short on battery, because a
+ * restarted watchdog continues from the stored state.
  */
 const PERSIST_ON_BATTERY_MS = 15_000
 const PERSIST_ON_MAINS_MS = 10 * 60_000
@@ -53,7 +53,7 @@ function markUnclear(reading: UpsReading): UpsReading {
   return { ...reading, hearing: 'unclear', sentence }
 }
 
-/** Stores the status of a UPS. If it does not show the power source, the last known source is kept. */
+/** Stores the status of a UPS. If the reading does not show the power source, the last known source is kept. */
 function recordStatus(
   draft: Draft,
   { reading, powerSource, workingSensors }: InterpretedReading,
@@ -82,8 +82,9 @@ function recordStatus(
 }
 
 /**
- * Reports whether the hosts may have lost power. A UPS with a worn battery cuts its output immediately, possibly before
- * upsd reports anything.
+ * Reports whether the hosts on a UPS may have lost power: the UPS was not on mains, was not responding, or had its
+ * output off. A UPS that was not responding is included because one with a worn battery cuts its output immediately,
+ * possibly before upsd reports anything.
  */
 function mayHaveLostPower({ state }: Draft, previous: StoredUpsState | undefined): boolean {
   if (previous === undefined) return false
@@ -194,7 +195,8 @@ export const UPS_PROBLEMS: Readonly<Record<UpsProblem, UpsProblemDefinition>> = 
   },
   off: {
     code: 'ups-off',
-    // Some models report `OFF` on battery while they power everything, and some during calibration.
+    // Ignore `OFF` on battery (`OB`) and during calibration (`CAL`), because some models then report it although their
+    // output is on.
     isPresent: ({ status }) => status.includes('OFF') && !status.includes('OB') && !status.includes('CAL'),
     describe: () => 'reports that its output is off',
   },
@@ -215,7 +217,7 @@ function trimPunctuation(text: string): string {
   return text.replace(/[.!\s]+$/, '')
 }
 
-/** Reports each problem of a UPS once, and reports when a UPS responds again. */
+/** Emits an event once for each new problem of a UPS, and when an unresponsive UPS responds again. */
 export function reportUpsProblems(draft: Draft, policy: UpsPolicy): void {
   for (const unit of policy.units) {
     const liveState = draft.state.upsNow[unit.name]

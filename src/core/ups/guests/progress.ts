@@ -10,7 +10,10 @@ export function guestKey({ cluster, guest }: Pick<GuestProgress, 'cluster' | 'gu
   return `${cluster}/${guest}`
 }
 
-/** Adds the previously running guests to a report, because a cluster without quorum does not say which are running. */
+/**
+ * Adds the last known running guests to an untrusted cluster status, because a cluster without quorum does not report
+ * which guests are running.
+ */
 export function withLastRunning(clusterStatus: PowerPlanCluster, { powerSites }: State): PowerPlanCluster {
   const previous = powerSites[clusterStatus.cluster]
   if (clusterStatus.trusted || previous === undefined) return clusterStatus
@@ -46,8 +49,8 @@ const runningGuestsByHost = memoizeByCollection(
 )
 
 /**
- * Groups guests in shutdown order. As in Proxmox, guests without an order go first, then the highest order. They start
- * in reverse order.
+ * Groups guests by their `order` setting, and returns the groups in shutdown order. As in Proxmox, guests without the
+ * setting come first, followed by the others in descending order. Guests are started in the reverse order.
  */
 export function groupByShutdownOrder<G extends { readonly order?: number }>(
   guests: readonly G[],
@@ -63,9 +66,9 @@ export function groupByShutdownOrder<G extends { readonly order?: number }>(
 }
 
 /**
- * Reports, once, that a guest cannot be shut down or started now, because the guest is locked or its task failed. The
- * other guests do not wait for the retries, so that no battery time is spent waiting for a backup and healthy guests do
- * not stay down.
+ * Records that a guest cannot be shut down or started now, because it is locked or its task failed, and emits an event
+ * the first time. The other guests do not wait while it is retried, so that no battery time is spent waiting for a
+ * backup and healthy guests do not stay down.
  */
 export function recordGuestBlocked(editor: OutageEditor, key: string, reason: string): void {
   const guest = editor.outage.guests[key]
@@ -82,7 +85,7 @@ export function recordGuestBlocked(editor: OutageEditor, key: string, reason: st
 }
 
 /**
- * Returns a message if the guest is locked. Proxmox then refuses even a forced action (`check_lock`,
+ * Returns a message if the guest is locked. Proxmox refuses even a forced action on a locked guest (`check_lock` in
  * PVE/AbstractConfig.pm).
  */
 export function describeGuestLock({ lock, locked }: PowerPlanGuest): string | undefined {

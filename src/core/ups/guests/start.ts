@@ -8,7 +8,7 @@ import type { OutageEditor } from '../outage-editor.ts'
 import { describeGuestLock, groupByShutdownOrder, guestKey, recordGuestBlocked } from './progress.ts'
 
 const START_ACTION_TIMEOUT_MS = 2 * 60_000
-/** The time that Proxmox (at boot) or HA (once armed) gets to start a guest before the watchdog does. */
+/** How long to wait for Proxmox (at boot) or HA (once re-armed) to start a guest before the watchdog starts it. */
 const AUTOSTART_WAIT_MS = 3 * 60_000
 const GUEST_START_DEADLINE_MS = 30 * 60_000
 
@@ -66,8 +66,8 @@ function stepGuest(editor: OutageEditor, key: string, mayStart: boolean): void {
 }
 
 /**
- * Returns a message if a lock prevents the start. Hibernated guests and HA guests start despite a lock. A lock from a
- * backup that was interrupted by the shutdown stays until root removes it.
+ * Returns a message if a lock prevents the guest from starting. Hibernated guests and HA guests can start despite a
+ * lock. If the shutdown interrupted a backup, the backup's lock remains until root removes it.
  */
 function describeStartBlockingLock({ ha, guest }: GuestProgress, guestStatus: PowerPlanGuest): string | undefined {
   if (ha || guestStatus.lock === 'suspended') return undefined
@@ -80,7 +80,10 @@ const indexGuestsById = memoizeByIdentity(
   (guests: readonly PowerPlanGuest[]) => new Map(guests.map((guest) => [guest.guest, guest])),
 )
 
-/** Returns the time since which the guest could run again, because its node is up. */
+/**
+ * Returns when the guest's node came back up, or when the restore began if the node was never shut down. Returns
+ * undefined if the node is not up.
+ */
 function nodeUpSince(editor: OutageEditor, { host }: GuestProgress): GuestProgress['startedAt'] {
   const hostProgress = host === undefined ? undefined : editor.outage.hosts[host]
   if (hostProgress?.step === 'on') return hostProgress.onAt ?? hostProgress.since
@@ -94,7 +97,8 @@ function startsAutomatically(editor: OutageEditor, guest: GuestProgress): boolea
 
 function requestGuestStart(editor: OutageEditor, key: string, guest: GuestProgress, guestStatus: PowerPlanGuest): void {
   if (!mayRetry(editor.draft, guest.attempt)) return
-  // An accepted start is not repeated for a while, even if the guest is not seen running yet.
+  // Count only earlier start attempts, not the shutdown attempts. The `mayRetry` check above keeps an accepted start
+  // from being repeated too soon, even if the guest is not seen running yet.
   const previousAttempt = guest.step === 'starting' ? guest.attempt : INITIAL_ATTEMPT
   const action = { do: 'start-guest', cluster: guest.cluster, node: guestStatus.node, guest: guest.guest } as const
   editor.setGuest(key, {
