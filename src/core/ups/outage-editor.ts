@@ -10,7 +10,10 @@ import type { Instant } from '../time.ts'
 
 const MAX_OUTAGE_MESSAGES = 200
 
-/** Edits the record of a power failure during one decision. The record is written once, at the end. */
+/**
+ * Accumulates changes to the record of a power failure while one input is processed. `save` writes the record once, at
+ * the end.
+ */
 export class OutageEditor {
   readonly draft: Draft
   readonly policy: UpsPolicy
@@ -70,7 +73,7 @@ export class OutageEditor {
     return this.state.powerSites[cluster]
   }
 
-  /** Returns all hosts of the power failure, in configuration order. */
+  /** Returns the progress of every host in the power failure plan, in configuration order. */
   hosts(): readonly HostProgress[] {
     return Object.values(this.outage.hosts)
   }

@@ -10,7 +10,7 @@ import type { OutageEditor } from './outage-editor.ts'
 const MAX_KEPT_OUTAGES = 50
 const WATT_MS_PER_WH = 3_600_000
 
-/** Ends the power failure, reports its summary, and keeps its record. */
+/** Marks the power failure as over and reports a summary. Its record is kept, and the oldest records are pruned. */
 export function endOutage(edit: OutageEditor): void {
   edit.set({ phase: 'over', endedAt: edit.now })
   const sentence = summarizeOutage(edit.outage)

@@ -4,8 +4,9 @@ import type { Instant } from '../time.ts'
 import type { OutageEditor } from './outage-editor.ts'
 
 /**
- * Resumes a power failure after a restart. Actions that were in flight are resent, because their results are lost.
- * After a reboot, a stored forced shutdown is no longer obeyed, and the watchdog's own host is known to be up.
+ * Resumes the power failure plan after the watchdog has restarted. Actions that were in flight are resent, because
+ * their results are lost. If the watchdog's machine has rebooted, forced shutdown signals from before the reboot are
+ * ignored, and a shutdown of that machine that was in progress is treated as complete.
  */
 export function resumeOutageAfterRestart(edit: OutageEditor): void {
   const { now } = edit
@@ -29,7 +30,7 @@ export function resumeOutageAfterRestart(edit: OutageEditor): void {
   edit.draft.scheduleWakeIn(0)
 }
 
-/** Reports whether part of the record was written in another boot. */
+/** Reports whether any host's progress was recorded before the watchdog's machine last booted. */
 function hasRowsFromOtherBoot(edit: OutageEditor): boolean {
   return edit.hosts().some(({ since }) => since.bootId !== edit.now.bootId)
 }
@@ -72,8 +73,8 @@ function hostProgressAfterRestart(edit: OutageEditor, host: HostProgress): Parti
 }
 
 /**
- * Reports whether a Wake-on-LAN packet may have been sent just before the restart. An earlier version did not record
- * the time.
+ * Reports whether a Wake-on-LAN packet may have been sent just before the watchdog restarted. This is also assumed if a
+ * start was attempted but `switchedOnAt` is missing, because earlier versions did not record it.
  */
 function mayHaveSwitchedOn({ step, attempt, switchedOnAt }: HostProgress): boolean {
   return step === 'starting' && attempt.attempts > 0 && (attempt.actionId !== undefined || switchedOnAt === undefined)

@@ -13,8 +13,8 @@ import type { OutageEditor } from './outage-editor.ts'
 import { endOutage } from './report.ts'
 
 /**
- * After this time, the plan ends. Hosts and guests that are still down are left to automatic recovery and to the
- * operators, who were notified long before.
+ * The maximum duration of the restore phase. After that, the power failure plan ends, and hosts and guests that are
+ * still down are left to automatic recovery and to the operators, who were notified long before.
  */
 const MAX_RESTORE_MS = 24 * 3_600_000
 /** After this multiple of the boot timeout, HA is armed and guests are started even if a node is missing. */
@@ -26,7 +26,7 @@ const REPLICATION_CATCH_UP_MS = 30 * 60_000
 const MAINS_UNCONFIRMED_MESSAGE =
   'No UPS reports that mains is back, but it must be, because the batteries could not have lasted this long. The machine that runs upsd may be off.'
 
-/** Switches between the shutdown and restart phases as mains fails and returns. */
+/** Switches between the shutdown and restore phases as mains power fails and returns. */
 export function trackMainsState(edit: OutageEditor): void {
   if (edit.outage.phase === 'on-battery') return beginRestoreIfMainsStable(edit)
   if (isOnBatteryAgain(edit)) handleRepeatedMainsFailure(edit)
@@ -47,8 +47,8 @@ function isOnBatteryAgain(edit: OutageEditor): boolean {
 
 function beginRestoreIfMainsStable(edit: OutageEditor): void {
   const { policy, outage, state, now } = edit
-  // The last known UPS status counts, even from before a restart of the watchdog, so that no host is started until a
-  // UPS reports mains.
+  // Use the last known UPS status, even if it predates a restart of the watchdog, so that no host is started until a
+  // UPS reports mains power.
   const isOnBattery = edit
     .hosts()
     .some(({ hostPlan }) => isUnderForcedShutdown(state, hostPlan) || isHostOnBattery(state, policy, hostPlan, now))
@@ -94,7 +94,10 @@ function beginRestore(edit: OutageEditor): void {
   edit.report('power-returning', `${reason}: ${action}.`)
 }
 
-/** Returns to the shutdown phase. The same power failure continues, so two plans never run at once. */
+/**
+ * Returns to the shutdown phase when mains power fails again during the restore. This is treated as part of the same
+ * power failure, so that two plans never run at once.
+ */
 function handleRepeatedMainsFailure(edit: OutageEditor): void {
   edit.report(
     'power-relapsed',
@@ -117,8 +120,8 @@ function handleRepeatedMainsFailure(edit: OutageEditor): void {
 }
 
 /**
- * Restarts the time on battery for the stages. The battery has recharged in the meantime, and its remaining runtime is
- * checked separately.
+ * Resets each UPS's time on battery, which triggers the shutdown stages, after mains power fails again. The battery has
+ * been charging in the meantime, and its remaining runtime is checked separately.
  */
 function resetTimeOnBattery({ outage, state, now }: OutageEditor): Record<string, UpsOutageUsage> {
   const units: Record<string, UpsOutageUsage> = {}
@@ -131,7 +134,7 @@ function resetTimeOnBattery({ outage, state, now }: OutageEditor): Record<string
 
 /**
  * Resets a host's progress after mains power fails again. A host that is up goes through its shutdown stage again, and
- * a host that was starting counts as off until it replies.
+ * a host that was starting is treated as off until it replies.
  */
 function hostProgressAfterRepeatedFailure(edit: OutageEditor, host: HostProgress): Partial<HostProgress> {
   endUpsCycleRequests(edit, host.host)
@@ -148,7 +151,10 @@ function hostProgressAfterRepeatedFailure(edit: OutageEditor, host: HostProgress
   return { ...resetFields, step: 'off', offAt: host.offAt ?? edit.now, rounds: undefined }
 }
 
-/** Advances the restart: first nodes, then HA and Ceph, then guests and replication, and finally the report. */
+/**
+ * Advances the restore phase: starts the nodes, restores HA and the Ceph flags, starts the guests, runs overdue
+ * replication jobs, and finally reports a summary.
+ */
 export function stepRestore(edit: OutageEditor): void {
   if (!edit.outage.dryRun) restartHosts(edit)
   const since = edit.outage.returningAt ?? edit.now

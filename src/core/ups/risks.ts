@@ -47,8 +47,8 @@ export function listPlanRisks(state: State, policy: UpsPolicy): readonly PlanRis
 }
 
 /**
- * Finds a stage that would cost quorum while HA cannot be disarmed, which would make the remaining nodes fence
- * themselves.
+ * Returns a risk if HA cannot be disarmed and a shutdown stage would leave the cluster without quorum, which would make
+ * the remaining nodes fence themselves.
  */
 function haRisks(site: PowerPlanCluster, policy: UpsPolicy): readonly PlanRisk[] {
   const { ha, cluster } = site

@@ -13,7 +13,8 @@ import type {
 } from '../state/features/ups-observation.ts'
 
 /**
- * Extracts the data for the power failure plan from a cluster model. `hostOf` maps a node to its configured host name.
+ * Extracts the data for the power failure plan from a cluster model. `findHostName` maps a node to its configured host
+ * name.
  */
 export function toPowerPlanCluster(
   model: ClusterModel,
@@ -106,7 +107,8 @@ function listCephProblems({ checks, muted = [] }: CephStatus): readonly string[]
 }
 
 /**
- * Extracts the flags, which Ceph reports only as a health warning: `OSDMAP_FLAGS: noout,pauserd,pausewr flag(s) set`.
+ * Extracts the OSD flags from Ceph's status, which reports them only in a health warning such as
+ * `OSDMAP_FLAGS: noout,pauserd,pausewr flag(s) set`.
  */
 function parseCephFlags({ checks }: CephStatus): readonly string[] {
   const flagList = checks
@@ -116,9 +118,9 @@ function parseCephFlags({ checks }: CephStatus): readonly string[] {
 }
 
 /**
- * Summarizes the state of HA. HA holds no watchdog if it is disarmed, or if it manages no services and its local
- * resource managers are idle. A version of HA that reports its armed state can be disarmed as a whole; in older
- * versions, each service is set to `ignored`.
+ * Summarizes the state of HA. The node watchdogs are inactive if HA is disarmed, or if it manages no services and its
+ * local resource managers are idle. HA versions that report an armed state can be disarmed with one command. In older
+ * versions, each service has to be set to `ignored` instead.
  */
 function toPowerPlanHaState(model: ClusterModel, lacks: PowerPlanCluster['lacks']): PowerPlanHaState {
   const ha = model.ha?.value
@@ -130,9 +132,9 @@ function toPowerPlanHaState(model: ClusterModel, lacks: PowerPlanCluster['lacks'
   const missingPrivilege = lacks?.find((privilege) => privilege.for === 'ha')
   const holding = nodesHoldingWatchdog(model)
   const disarmed = ha.armed === 'disarmed'
-  // Under `freeze`, HA accepts the shutdown of a guest without applying it, and ignores a second `disarm-ha`. Only
-  // setting each service to `ignored` releases the guests (PVE/HA/Manager.pm; `service_check_ha_state` in
-  // PVE/HA/Config.pm).
+  // In `freeze` mode, HA accepts a request to shut down a guest but does not carry it out, and it ignores a second
+  // `disarm-ha`. The guests can be stopped only after each service has been set to `ignored` (PVE/HA/Manager.pm;
+  // `service_check_ha_state` in PVE/HA/Config.pm).
   const isFrozen = ha.resourceMode === 'freeze'
   return {
     quiet: holding.length === 0 && ((disarmed && !isFrozen) || services.length === 0),

@@ -76,7 +76,8 @@ function reportStageBlockedByDryRun(edit: OutageEditor, index: number, due: DueR
 }
 
 function stageDueReasonForHost(edit: OutageEditor, host: HostProgress, index: number): DueReason | undefined {
-  // A host without a stage stays up, but its tagged guests may be shut down.
+  // Hosts in earlier stages cannot trigger this stage. A host without a stage can: it stays up, but its tagged guests
+  // may be shut down.
   if (host.stage >= 0 && host.stage < index) return undefined
   if (isBatteryStatusOutdated(edit, host)) return undefined
   return stageDueReason({ state: edit.state, policy: edit.policy, outage: edit.outage, host, now: edit.now }, index)
@@ -146,14 +147,15 @@ function markHostPreparing(edit: OutageEditor, index: number, host: HostProgress
 }
 
 /**
- * Rechecks HA while guests are being stopped, because its state may change and the LRMs release their watchdogs late.
+ * Rechecks HA while guests are being stopped, because its state may change and its local resource managers (LRMs) take
+ * several minutes to release their watchdogs.
  */
 function recheckHaRelease(edit: OutageEditor): void {
   const drainingHosts = edit.hosts().filter(({ step }) => step === 'stopping-guests')
   for (const name of new Set(drainingHosts.map(({ cluster }) => cluster))) releaseHaWatchdogs(edit, name)
 }
 
-/** Stops the guests that are shut down to save power. Other guests are stopped with their node. */
+/** Stops the guests that were marked for load shedding. Other guests are stopped when their node shuts down. */
 function stopShedGuests(edit: OutageEditor): void {
   const shed = Object.values(edit.outage.guests).filter(({ shed, step }) => shed && step !== 'running')
   const guestsToStop = shed.filter((guest) => {

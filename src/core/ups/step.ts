@@ -20,7 +20,7 @@ import { runStages } from './stages.ts'
 
 /**
  * Runs the power failure plan, which shuts hosts down in stages and restarts them later. It runs before power requests
- * are evaluated, so that it keeps control of its hosts.
+ * are evaluated, so that other features cannot act on the hosts that the plan controls.
  */
 export function stepPowerFailurePlan(draft: Draft, input: Input): void {
   const { ups } = draft.state.policy
@@ -40,7 +40,10 @@ export function stepPowerFailurePlan(draft: Draft, input: Input): void {
   edit.save()
 }
 
-/** Ends the plan because no UPS is configured any more. Hosts that are still off raise their own alerts. */
+/**
+ * Ends the power failure plan because no UPS is configured any more. Hosts that are still off are reported by their
+ * regular alerts.
+ */
 function abandonOutage(draft: Draft): void {
   const outage = activePowerOutage(draft.state)
   if (outage === undefined) return

@@ -26,7 +26,7 @@ export type SimulatedFailure = {
   readonly relocatesWatchdog: boolean
 }
 
-/** The guards that clear by themselves, and therefore only delay a power cycle. */
+/** The safety guards whose conditions clear without intervention, so that they only delay a power cycle. */
 const TEMPORARY_GUARDS: readonly GuardCode[] = [
   'startup-grace',
   'boot-grace',
@@ -62,8 +62,8 @@ export function predictRecovery(input: WhatIfInput, failure: SimulatedFailure): 
 }
 
 /**
- * Returns the state as it would be once the watchdog has noticed the failure. The failure is backdated instead of
- * advancing the clock.
+ * Returns the state as it would be once the watchdog has detected the failure. Instead of advancing the clock, it moves
+ * the time of the failure into the past.
  */
 function simulateFailure({ state, now, path }: WhatIfInput, failure: SimulatedFailure, noticeMs: number): State {
   const { host, isLost } = failure
@@ -104,7 +104,7 @@ function simulateFailure({ state, now, path }: WhatIfInput, failure: SimulatedFa
         observation === undefined ? hosts : { ...hosts, [host.name]: { ...observation, verdict: 'down' } },
       ]
     })
-    // A follower predicts what the leader would do.
+    // In a watchdog pair, the follower predicts what the leader would do, so its own refusal to act is ignored.
     draft.updateProbeRound({
       pair: {
         ...round.pair,
@@ -138,7 +138,7 @@ function markDown(draft: Draft, { name, channels, rescueWaitMs = 0 }: HostPolicy
   })
 }
 
-/** Replaces the nodes' reports with what they would report after the host has failed. */
+/** Replaces the cluster status with what the remaining nodes would report after the host has failed. */
 function removeFromCluster(draft: Draft, { host, membership, relocatesWatchdog }: SimulatedFailure): void {
   const feeds = getClusterFeeds(draft.state)
   const before = feeds.peers[host.cluster]

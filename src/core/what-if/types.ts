@@ -16,7 +16,7 @@ export const RECOVERY_OUTCOMES = ['power-cycle', 'delayed', 'blocked', 'already-
 
 export type WhatIfCluster = FailoverFacts & {
   readonly views: ClusterViews
-  /** A sentence with the command that lets the token see bridges and mappings. */
+  /** Instructions, including the command to run, for granting the API token access to bridges and resource mappings. */
   readonly grantCommand?: string
 }
 
@@ -33,7 +33,10 @@ export type WhatIfLine = {
   readonly sentence: string
 }
 
-/** A line of the prediction. `brief` is a short form for the summary, and is set only if the line belongs there. */
+/**
+ * One line of a prediction. `brief` is a short form for the summary, and is unset if the line should not appear in the
+ * summary.
+ */
 export type PredictionLine = WhatIfLine & { readonly brief?: string }
 
 export type PredictedGuestOutcome = {
@@ -55,7 +58,7 @@ export type RecoveryPrediction = {
   readonly noticeMs: number
   /** The time from the failure until the host is back. Undefined if a guard blocks or delays the power cycle. */
   readonly backMs?: number
-  /** Whether the boot time was measured. If not, the estimate uses the longest boot time that is configured. */
+  /** Whether the boot time was measured. If not, the estimate uses the host's configured boot grace period. */
   readonly isMeasured: boolean
   readonly outlets: readonly string[]
   readonly holds: readonly Hold<GuardCode>[]

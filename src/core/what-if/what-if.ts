@@ -20,7 +20,7 @@ import {
 const getFailoverSite = memoizeByIdentity((cluster: WhatIfCluster) => buildFailoverContext(cluster))
 const severityRank = ({ severity }: Pick<PredictionLine, 'severity'>) => WHAT_IF_SEVERITIES.indexOf(severity)
 
-/** Predicts the failure of each host separately. The results are sorted with the most severe first. */
+/** Predicts the effects of each host failing on its own. The results are sorted with the most severe first. */
 export function predictEachHostFailure(input: WhatIfInput): readonly WhatIfResult[] {
   const lostCount = ({ guests }: WhatIfResult) => guests.filter(({ outcome }) => outcome !== 'restarts').length
   const results = input.state.policy.hosts.map((host) => predictHostFailure(input, host))
@@ -170,8 +170,8 @@ function predictQdeviceLoss(model: ClusterModel, node: string) {
 }
 
 /**
- * Lists the nodes that would reset themselves if they lost quorum. Being the HA manager is not enough, because the
- * manager closes its watchdog when it loses quorum.
+ * Lists the nodes that would reset themselves if they lost quorum, which are those with an active local resource
+ * manager (LRM) watchdog. The HA manager's watchdog is ignored, because the manager closes it on losing quorum.
  */
 function selfFencingNodes({ nodes }: ClusterModel): readonly string[] {
   return nodes.filter(({ online, lrm }) => online === true && lrm?.watchdog === 'active').map(({ name }) => name)

@@ -9,7 +9,10 @@ export const serverUrlSchema = () =>
     .refine(isServerAddress, INVALID_SERVER_MESSAGE)
     .transform((text) => trimTrailingSlashes(text))
 
-/** Accepts only URLs like `https://host/path`. Credentials, queries and fragments could contain a secret. */
+/**
+ * Reports whether `text` is an HTTP or HTTPS URL like `https://host/path`. URLs with credentials, a query or a fragment
+ * are rejected, because those parts could contain a secret.
+ */
 function isServerAddress(text: string): boolean {
   if (!/^https?:\/\//i.test(text) || !URL.canParse(text)) return false
   const { username, password, search, hash } = new URL(text)

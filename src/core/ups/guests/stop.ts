@@ -19,8 +19,9 @@ const FORCE_STOP_TIMEOUT_MS = 30_000
 const MIN_GUEST_SHUTDOWN_MS = 20_000
 
 /**
- * Records the running guests of all hosts that the plan will shut down, before the first node of a cluster goes down.
- * The cluster may be unable to report them later, and they have to be restarted.
+ * Records the running guests on every host of the cluster that has a shutdown stage, so that they can be restarted
+ * later. This is done before the first node shuts down, because the cluster may be unable to list its guests
+ * afterwards.
  */
 export function recordClusterGuests(editor: OutageEditor, name: string): void {
   for (const host of editor.hosts()) {
@@ -65,7 +66,7 @@ function skipGuestsInUnknownState(editor: OutageEditor, host: HostProgress): voi
   }
 }
 
-/** Marks guests with one of the tags for shutdown on every host that is on battery, to save power. */
+/** Marks guests for shutdown to save power, if they have one of the given tags and their host is on battery. */
 export function shedGuests(editor: OutageEditor, tags: readonly string[]): void {
   const { state, policy, outage, now } = editor
   for (const host of editor.hosts()) {
@@ -103,7 +104,7 @@ function newGuestProgress(
   }
 }
 
-/** Shuts down the guests of a host. Returns true once none is left to wait for. */
+/** Shuts down a host's guests. Returns true once every guest has stopped, been skipped or timed out. */
 export function stopGuests(editor: OutageEditor, host: HostProgress): boolean {
   if (elapsedMs(host.since, editor.now) >= guestDeadlineMs(editor, host)) {
     for (const guest of editor.listHostGuests(host.host)) leaveGuestToNode(editor, guest)
@@ -113,7 +114,10 @@ export function stopGuests(editor: OutageEditor, host: HostProgress): boolean {
   return stopGuestsInOrder(editor, editor.listHostGuests(host.host))
 }
 
-/** Shuts guests down group by group, each after the previous one has stopped. Returns true once all are down. */
+/**
+ * Shuts guests down in reverse startup order, waiting for each group to stop before starting on the next. Returns true
+ * once no guest is left to wait for.
+ */
 export function stopGuestsInOrder(editor: OutageEditor, guests: readonly GuestProgress[]): boolean {
   const latestProgress = (guest: GuestProgress) => editor.outage.guests[guestKey(guest)]
   for (const group of groupByShutdownOrder(guests)) {
@@ -165,8 +169,8 @@ function stopSingleGuest(editor: OutageEditor, guest: GuestProgress): void {
 }
 
 /**
- * Reports whether to force-stop a guest whose shutdown keeps being refused. This happens once, when its timeout
- * expires.
+ * Reports whether to force-stop a guest whose shutdown is blocked by a lock or a failed task. A forced stop is
+ * attempted only once, when the guest's shutdown timeout expires.
  */
 function isTimeToForce(editor: OutageEditor, { heldUp, stopAskedAt, downMs, attempt }: GuestProgress): boolean {
   if (heldUp !== 'stop' || stopAskedAt === undefined || attempt.actionId !== undefined) return false
@@ -181,7 +185,7 @@ function trustedGuestState(editor: OutageEditor, { cluster, guest }: GuestProgre
     : undefined
 }
 
-/** Tracks a guest that migrated during the shutdown. It now follows the stage of its new node. */
+/** Updates the record of a guest that migrated during the shutdown, so that it is stopped on its new node. */
 function trackMigratedGuest(editor: OutageEditor, guest: GuestProgress, { node }: PowerPlanGuest): void {
   const host = editor.getClusterState(guest.cluster)?.nodes.find((candidate) => candidate.node === node)?.host
   const step = guest.shed ? 'to-stop' : 'running'
@@ -204,7 +208,7 @@ function isGuestSeenStopped(editor: OutageEditor, { cluster, guest, attempt, sto
 export function recordGuestStopped(editor: OutageEditor, guest: GuestProgress): void {
   editor.setGuest(guestKey(guest), { ...guest, attempt: INITIAL_ATTEMPT, step: 'stopped', stoppedAt: editor.now })
   const { stopAskedAt, attempt } = guest
-  // Only a shutdown that succeeded at the first attempt is a valid measurement.
+  // Record the duration only if the first attempt succeeded, because retries would inflate it.
   if (stopAskedAt !== undefined && attempt.attempts === 1) {
     recordDuration(editor.draft, guestDurationKey(guest.cluster, guest.guest), elapsedMs(stopAskedAt, editor.now))
   }
@@ -238,7 +242,10 @@ function isUrgent({ state, policy, outage, now }: OutageEditor, { hostPlan }: Ho
   return findShutdownUrgency(state, policy, outage, hostPlan, now) !== undefined
 }
 
-/** Returns the battery runtime available for guests, which is unlimited if the UPS reports none. */
+/**
+ * Returns the battery runtime that is left for stopping guests after reserving time for the node's own shutdown. The
+ * result is unlimited if the runtime is unknown.
+ */
 function runtimeForGuestsMs(editor: OutageEditor, host: HostProgress): number {
   const { state, policy, outage, now } = editor
   const runtimeMs = computeHostBattery(state, policy, outage, host.hostPlan, now)?.runtimeMs

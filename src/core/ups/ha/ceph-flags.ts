@@ -8,9 +8,10 @@ const CEPH_ACTION_TIMEOUT_MS = 30_000
 const MAX_CEPH_FLAG_ATTEMPTS = 3
 
 /**
- * Only `noout` is set, once a node's guests are down, so that Ceph does not rebalance while its OSDs are offline
- * (pve-docs, pveceph.adoc, "Shutdown Proxmox VE + Ceph HCI Cluster"). Other flags do more harm: `pause` stops all I/O,
- * even of running guests. A flag that was set by hand is left alone.
+ * The only Ceph flag that the power failure plan sets. It is set after a node's guests have stopped, so that Ceph does
+ * not rebalance while the node's OSDs are offline (pve-docs, pveceph.adoc, "Shutdown Proxmox VE + Ceph HCI Cluster").
+ * Other flags do more harm than good: for example, `pause` stops all I/O, even for running guests. If an operator has
+ * already set `noout`, the plan does not change it.
  */
 const NOOUT_FLAG: CephFlag = 'noout'
 
@@ -41,7 +42,10 @@ export function setNooutFlag(editor: OutageEditor, name: string): 'wait' | 'go' 
   return 'wait'
 }
 
-/** Returns the flags that the plan has to clear. An earlier version set six flags without recording them. */
+/**
+ * Returns the Ceph flags that the power failure plan has to clear. Earlier watchdog versions did not record which flags
+ * they set, so all of `LEGACY_CEPH_FLAGS` are returned for their records.
+ */
 export function cephFlagsToClear({ ceph, cephFlags }: ClusterProgress): readonly CephFlag[] {
   return cephFlags ?? (ceph === 'clear' ? [] : LEGACY_CEPH_FLAGS)
 }
@@ -51,8 +55,8 @@ function listLegacyCephFlags(cluster: ClusterProgress): readonly CephFlag[] {
 }
 
 /**
- * Clears the additional Ceph flags that an earlier version set, if the watchdog was upgraded during a power failure, so
- * that running guests regain their storage.
+ * Clears the Ceph flags other than `noout` that an earlier watchdog version set, so that running guests can access
+ * their storage again. This is needed only if the watchdog was upgraded during a power failure.
  */
 export function clearLegacyCephFlags(editor: OutageEditor): void {
   for (const cluster of Object.values(editor.outage.clusters)) {
@@ -75,8 +79,8 @@ export function recordCephFlagsChanged(editor: OutageEditor, name: string): void
 }
 
 /**
- * Clears the Ceph flags that the plan set, and reports whether all are cleared. If `waitForHealth` is true, `noout` stays
- * until Ceph is healthy, so that OSDs that are still starting are not marked out.
+ * Clears the Ceph flags that the plan set, and reports whether all are cleared. If `waitForHealth` is true, `noout`
+ * stays until Ceph is healthy, so that OSDs that are still starting are not marked out.
  */
 export function clearCephFlags(editor: OutageEditor, name: string, waitForHealth: boolean): boolean {
   const cluster = editor.cluster(name)

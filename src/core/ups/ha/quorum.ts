@@ -2,7 +2,10 @@ import type { HostProgress } from '../../state/features/ups.ts'
 import type { PowerPlanCluster } from '../../state/features/ups-observation.ts'
 import type { OutageEditor } from '../outage-editor.ts'
 
-/** Reports whether the cluster would lose quorum without these hosts. Unknown vote counts are treated as a loss. */
+/**
+ * Reports whether the cluster would lose quorum without `leavingHosts`. If the cluster status has no vote counts,
+ * quorum is assumed to be lost.
+ */
 export function wouldLoseQuorumWithout(
   editor: OutageEditor,
   cluster: string,
@@ -17,7 +20,10 @@ export function wouldLoseQuorumWithout(
   return votes === undefined || votes.remaining < votes.required
 }
 
-/** Returns the votes left without these nodes. Offline nodes have no votes to lose, and a QDevice keeps its votes. */
+/**
+ * Returns the number of votes that would remain without `leavingNodes`, and the number required for quorum. Offline
+ * nodes are not subtracted, because their votes are already missing. QDevice votes are assumed to remain.
+ */
 export function countRemainingVotes(
   { quorum, nodes }: PowerPlanCluster,
   leavingNodes: readonly string[],

@@ -14,9 +14,10 @@ import { HA_RELEASE_MS } from '../timing/budget.ts'
 const HA_ACTION_TIMEOUT_MS = 60_000
 
 /**
- * The state of HA for the plan. With `quiet`, no node fences itself. With `holding`, HA ignores its services, but the
- * LRMs hold their watchdogs for ten more minutes. With `refused`, HA stays armed. In the last two states, losing quorum
- * resets the remaining nodes.
+ * The progress of disarming HA. `wait` means that the result is not known yet. `quiet` means that no node will fence
+ * itself. `holding` means that HA ignores its services, but the local resource managers (LRMs) keep their watchdogs
+ * active for about ten more minutes. `refused` means that HA could not be disarmed. In the last two states, the
+ * remaining nodes reset themselves if they lose quorum.
  */
 export type HaReleaseState = 'wait' | 'quiet' | 'holding' | 'refused'
 
@@ -59,8 +60,8 @@ export function releaseHaWatchdogs(editor: OutageEditor, name: string): HaReleas
 }
 
 /**
- * Reports whether HA is active although the plan recorded it as disarmed. Either the record was made too early, or HA
- * has been armed since.
+ * Reports whether HA is active although the plan recorded it as disarmed. This happens if that state was recorded
+ * prematurely, or if HA has been rearmed since.
  */
 function isHaActiveAgain({ ha, haSince }: ClusterProgress, clusterStatus: PowerPlanCluster | undefined): boolean {
   if (ha !== 'free' && ha !== 'quiet') return false
@@ -73,8 +74,8 @@ function isHaActiveAgain({ ha, haSince }: ClusterProgress, clusterStatus: PowerP
 }
 
 /**
- * Reports whether the wait for HA is over. The wait is shorter in an urgent shutdown, because HA need not be disarmed
- * if all nodes shut down together.
+ * Reports whether the deadline for disarming HA has passed. The deadline is shorter in an urgent shutdown, because HA
+ * need not be disarmed if all nodes shut down together.
  */
 function isHaReleaseOverdue(editor: OutageEditor, since: Instant): boolean {
   const { state, policy, outage, now } = editor
@@ -94,8 +95,8 @@ function wasReadAfterRequest({ askedAt }: ActionAttempt, { at, trusted }: PowerP
 }
 
 /**
- * Waits for the LRMs to become idle and release their watchdogs, which cannot be sped up. An LRM that misses the
- * deadline is assumed to be busy with other work.
+ * Waits for the HA local resource managers (LRMs) to become idle and release their watchdogs, which cannot be sped up.
+ * If an LRM misses the deadline, it is assumed to be busy with other work, and disarming is recorded as failed.
  */
 function waitForIdleLrms(editor: OutageEditor, { cluster }: ClusterProgress, ignoredAt: Instant): HaReleaseState {
   const remainingMs = LRM_IDLE_MS + editor.policy.haDeadlineMs - elapsedMs(ignoredAt, editor.now)
@@ -165,7 +166,10 @@ function recordReleaseFailed(editor: OutageEditor, name: string, reason: string)
   return 'refused'
 }
 
-/** Records that HA now ignores its services, which is all that HA before pve-ha-manager 5.1.3 supports. */
+/**
+ * Records that all HA services have been set to `ignored`. Before pve-ha-manager 5.1.3, this is the only way to disarm
+ * HA.
+ */
 export function recordServicesIgnored(editor: OutageEditor, name: string): void {
   editor.setCluster(name, {
     ha: 'quieting',
@@ -191,11 +195,12 @@ export function mustRearmHa({ ha, haMethod }: ClusterProgress): boolean {
 }
 
 /**
- * Arms HA again after a power failure, and reports whether that is complete. It needs a status from a node with quorum.
+ * Rearms HA after a power failure, and returns true when there is nothing left to do. It waits until a node with quorum
+ * has reported the cluster status.
  */
 export function armHa(editor: OutageEditor, name: string): boolean {
   const cluster = editor.cluster(name)
-  // Any disarm attempt may have taken effect, regardless of its result.
+  // HA is rearmed after any attempt to disarm it, because even an attempt that failed may have taken effect.
   if (!mustRearmHa(cluster) || cluster.haMethod === undefined) return true
   const clusterStatus = editor.getClusterState(name)
   if (clusterStatus?.trusted !== true) return false
@@ -230,7 +235,10 @@ export function armHa(editor: OutageEditor, name: string): boolean {
   return false
 }
 
-/** HA starts no guests in `freeze` mode, so its guests stay `ignored` until the plan has started them itself. */
+/**
+ * Reports whether HA is in `freeze` mode while the plan still has guests to start. HA starts no guests in that mode, so
+ * its services must stay `ignored` until the plan has started the guests directly.
+ */
 function isStartingGuestsWhileHaFrozen(
   { outage }: OutageEditor,
   { cluster, ha, haMethod }: ClusterProgress,

@@ -48,8 +48,9 @@ export function hasWaitedForUptime(editor: OutageEditor, host: HostProgress): bo
 }
 
 /**
- * Reports whether the UPS is not responding and the host has stopped responding since its uptime was read. A repeated
- * shutdown command could then reach the host just as it comes up.
+ * Reports whether the host may be booting after a blackout: no UPS currently reports that it is on battery, and the
+ * host has stopped responding since its uptime was read. Resending the shutdown command could then shut the host down
+ * just as it comes back up.
  */
 export function mayBeBooting(editor: OutageEditor, host: HostProgress): boolean {
   const readAt = getBootTime(editor.state, host.host)?.readAt
@@ -67,7 +68,10 @@ export function isBatteryReported(editor: OutageEditor, host: HostProgress): boo
   })
 }
 
-/** Returns when a UPS of the host last reported being on battery, or undefined if one still does or none has. */
+/**
+ * Returns the last time that one of the host's UPSes reported being on battery. Returns undefined if a UPS is still
+ * reporting that, or if no UPS was on battery according to its last known status.
+ */
 export function lastBatteryReportAt(editor: OutageEditor, host: HostProgress): Instant | undefined {
   if (isBatteryReported(editor, host)) return undefined
   return upsStatesOfHost(editor, host)
@@ -77,8 +81,9 @@ export function lastBatteryReportAt(editor: OutageEditor, host: HostProgress): I
 }
 
 /**
- * Reports whether the host has booted since its UPS last reported being on battery. An unresponsive UPS keeps its last
- * status, but upsd often starts later than the nodes after a blackout, so that status may be outdated.
+ * Reports whether the host has booted since its UPS last reported being on battery. The watchdog keeps the last status
+ * of an unresponsive UPS, and that status may be outdated after a blackout, because upsd often starts later than the
+ * nodes.
  */
 export function isBatteryStatusOutdated(editor: OutageEditor, host: HostProgress): boolean {
   const boot = getBootTime(editor.state, host.host)
@@ -87,8 +92,9 @@ export function isBatteryStatusOutdated(editor: OutageEditor, host: HostProgress
 }
 
 /**
- * Reports whether `at`, a time in the current boot, is later than `storedAt`. A machine without a clock battery boots
- * with a date in the past, so any time around or after this boot counts as later than all times from earlier boots.
+ * Reports whether `at`, a time in the current boot, is later than `storedAt`. Wall-clock times alone are not reliable,
+ * because a machine without a clock battery boots with a date in the past. If `storedAt` is from an earlier boot, any
+ * time around or after the start of the current boot is therefore treated as later.
  */
 function isAfter(at: Instant, storedAt: Instant): boolean {
   return elapsedMs(storedAt, at) > 0 || (storedAt.bootId !== at.bootId && at.monoMs > -BOOT_TIME_TOLERANCE_MS)

@@ -27,7 +27,10 @@ const SHUTDOWN_ACTION_TIMEOUT_MS = 30_000
 const CLUSTER_STATUS_WAIT_MS = 45_000
 /** The number of attempts with one shutdown method before the next is tried. */
 const ATTEMPTS_PER_METHOD = 2
-/** A reply this long after a host was verified off cannot be a delayed packet. */
+/**
+ * The minimum time after a host was verified off before a reply is taken as proof that it has restarted. An earlier
+ * reply could be a delayed packet.
+ */
 const LATE_REPLY_MARGIN_MS = 10_000
 
 /** Advances the shutdown of one host by one step. */
@@ -61,8 +64,9 @@ function cancelShutdown(editor: OutageEditor, host: HostProgress): void {
 
 function currentShutdownValidity(editor: OutageEditor, host: HostProgress): ShutdownValidity {
   const { begunAt, lastOnBatteryAt } = editor.outage.stages[host.stage] ?? {}
-  // The host may already have been booting when its stage began, so the time of the last on-battery report is used.
-  // That does not apply to a host that has accepted the shutdown command, because it is shutting down anyway.
+  // If the stage began on an outdated UPS status, the host may already have been booting, so look for a reboot since
+  // the last on-battery report. If the host accepted the shutdown command, it is shutting down anyway, so only a reboot
+  // since the start of the stage matters.
   const decidedAt = host.attempt.taken === true ? begunAt : (lastOnBatteryAt ?? begunAt)
   return checkShutdownValidity(editor, host, decidedAt ?? host.since)
 }
@@ -76,13 +80,17 @@ function isShutdownSuspendedByBlackout(editor: OutageEditor, host: HostProgress)
   if (validity === 'applies') return false
   if (validity === 'booted') recordHostRebooted(editor, host)
   else if (isVerifiedOff(editor.state, host.host, editor.now)) recordHostOff(editor, host)
-  // The plan does not wait for an unresponsive UPS, because that would delay the later stages.
+  // Cancel the shutdown if the UPS status is outdated or the host has not reported its uptime in time. Waiting for an
+  // unresponsive UPS would delay the later stages.
   else if (isShutdownWarranted(editor, host) || hasWaitedForUptime(editor, host)) cancelShutdown(editor, host)
   else probeHostNow(editor, host.host)
   return true
 }
 
-/** Leaves a rebooted host running. Its guests that did not start with it are still started when mains is stable. */
+/**
+ * Records that a host has rebooted, and leaves it running. Guests that did not start at boot are started once mains
+ * power is stable.
+ */
 function recordHostRebooted(editor: OutageEditor, host: HostProgress): void {
   editor.setHost(host.host, {
     step: 'running',
@@ -114,13 +122,13 @@ function prepareHostShutdown(editor: OutageEditor, host: HostProgress): void {
 }
 
 /**
- * Reports whether to wait for the first cluster report after a start. Without it, the plan would not know which guests
- * to restart, and the remaining nodes might fence themselves.
+ * Reports whether to wait for the first cluster status after the watchdog has started. Without that status, the plan
+ * would not know which guests to restart, and the remaining nodes might fence themselves.
  */
 function isWaitingForClusterStatus(editor: OutageEditor, host: HostProgress): boolean {
   const { cluster, since } = host
-  // The list of configured clusters is not available right after a start. But if the plan has already sent an HA action
-  // to a cluster, that cluster must be configured.
+  // The list of configured clusters is not available right after the watchdog starts. However, if the plan has already
+  // sent an HA action to a cluster, that cluster must be configured.
   const isClusterConfigured =
     getClusterFeeds(editor.state).peersConfigured.includes(cluster) || editor.cluster(cluster).haMethod !== undefined
   if (editor.getClusterState(cluster) !== undefined || !isClusterConfigured) return false
@@ -131,8 +139,9 @@ function isWaitingForClusterStatus(editor: OutageEditor, host: HostProgress): bo
 }
 
 /**
- * Reports whether these nodes must wait, because the others would lose quorum and fence themselves while HA holds the
- * watchdogs. They then shut down together with the rest of the cluster.
+ * Reports whether a host's shutdown must be deferred because the remaining nodes would lose quorum and fence themselves
+ * while their HA watchdogs are active. A deferred host waits until the watchdogs are released or the rest of the
+ * cluster shuts down.
  */
 function isDeferredForQuorum(
   editor: OutageEditor,
@@ -162,8 +171,8 @@ function isDeferredForQuorum(
 }
 
 /**
- * Reports whether any node stays up, because it has another power source or no stage. Such a node must not be made to
- * fence itself.
+ * Reports whether any online node of the cluster will keep running, because it has another power source or is not in
+ * any shutdown stage. The plan must avoid causing such a node to fence itself.
  */
 function hasNodeStayingUp(editor: OutageEditor, cluster: string): boolean {
   const leavingHosts = new Set(editor.hosts().flatMap(({ stage, host }) => (stage >= 0 ? [host] : [])))
@@ -207,8 +216,8 @@ function stopGuestsThenHost(editor: OutageEditor, host: HostProgress): void {
 }
 
 /**
- * Reports whether to delay a host's shutdown so that dpkg can finish, as long as the battery allows. Once mains is
- * back, only the update's own deadlines end the wait.
+ * Reports whether to delay a host's shutdown so that dpkg can finish, as long as the battery allows. Once mains power
+ * is back, the delay is limited only by the update's own deadlines.
  */
 function isWaitingForUpgrade(editor: OutageEditor, host: HostProgress): boolean {
   const run = findInstallingUpdate(editor.state, host.host)
@@ -227,8 +236,8 @@ function describeGuestOutcome(editor: OutageEditor, { host }: HostProgress): str
 }
 
 /**
- * Marks the stage as irreversible, so that it completes even if mains returns. If nodes shut down together, this
- * applies to all their stages.
+ * Marks the host's shutdown stage as irreversible, so that it completes even if mains power returns. If the cluster's
+ * nodes must shut down together, the stages of all those nodes are marked.
  */
 function commitStage(editor: OutageEditor, host: HostProgress): void {
   const stages = mustShutDownTogether(editor, host)
@@ -241,8 +250,8 @@ function commitStage(editor: OutageEditor, host: HostProgress): void {
 }
 
 /**
- * Reports whether the nodes must shut down all at once, because HA holds the watchdogs and the remaining nodes would
- * fence themselves.
+ * Reports whether a cluster's nodes must shut down all at once, because their HA watchdogs are still active and the
+ * remaining nodes would fence themselves on losing quorum.
  */
 function mustShutDownTogether(editor: OutageEditor, host: HostProgress): boolean {
   const { ha } = editor.cluster(host.cluster)
@@ -339,8 +348,8 @@ function recordShutdownOverdue(editor: OutageEditor, host: HostProgress, from: I
 }
 
 /**
- * Sends the shutdown command. An accepted command is repeated only while on battery, so that a rebooted host is not
- * shut down again.
+ * Sends the shutdown command to a host. Once the host has accepted the command, it is resent only while the host is on
+ * battery, so that a host that has rebooted on mains power is not shut down again.
  */
 function sendShutdownCommand(editor: OutageEditor, host: HostProgress): void {
   const { attempt, hostPlan } = host
@@ -362,7 +371,7 @@ function isSameBoot({ shutdownAt }: HostProgress, now: Instant): boolean {
   return shutdownAt === undefined || shutdownAt.bootId === now.bootId
 }
 
-/** Shuts a host down again if a person or its firmware has started it while it is still on battery. */
+/** Shuts a host down again if an operator or its firmware has started it while it is still on battery. */
 function shutDownAgainIfRestarted(editor: OutageEditor, host: HostProgress): void {
   const { offAt } = host
   const { state, policy, outage, now } = editor

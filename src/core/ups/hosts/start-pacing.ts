@@ -11,23 +11,26 @@ import { getUpsLoadPercent } from '../battery/load.ts'
 import type { OutageEditor } from '../outage-editor.ts'
 
 /**
- * The delay between starting two machines on one UPS. Power supplies draw an inrush current, and disks draw three times
- * their normal power while spinning up. If the UPS does not report its load, the delay covers a whole power-on
- * self-test with all fans running.
+ * The delay between starting two machines on the same UPS. It is needed because power supplies draw an inrush current,
+ * and disks draw three times their normal power while spinning up. If the UPS does not report its load,
+ * `UNMETERED_START_GAP_MS` is used instead, which covers a whole power-on self-test (POST) with all fans running.
  */
 const START_GAP_MS = 15_000
 const UNMETERED_START_GAP_MS = 60_000
-/** A machine's power draw while booting, relative to its draw before the failure. */
+/** A machine's power draw while booting, relative to its draw before the power failure. */
 const BOOT_POWER_RATIO = 1.5
 const MAX_UPS_LOAD_PERCENT = 85
 const LOAD_RECHECK_MS = 15_000
 const CYCLE_BUSY_RETRY_MS = 5_000
 /**
- * The extra delay per earlier attempt, so that hosts with fewer attempts go first. A host that was already tried may
- * just be booting slowly.
+ * The extra delay for each previous attempt to start a host. Hosts with fewer attempts go first, because a host that
+ * was already tried may just be booting slowly.
  */
 const DELAY_PER_ATTEMPT_MS = 5_000
-/** If a node confirms a Wake-on-LAN request within this time, the packet counts as sent at the time of the request. */
+/**
+ * If a node confirms a Wake-on-LAN request within this time, the packet is assumed to have been sent at the time of the
+ * request.
+ */
 const QUICK_CONFIRMATION_MS = 5_000
 /** A battery whose charge fell this low may have run out between two polls. */
 const EMPTY_BATTERY_PERCENT = 5
@@ -92,8 +95,8 @@ function wasStartedLater({ switchedOnAt }: HostProgress, other: HostProgress | u
 }
 
 /**
- * Returns how long the next start must still wait after this host's start, or a negative value if the delay has passed.
- * A host that is up has finished its POST, so it needs only the short delay.
+ * Returns how long other hosts must still wait after this host was switched on, or a negative value if the delay has
+ * passed. Once the host is up, it has finished its POST, so the shorter `START_GAP_MS` always applies.
  */
 function remainingGapMs(edit: OutageEditor, host: HostProgress, load: number | undefined): number {
   const at = switchedOnAt(edit, host)
@@ -131,14 +134,14 @@ const powerCyclesByHost = memoizeByCollection(
     ),
 )
 
-/** Returns when a cycle last turned an outlet on, or undefined if it has not yet. */
+/** Returns when the power operation last sent an ON command to an outlet, or undefined if it has not sent one yet. */
 export function lastPowerOnSentAt({ outlets }: PowerOperation): Instant | undefined {
   return outlets.map(({ onSentAt }) => onSentAt).findLast((at) => at !== undefined)
 }
 
 /**
- * Returns when the last Wake-on-LAN packet was sent. The watchdog sends its own packets at once, but a node may send
- * one at any time before it confirms the request.
+ * Estimates when the last Wake-on-LAN packet was sent. The watchdog sends its own packets immediately, but if it asks a
+ * Proxmox node to send the packet, the node may do so at any time before it confirms the request.
  */
 export function wakePacketSentAt({ hostPlan, attempt }: HostProgress, now: Instant): Instant {
   const { askedAt = now } = attempt
@@ -146,9 +149,9 @@ export function wakePacketSentAt({ hostPlan, attempt }: HostProgress, now: Insta
 }
 
 /**
- * Returns how long until a host's outlet may be power-cycled, or 0 if it may be cycled now. Cycles run one at a time,
- * so that a wrongly configured outlet is noticed. A cycle cannot harm a host that is already off, so such a host only
- * waits until the previous host has power again.
+ * Returns how long until a host's outlet may be power-cycled, or 0 if it may be cycled now. Power cycles run one at a
+ * time, so that a misconfigured outlet is noticed. A power cycle cannot harm a host that is already off, so such a host
+ * only waits until the previously cycled host has power again.
  */
 export function msUntilOutletMayCycle(
   { state, now }: OutageEditor,

@@ -31,7 +31,10 @@ const UPS_RECHECK_MS = 5_000
 const WRITE_INTERVAL_MS = 15_000
 const CYCLE_RETRY_MS = 30_000
 const MAX_START_BACKOFF_MS = 30 * 60_000
-/** A reply this long after a host went off cannot be a delayed packet from its shutdown. */
+/**
+ * The minimum time after a host went off before a reply is taken as proof that it is back. An earlier reply could be a
+ * delayed packet from its shutdown.
+ */
 const LATE_REPLY_MARGIN_MS = 5_000
 
 /**
@@ -82,7 +85,7 @@ function stepHost(editor: OutageEditor, name: string): void {
 }
 
 function beginHostStart(editor: OutageEditor, host: HostProgress): void {
-  // The firmware or a person has already started the host.
+  // The firmware or an operator may already have started the host.
   if (host.step !== 'on' && isHostBackOnline(editor, host)) return recordHostBackOnline(editor, host)
   if (!mayStart(editor, host.hostPlan)) return
   editor.setHost(host.host, {
@@ -127,7 +130,7 @@ function continueHostStart(editor: OutageEditor, host: HostProgress): void {
   const limitMs = startMethodTimeoutMs(editor, current, method)
   const remainingMs = limitMs - elapsedMs(startMethodSince, editor.now)
   if (remainingMs <= 0) {
-    // A Wake-on-LAN action that is in flight finishes first.
+    // Let a Wake-on-LAN action that is in flight finish before trying the next start method.
     if (!isInFlight(editor.draft, current.attempt)) tryNextStartMethod(editor, current)
     return
   }
@@ -163,8 +166,8 @@ function firmwareStartTimeoutMs(editor: OutageEditor, host: HostProgress): numbe
 }
 
 /**
- * Reports whether a host is up again. A host that was never confirmed off may just be shutting down slowly, so only a
- * reply after its shutdown deadline counts.
+ * Reports whether a host is up again. A host that was never confirmed off may just be shutting down slowly, so its
+ * replies are ignored until its shutdown deadline has passed.
  */
 function isHostBackOnline(editor: OutageEditor, host: HostProgress): boolean {
   const verdict = editor.state.hostsNow[host.host]?.verdict
@@ -244,8 +247,8 @@ function wakeHost(editor: OutageEditor, host: HostProgress): void {
 }
 
 /**
- * Reports whether a Wake-on-LAN packet may have started the host. If there is no further start method, a host that is
- * still in standby gets a second packet.
+ * Reports whether a Wake-on-LAN packet may have started the host. The first packet is assumed to have failed if the
+ * host still draws only standby power and Wake-on-LAN is its last start method, so that the host gets a second packet.
  */
 function mayHaveBeenWoken(
   { state, now }: OutageEditor,
@@ -261,8 +264,8 @@ function mayHaveBeenWoken(
 
 /**
  * Power-cycles a host to start it, but only if the host is certainly not running, so that a slow boot is not
- * interrupted. This happens once per attempt and one host at a time. A cycle that was cancelled before cutting power is
- * requested again.
+ * interrupted. Hosts are cycled one at a time, and only once per pass through their start methods. A power cycle that
+ * was cancelled before cutting power is requested again.
  */
 function powerCycleToStart(editor: OutageEditor, host: HostProgress, startMethodSince: Instant): void {
   const { state, now, policy } = editor
@@ -273,7 +276,8 @@ function powerCycleToStart(editor: OutageEditor, host: HostProgress, startMethod
   if (wasCycled || listUpsCycleRequests(editor, host.host).length > 0 || !mayRetry(editor.draft, host.attempt)) return
   const waitMs = Math.max(msUntilOutletMayCycle(editor, host, config), msUntilHostMayStart(editor, host))
   if (waitMs > 0) return waitForTurn(editor, host, waitMs)
-  // A host that is down but was never verified off is hung, so its power draw does not matter.
+  // A host that is down but was never verified off is assumed to be hung, so it is power-cycled even if it still draws
+  // power.
   const isDead = host.offAt === undefined && state.hostsNow[host.host]?.verdict === 'down'
   if (!isDead && !isVerifiedOff(state, host.host, now)) return
   createRequest(editor.draft, {
@@ -293,7 +297,10 @@ function powerCycleToStart(editor: OutageEditor, host: HostProgress, startMethod
   })
 }
 
-/** Records when the cycle turned the outlet on, so that other starts are staggered even after the cycle ends. */
+/**
+ * Records when the host's power cycle turned the outlet on, so that the next host's start can be delayed even after the
+ * power cycle has finished.
+ */
 function recordPowerOnTime(editor: OutageEditor, { host, switchedOnAt }: HostProgress): void {
   const cycle = findHostPowerCycle(editor.state, host)
   const at = cycle === undefined ? undefined : lastPowerOnSentAt(cycle)
@@ -306,8 +313,8 @@ function msUntilHostMayStart(editor: OutageEditor, host: HostProgress): number {
 }
 
 /**
- * Restarts a host's boot timeout while it waits for its turn. The write is rate-limited, because many hosts may be
- * waiting.
+ * Resets a host's boot timeout while the host waits for its turn to start. The stored time is updated at most once per
+ * `WRITE_INTERVAL_MS`, because many hosts may be waiting.
  */
 function waitForTurn(editor: OutageEditor, { host, startMethodSince }: HostProgress, waitMs: number): void {
   const wasRecentlyWritten =

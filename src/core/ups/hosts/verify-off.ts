@@ -7,11 +7,11 @@ import { addMs, elapsedMs, type Instant } from '../../time.ts'
 import type { OutageEditor } from '../outage-editor.ts'
 
 /**
- * A host counts as off only after it has been unresponsive for this long, because its network stack drops packets
- * during shutdown.
+ * How long a host must be unresponsive before it is considered off. A short gap is not enough, because the host's
+ * network stack drops packets during shutdown.
  */
 const MIN_UNRESPONSIVE_MS = 15_000
-/** The maximum age of the data that proves a host to be off. */
+/** The maximum age of the probe results and cluster status that are used to verify that a host is off. */
 const MAX_EVIDENCE_AGE_MS = 45_000
 /** The maximum wait for a meter reading taken after the host's last reply. */
 const METER_WAIT_MS = 90_000
@@ -26,7 +26,7 @@ export function lastReplyAt(state: State, host: string): Instant | undefined {
   return elapsedMs(probeReplyAt, readAt) > 0 ? readAt : probeReplyAt
 }
 
-/** Returns when the host booted according to its own uptime, and when that was read. */
+/** Returns the host's boot time, as calculated from its uptime, and the time at which the uptime was read. */
 export function getBootTime(state: State, host: string): NonNullable<ClusterPeerStatus['boots']>[string] | undefined {
   return findPeersView(state, host)?.boots?.[host]
 }
@@ -43,9 +43,9 @@ export function hasRepliedSince(state: State, host: string, since: Instant): boo
 }
 
 /**
- * Reports whether a host is certainly off: no probe has had a reply for long enough while the watchdog's network is
- * healthy, and neither its meters nor its cluster contradict that. Missing replies alone could also mean a hang, a
- * network problem or a reboot.
+ * Reports whether a host is certainly off. That is the case if all its outlets are off, or if it has not replied to any
+ * probe for long enough while the watchdog's network is healthy, and neither its power meters nor its cluster show it
+ * as running. Missing replies alone could also mean a hang, a network problem or a reboot.
  */
 export function isVerifiedOff(state: State, host: string, now: Instant): boolean {
   const policy = state.policy.hosts.find(({ name }) => name === host)
@@ -73,8 +73,8 @@ function awaitsFirstReading(state: State, host: string, refs: readonly DeviceRef
 }
 
 /**
- * Reports whether the quorate cluster still lists the host well after its last reply, which means that only the
- * watchdog cannot reach it.
+ * Reports whether the cluster has quorum and still lists the host as a member well after the host's last reply. In that
+ * case the host is still running, and only the watchdog cannot reach it.
  */
 function isStillClusterMember(state: State, host: string, now: Instant): boolean {
   const view = findPeersView(state, host)
@@ -145,7 +145,10 @@ function listOutletReadings(state: State, refs: readonly DeviceRef[]): readonly 
   return readings
 }
 
-/** Returns the host's primary outlets. Its fallback devices only switch the same power by other means. */
+/**
+ * Returns the host's primary outlets. Fallback devices are omitted, because they are only another way to switch the
+ * same power supply.
+ */
 function listPrimaryOutlets(policy: HostPolicy): readonly DeviceRef[] {
   const seenKeys = new Set<string>()
   return (policy.levels[0] ?? []).filter((ref) => {
@@ -156,7 +159,7 @@ function listPrimaryOutlets(policy: HostPolicy): readonly DeviceRef[] {
   })
 }
 
-/** Probes the host outside the regular rounds, so that detecting a shutdown does not take three rounds. */
+/** Probes the host between the regular probe rounds, so that detecting a shutdown does not take three rounds. */
 export function probeHostNow(edit: OutageEditor, name: string): void {
   const host = edit.outage.hosts[name]
   if (host === undefined) return

@@ -12,13 +12,17 @@ export const HA_RELEASE_MS = 30_000
 
 export type BatteryBudget = {
   /**
-   * The time needed to run all stages on this UPS. If HA cannot be disarmed, it includes ten minutes for the LRMs to
-   * become idle, provided that the battery allows that; otherwise the stages run together.
+   * The time needed to run all shutdown stages for the hosts on this UPS. If HA can be disarmed only by setting its
+   * services to `ignored`, this includes about ten minutes for the local resource managers (LRMs) to become idle. That
+   * wait is omitted if the battery would not last long enough, because the stages then run together.
    */
   readonly requiredMs: number
   /** The runtime that the UPS estimates at its current load. */
   readonly runtimeMs?: number
-  /** The runtime left after the shutdown and the reserve. A negative value means that the battery is too small. */
+  /**
+   * The runtime that is left after subtracting `requiredMs` and the configured safety margin. A negative value means
+   * that the battery is too small.
+   */
   readonly marginMs?: number
 }
 
@@ -57,8 +61,9 @@ function lrmWaitsByStage(site: PowerPlanCluster, { stages }: UpsPolicy): readonl
 }
 
 /**
- * Returns how long a stage waits for the LRMs if HA can only ignore its services. The wait is needed only if the stage
- * leaves the remaining nodes without quorum.
+ * Returns how long a stage must wait for the HA local resource managers (LRMs) to become idle. The wait is needed only
+ * if HA has to be disarmed by setting its services to `ignored`, and the stage leaves the remaining nodes without
+ * quorum.
  */
 export function lrmWaitMs(
   site: PowerPlanCluster | undefined,
@@ -81,7 +86,10 @@ export type ShutdownEstimate = {
   readonly guests: number
   readonly guestsMs: number
   readonly nodeMs: number
-  /** Whether both times were measured. Otherwise the configured values are used. */
+  /**
+   * Whether `guestsMs` and `nodeMs` are based entirely on measurements. Configured values are used for anything that
+   * has not been measured.
+   */
   readonly learned: boolean
 }
 
@@ -93,13 +101,18 @@ export function estimateHostShutdown(state: State, policy: UpsPolicy, hostPlan: 
   return estimate
 }
 
-/** The estimates are cached, because each host needs those of all hosts that share its UPS. */
+/**
+ * Caches the shutdown estimates, because evaluating one host requires the estimates for all hosts that share its UPS.
+ */
 const estimateCache = memoizeByCollection((_sites: State['powerSites']) =>
   memoizeByIdentity((_version: object) =>
     memoizeByIdentity((_policy: UpsPolicy) => new Map<string, ShutdownEstimate>()),
   ),
 )
-/** Returns a cache key that changes whenever the measured times do, even within one decision. */
+/**
+ * Returns a cache key that changes whenever the measured durations change, even while a single input is being
+ * processed.
+ */
 const measuredTimesCacheKey = memoizeByCollection((_learned: State['learnedTimes']) => ({}))
 
 function computeEstimate(state: State, policy: UpsPolicy, hostPlan: UpsHostPolicy): ShutdownEstimate {
@@ -115,7 +128,7 @@ function computeEstimate(state: State, policy: UpsPolicy, hostPlan: UpsHostPolic
     })
     guestsMs += Math.max(...times)
   }
-  // A locked guest does not delay the others, but gets its full timeout.
+  // A locked guest does not delay other guests, but the host waits for that guest's full shutdown timeout.
   const lockedTimeoutsMs = guests
     .filter(({ guest }) => guest.locked)
     .map(({ guest }) => guest.downMs ?? policy.guestDownMs)

@@ -7,8 +7,9 @@ import { type BatteryStatus, computeHostBattery, findShutdownUrgency } from '../
 import { estimateHostShutdown, HA_RELEASE_MS, lrmWaitMs, stageDurationMs } from './budget.ts'
 
 /**
- * The minimum width of the range of battery runtimes in which a stage begins early to give HA time to release the
- * watchdogs. A narrower range could be missed, because the runtime that a UPS reports fluctuates.
+ * A stage can begin early to give HA time to release the node watchdogs, but only while the battery runtime is within a
+ * certain window. This is the minimum width of that window. A narrower window could be missed, because the runtime that
+ * a UPS reports fluctuates.
  */
 const MIN_EARLY_START_WINDOW_MS = 2 * 60_000
 
@@ -57,7 +58,7 @@ function triggerDueReason(stage: StageProgress, battery: BatteryStatus): DueReas
   return undefined
 }
 
-/** Makes a stage due if the remaining shutdown would otherwise not fit into the battery's runtime. */
+/** Returns a reason to begin the stage if the battery would otherwise not last for the rest of the shutdown. */
 function budgetDueReason(input: StageDueInput, index: number, { runtimeMs }: BatteryStatus): DueReason | undefined {
   if (runtimeMs === undefined) return undefined
   const { marginMs } = input.policy
@@ -131,7 +132,10 @@ export function spareRuntimeMs(input: StageDueInput, index: number): number {
   return Math.min(runtimeMs - reservedMs, msUntilDueByBattery(input, index, battery))
 }
 
-/** A stage that has not begun yet, with the inputs for each group of hosts on battery that can trigger it. */
+/**
+ * A shutdown stage that has not begun yet. `queries` has one entry for each group of hosts that are on battery and can
+ * trigger the stage.
+ */
 export type UpcomingStage = {
   readonly index: number
   readonly stage: StageProgress
@@ -181,8 +185,8 @@ function remainingLrmWaitMs({ state, outage, host, now }: StageDueInput, index: 
 }
 
 /**
- * Returns the time needed to shut down this stage and the later ones, counting the hosts that share a UPS with this
- * host.
+ * Returns the time needed to run the stage at `index` and all later stages. Only hosts that share a UPS with `host` are
+ * included.
  */
 function remainingShutdownMs({ state, policy, outage, host }: StageDueInput, index: number): number {
   let needMs = HA_RELEASE_MS

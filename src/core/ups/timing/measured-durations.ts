@@ -3,13 +3,16 @@ import type { State } from '../../state/types.ts'
 
 const MAX_SAMPLES = 5
 
-/** Records a measured duration. */
+/** Records a measured duration, keeping only the latest `MAX_SAMPLES` measurements for each key. */
 export function recordDuration(draft: Draft, key: string, tookMs: number): void {
   const before = draft.state.learnedTimes[key]?.tookMs ?? []
   draft.put('learnedTimes', key, { key, tookMs: [...before, Math.max(0, Math.round(tookMs))].slice(-MAX_SAMPLES) })
 }
 
-/** Returns the longest recent duration, because underestimating it could exhaust the battery. */
+/**
+ * Returns the longest of the recent measurements for `key`, or undefined if there are none. The maximum is used because
+ * the battery could run out if a shutdown takes longer than estimated.
+ */
 export function measuredMs(state: State, key: string): number | undefined {
   const took = state.learnedTimes[key]?.tookMs
   return took === undefined || took.length === 0 ? undefined : Math.max(...took)

@@ -9,7 +9,10 @@ import { computeHostBattery, dischargingUpses, findShutdownUrgency } from '../ba
 import type { OutageEditor } from '../outage-editor.ts'
 import { type StageDueInput, spareRuntimeMs, stageTriggerMs, type UpcomingStage, upcomingStages } from './due.ts'
 
-/** After a restart or a change of leader, a postponement ends unless the cluster's guests are read within this time. */
+/**
+ * How long to wait for the cluster's guest list after a watchdog restart or a change of leader. If the list is still
+ * unavailable after that, a postponement is cancelled.
+ */
 const CLUSTER_STATUS_WAIT_MS = 60_000
 const MIN_DELAY_MS = 1_000
 
@@ -20,13 +23,13 @@ export type Postponement = {
   readonly delayMs: number
   /** The additional delay that the battery would allow. */
   readonly maxExtraDelayMs: number
-  /** All stages of the power failure, with their new times. */
+  /** All shutdown stages, with their updated trigger times. */
   readonly stages: readonly StageProgress[]
 }
 
 /**
- * Delays the next time-triggered stage by `requestedMs`, or by as much as the battery allows. Later stages that would then
- * come first are delayed too, so that the order of the stages is kept.
+ * Delays the next time-triggered stage by `requestedMs`, or by as much as the battery allows. Later stages that would
+ * then come first are delayed too, so that the order of the stages is kept.
  */
 export function computePostponement(
   state: State,
@@ -60,7 +63,10 @@ export function computePostponement(
   return { ok: true, stage: next.stage.name, beginsInMs, delayMs, maxExtraDelayMs: possibleMs - delayMs, stages }
 }
 
-/** Ends a postponement as soon as it is no longer known to be safe. The configured times then apply again. */
+/**
+ * Cancels a postponement as soon as it is no longer known to be safe. The stages then revert to their configured
+ * trigger times.
+ */
 export function reviewPostponement(edit: OutageEditor): void {
   const { state, outage, now } = edit
   const postponed = outage.stages.filter(({ postponedToMs }) => postponedToMs !== undefined)
@@ -83,8 +89,8 @@ function stageBegunFailure({ name }: StageProgress): CodedFailure {
 }
 
 /**
- * Returns a failure if a stage is in progress. In dry-run mode, a stage is only reported and never finishes, so it does
- * not count as in progress.
+ * Returns a failure if a stage is in progress. In dry-run mode, a stage is only reported and never finishes, so it is
+ * not considered to be in progress.
  */
 function refusalIfStageInProgress({ stages, dryRun }: PowerOutage): CodedFailure | undefined {
   const stage = stages.find(({ begunAt, finishedAt }) => begunAt !== undefined && finishedAt === undefined)
@@ -92,8 +98,9 @@ function refusalIfStageInProgress({ stages, dryRun }: PowerOutage): CodedFailure
 }
 
 /**
- * Returns why the battery cannot be relied on for a delay. A new postponement needs fresh data. An existing one stays
- * in effect while a restarted process or a new leader is still reading the UPS and the cluster.
+ * Returns a failure if the shutdown is urgent or too little is known about the battery and the cluster to postpone it
+ * safely. A new postponement requires fresh data. An existing postponement stays in effect while a restarted process or
+ * a new leader is still fetching the UPS and cluster status.
  */
 function refusalIfBatteryUnreliable(upcoming: readonly UpcomingStage[], isNew: boolean): CodedFailure | undefined {
   for (const { state, policy, outage, host, now } of upcoming.flatMap(({ queries }) => queries)) {
@@ -122,8 +129,8 @@ function refusalIfBatteryUnreliable(upcoming: readonly UpcomingStage[], isNew: b
 }
 
 /**
- * Returns the longest possible delay. Every remaining stage limits it, because otherwise a later stage could be
- * triggered by low charge and run before the postponed one.
+ * Returns the longest possible postponement, which is the minimum over all remaining stages. Otherwise a later stage
+ * could be triggered by low charge and run before the postponed stage.
  */
 function maxDelayMs(upcoming: readonly UpcomingStage[]): number {
   return Math.min(...upcoming.flatMap(({ index, queries }) => queries.map((input) => spareRuntimeMs(input, index))))

@@ -101,8 +101,8 @@ export class AlertmanagerNotifier implements Notifier {
   }
 
   /**
-   * Combines the outcomes. It succeeds if any server accepted the alerts, and otherwise returns the most retryable
-   * failure.
+   * Combines the outcomes from all servers. Returns success if any server accepted the alerts, and otherwise the
+   * failure for which a retry is most promising.
    */
   #combineOutcomes(outcomes: readonly (SendOutcome | undefined)[], ref: string): SendOutcome {
     const serverPrefix = (index: number) => (this.servers.length === 1 ? '' : `${this.servers[index]?.name}: `)
@@ -164,11 +164,14 @@ const DEFAULT_DEPS: AlertmanagerDeps = {
 
 const MAX_RESPONSE_BYTES = 4 * 1024 * 1024
 /**
- * The number of requests that may queue behind a slow one. Further requests are counted as missed, and their alerts are
- * pushed once the server responds again.
+ * The maximum number of requests that may queue behind a slow request. Further requests fail immediately and are
+ * counted in `missed`, so that their alerts are pushed again once the server responds.
  */
 const MAX_QUEUED_REQUESTS = 2
-/** Smaller clock differences are ignored, because the `Date` header has whole seconds and responses take time. */
+/**
+ * The smallest clock offset that is corrected. Smaller offsets are ignored, because the `Date` header has a resolution
+ * of one second and responses take time to arrive.
+ */
 const CLOCK_TOLERANCE_MS = 30_000
 
 /**
@@ -253,7 +256,7 @@ class AlertmanagerServer implements StatefulServer {
 
   async #post(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     const response = await this.#push(request, signal)
-    // If the clock offset changed, the server saw wrong end times, so the alerts are pushed again.
+    // If the clock offset changed, the alerts were just sent with wrong end times, so they are pushed again.
     return this.#updateClockOffset(response)
       ? this.#toOutcome(await this.#push(request, signal), request)
       : this.#toOutcome(response, request)

@@ -15,8 +15,8 @@ export type PostableAlert = {
 }
 
 /**
- * How long a one-off notice stays firing. Alertmanager has no concept of notices, so each is sent as an alert that
- * expires after the next evaluation of its group (`group_interval`, 5 min by default).
+ * How long a one-off informational alert stays firing. Alertmanager has no one-off alerts, so each is sent as a regular
+ * alert that lasts beyond the next evaluation of its group (`group_interval`, 5 min by default) and then expires.
  */
 const NOTICE_DURATION_MS = 900_000
 const MAX_PLAIN_SUMMARY_LENGTH = 200
@@ -71,7 +71,8 @@ function toPostableAlert(
   const startsMs = originalStartMs > nowMs + MAX_CLOCK_SKEW_MS ? nowMs : originalStartMs
   const forMs = state?.forMs ?? (isOneOff ? NOTICE_DURATION_MS : firingTtlMs)
   const isFiring = isOneOff || status === 'firing'
-  // Alertmanager rejects an end before the start, and treats an end in the future as still firing.
+  // Alertmanager rejects an alert that ends before it starts, and treats an alert whose end time is in the future as
+  // still firing.
   const endsMs = Math.max(startsMs, isFiring ? nowMs + forMs : Math.min(alert.endsMs ?? nowMs, nowMs))
   const address = isMinimal ? undefined : (safeWebUrl(alert.link) ?? safeWebUrl(alert.pageUrl))
   const isLate = isOneOff && status === 'resolved'
@@ -102,9 +103,10 @@ function toIsoTime(ms: number): string {
 }
 
 /**
- * Sanitizes labels or annotations for every Alertmanager version. Names may contain only letters, digits and
- * underscores, which was required until 0.28 and is still a common default. Empty values are dropped, as Alertmanager
- * would do. Valid labels are left unchanged, so that an alert keeps its fingerprint if it is routed back.
+ * Sanitizes labels or annotations so that every Alertmanager version accepts them. Names are restricted to letters,
+ * digits and underscores, which was required until 0.28 and is still a common default. Empty values are dropped, as
+ * Alertmanager would do. Valid labels are left unchanged, so that an alert keeps its fingerprint if Alertmanager routes
+ * it back to the watchdog.
  */
 export function sanitizeLabels(labels: Labels): Record<string, string> {
   const sanitized = new Map<string, string>()

@@ -39,8 +39,8 @@ export const schema = z.strictObject({
 export type CommandSettings = InferSettings<typeof schema>
 
 /**
- * The channel driver that runs a user's program. It counts as a local channel by default, because a siren or a modem on
- * this machine still works when the uplink is down.
+ * The channel driver that runs a user's program. It is treated as a local channel by default, because a siren or a
+ * modem on this machine still works when the uplink is down.
  */
 export const commandChannelDriver = {
   type: 'command',

@@ -100,11 +100,15 @@ function classifyExit(outcome: ChildOutcome, secrets: readonly string[]): SendOu
   return buildFailure(code, advice, `the program exited with code ${termination.exitCode}`, false)
 }
 
-/** Linux limits an environment variable to 128 KiB. The full text is available on standard input. */
+/**
+ * The size limit for `WATCHDOG_ALERT_TEXT`. Linux limits an environment variable to 128 KiB. The full text is available
+ * on standard input.
+ */
 const TEXT_MAX_BYTES = 32 * 1024
 
 /**
- * Returns the environment variables that describe a message. No value contains a NUL byte, which is not allowed there.
+ * Returns the environment variables that describe a message. The values never contain NUL bytes, which environment
+ * variables cannot hold.
  */
 export function buildMessageEnv(message: Message): Readonly<Record<string, string>> {
   const { status, severity, kind, key } = message

@@ -30,8 +30,9 @@ export type LayoutOptions = {
 }
 
 /**
- * Splits the alerts from index `from` onward into posts. Alerts are shortened more if there are many, but none is
- * omitted. A retry that starts at a later post groups the remaining alerts in the same way.
+ * Splits the alerts from index `from` onward into posts. The more alerts there are, the more each is truncated, but
+ * none is omitted. A retry that resumes at a later post groups the remaining alerts in the same way as the first
+ * attempt.
  */
 export function splitIntoPosts(from: number, layout: LayoutOptions): Iterable<MessagePart<Post>> {
   return layout.isPlainText ? plainTextPosts(from, layout) : embedPosts(from, layout)
@@ -178,7 +179,9 @@ export function buildEmbed(alert: MessageAlert, message: Message, max: number): 
   }
 }
 
-/** Returns the number of characters that count towards the limit for all embeds of a post. */
+/**
+ * Returns the number of characters in an embed that count towards Discord's combined limit for all embeds in a post.
+ */
 export function embedLength({ title, description, fields, footer }: Embed): number {
   return title.length + description.length + footer.text.length + fieldsLength(fields)
 }
@@ -187,7 +190,7 @@ function fieldsLength(fields: readonly Field[]): number {
   return fields.reduce((sum, { name, value }) => sum + name.length + value.length, 0)
 }
 
-/** Returns the line of links, or an empty string if it would leave too little room for the text. */
+/** Returns a line with the alert's links, or an empty string if that line would be longer than `max`. */
 function linkLine(alert: MessageAlert, max: number): string {
   const links = alertLinks(alert).map(({ label: token, address }) => `[${token}](${address})`)
   const text = links.length === 0 ? '' : `\n${links.join(' · ')}`

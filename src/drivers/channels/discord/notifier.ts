@@ -79,8 +79,8 @@ export class DiscordNotifier implements Notifier {
     const post = async (body: Post, index: number) => {
       const id = previousIds[index]
       if (id === undefined) return this.#client.post(webhook, body, signal)
-      // Some edits can never succeed. For example, an archived thread is read-only until a new post reopens it
-      // (resources/webhook).
+      // If the edit fails permanently, the message is sent as a new post instead. For example, an archived thread is
+      // read-only until a new post reopens it (Discord API docs, resources/webhook).
       return resendIfEditRejected(await this.#client.edit(webhook, id, body, signal), isPlainText)
     }
     const { progress, failure } = await sendParts(parts, previousProgress, post, {
@@ -114,9 +114,9 @@ const INVALID_WEBHOOK_MESSAGE = 'the webhook URL is not of the form https://disc
 const WEBHOOK_PATH_PATTERN = /^(.*\/api)(?:\/v\d+)?\/webhooks\/(\d+)\/([\w-]+)\/?$/
 
 /**
- * Parses a Discord webhook URL, or returns undefined. It requests API version 10 explicitly, because the URL that
- * Discord displays defaults to version 6, where `retry_after` is in milliseconds. Any host is allowed, to support
- * proxies.
+ * Parses a Discord webhook URL, or returns undefined if it is invalid. Request URLs specify API version 10, because the
+ * URL that Discord displays defaults to version 6, where `retry_after` is in milliseconds. Any host is allowed, to
+ * support proxies.
  */
 export function parseWebhook(text: string, thread: string | undefined): Webhook | undefined {
   const url = URL.parse(text.trim())
@@ -154,7 +154,7 @@ class DiscordClient {
   async post(webhook: Webhook, post: Post, signal: AbortSignal): Promise<PostResult> {
     const { username, avatar } = this.#settings
     const body = JSON.stringify({ username, avatar_url: avatar, ...post })
-    // Without `wait`, Discord does not report an error if it fails to save the message.
+    // Without the `wait` parameter, Discord does not report an error if it fails to save the message.
     const response = await this.#call({ method: 'POST', url: webhook.address('', { wait: 'true' }), body }, signal)
     return toPostResult(response, webhook.token)
   }
@@ -167,7 +167,7 @@ class DiscordClient {
     return toPostResult(await this.#call(call, signal), webhook.token)
   }
 
-  /** Deletes a post and returns the failure, if any. A post that is already gone counts as deleted. */
+  /** Deletes a post and returns the failure, if any. It is not a failure if the post has already been deleted. */
   async remove(webhook: Webhook, id: string, signal: AbortSignal): Promise<PostFailure | undefined> {
     const response = await this.#call({ method: 'DELETE', url: webhook.address(`/messages/${id}`) }, signal)
     return deletionFailure(response, webhook.token)
@@ -230,7 +230,9 @@ function deletionFailure(response: HttpResponse | HttpFailure, token: string): P
   return isMessageDeleted(failure) ? undefined : failure
 }
 
-/** Reports whether the failure means that the message no longer exists. A missing webhook does not count. */
+/**
+ * Reports whether the failure means that the message no longer exists. Returns false if the webhook itself is missing.
+ */
 function isMessageDeleted({ code, retryAdvice }: PostFailure): boolean {
   return code === 'not-found' && retryAdvice === 'anew'
 }
@@ -261,8 +263,8 @@ function failureFromResponse(response: HttpResponse, body: DiscordResponse | und
 }
 
 /**
- * Returns the retry delay. The body has fractional seconds, the header has whole seconds, and a proxy sends only the
- * header.
+ * Returns the delay before retrying a rate-limited request. `retry_after` in the body is preferred, because it has
+ * fractional seconds. The `Retry-After` header has only whole seconds, but it is all that a proxy sends.
  */
 function retryDelayMs(response: HttpResponse, body: DiscordResponse | undefined): number {
   const requestedMs = typeof body?.retry_after === 'number' ? secondsToMs(body.retry_after) : undefined

@@ -5,7 +5,7 @@ import { oneLine, plainText, SEVERITY_COLOURS, severityLabel, titleLine, truncat
 import { alertLinks, linesWithoutLinks } from '../links.ts'
 import type { EmailSettings } from './driver.ts'
 
-/** Mail clients truncate longer subjects anyway. */
+/** The maximum length of the subject. Mail clients truncate longer subjects anyway. */
 const MAX_SUBJECT_LENGTH = 180
 /** The size limit of the plain-text fallback, which is sent after the server rejects a message as too large. */
 const MAX_PLAIN_BYTES = 64 * 1024
@@ -62,9 +62,9 @@ export type MessageIds = {
   /** The ID of the message. It is the same for every attempt, so that recipients can detect duplicates. */
   readonly messageId: string
   /**
-   * The ID that all messages of a thread refer to. No message has this ID itself, because the order of arrival is
-   * unknown. Mail clients group messages with a common reference even if the referenced message is missing (RFC 5256,
-   * REFERENCES).
+   * The ID that all messages of a thread reference. It is not the ID of any real message, because there is no way to
+   * know which message will arrive first. Mail clients group messages with a common reference even if the referenced
+   * message is missing (RFC 5256, REFERENCES).
    */
   readonly threadId: string
 }

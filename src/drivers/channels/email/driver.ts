@@ -17,7 +17,8 @@ const DEFAULT_PORTS: Readonly<Record<Security, number>> = { starttls: 587, tls: 
 const TLS_PORT = DEFAULT_PORTS.tls
 
 /**
- * Returns the effective security mode. STARTTLS on the implicit TLS port would leave both ends waiting for each other.
+ * Returns the effective security mode. On the implicit TLS port, `starttls` is treated as `tls`, because the client and
+ * the server would otherwise both wait for the other to send first.
  */
 export function effectiveSecurity({ security, port }: Pick<EmailSettings, 'security' | 'port'>): Security {
   return security === 'starttls' && port === TLS_PORT ? 'tls' : security
@@ -144,7 +145,8 @@ const SECURITY_BY_ENCRYPTION: Readonly<Record<string, Security>> = {
  */
 export function fromUrl(url: URL): ShortUrlResult<EmailSettings> {
   const options = parseUrlOptions(url, URL_PARAMETER_ALIASES, IGNORED_URL_PARAMETERS)
-  // The unknown parameter is not quoted, because a missing `&` could make a password part of its name.
+  // The error message omits the unknown parameter's name, because a missing `&` could make a password part of that
+  // name.
   if (options === undefined)
     return invalidShortUrl(`the only supported query parameters are ${Object.keys(URL_PARAMETER_ALIASES).join(', ')}`)
   if (url.protocol === 'smtps:' && options.get('security'))
