@@ -20,9 +20,9 @@ const schema = z.strictObject({
 export type IcmpSettings = z.output<typeof schema>
 
 /**
- * The ICMP probe. It runs one fping per round, plus a second for targets that did not reply, and falls back to `ping`
- * if fping is missing. A reply proves that the kernel is alive. Every round also pings the loopback addresses as a
- * self-test (see `interpretEchoReport`).
+ * The ICMP probe. It runs fping once per probe round, and a second time for the targets that did not reply. It falls
+ * back to `ping` if fping is missing. A reply proves that the kernel is alive. Every round also pings the loopback
+ * addresses as a self-test (see `interpretEchoReport`).
  */
 export const icmp: ProbeDriver<IcmpSettings, ProbeDeps> = {
   kind: 'icmp',

@@ -5,7 +5,10 @@ import type { Failure, Result } from '../../core/result.ts'
 /** `noSuchName` is true if the resolver reported that the name does not exist, for example because of a typo. */
 export type LookupResult = Result<{ address: string }, Failure<{ noSuchName?: boolean }>>
 
-/** Returns the address of a name, or the reason why the lookup failed. It ends within `timeoutMs` and never rejects. */
+/**
+ * Returns the IP address of a hostname, or the reason why the lookup failed. The promise resolves within `timeoutMs`
+ * and never rejects.
+ */
 export type Resolver = (name: string, timeoutMs: number) => Promise<LookupResult>
 
 /**
@@ -13,8 +16,8 @@ export type Resolver = (name: string, timeoutMs: number) => Promise<LookupResult
  * two lookups run at a time, because a dead name server blocks one of Node's four worker threads per lookup, and file
  * I/O needs them too. Concurrent lookups of the same name are shared.
  *
- * Results are not cached. An old address may belong to another machine by now, and that machine's failure must not
- * count against this host.
+ * Results are not cached. A stale address may now belong to another machine, and a failure of that machine must not be
+ * attributed to the probed host.
  */
 export function createResolver(
   lookupAddress = (name: string) => lookup(name).then(({ address }) => address),

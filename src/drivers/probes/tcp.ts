@@ -71,7 +71,10 @@ function createPrefixReader(banner: Buffer): BannerReader {
   }
 }
 
-/** Waits for more data if the pattern does not match yet, because the bytes may be the start of a longer greeting. */
+/**
+ * Creates a reader that matches the banner against `pattern`. If there is no match yet, the reader waits for more data,
+ * because the bytes received so far may be the start of a longer banner.
+ */
 function createPatternReader(pattern: RegExp): BannerReader {
   return (bytes) =>
     pattern.test(bytes.toString('latin1')) ? { ok: true, detail: `banner ${quoteBytes(firstLine(bytes))}` } : undefined

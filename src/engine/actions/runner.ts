@@ -51,10 +51,10 @@ const DONE: ActionResult = { outcome: 'done', code: 'done', sentence: 'The actio
 const TIMED_OUT: ActionResult = { outcome: 'unclear', code: 'timeout', sentence: 'The action timed out.' }
 
 /**
- * Runs actions on Proxmox and over SSH. No other code in the daemon has write access to them. Once the caller has
- * committed an action, the runner confirms that this instance is the leader, checks that no safety rule blocks the
- * action, and sends it. The runner then verifies the result if possible, because an accepted request may not have taken
- * effect yet.
+ * Runs actions through the Proxmox API and over SSH. No other code in the daemon has write access to either. Once the
+ * caller has committed an action, the runner confirms that this instance is the leader, checks that no safety rule
+ * blocks the action, and sends it. The runner then verifies the result if possible, because an accepted request may not
+ * have taken effect yet.
  */
 export class ActionRunner implements Actions {
   readonly #deps: ActionRunnerDeps
@@ -103,8 +103,8 @@ export class ActionRunner implements Actions {
   }
 
   /**
-   * Returns the reason why an action is blocked, if any. The state is checked last, because it may change while etcd
-   * confirms the leadership.
+   * Returns the reason why an action is blocked, if any. Leadership is checked before the safety rules, because the
+   * daemon's state may change while waiting for etcd to confirm the leadership.
    */
   async #findHold({ purpose, cluster, request, target }: Action): Promise<Hold | undefined> {
     const { gate, state, findHostName, clock } = this.#deps
@@ -235,7 +235,10 @@ function changeVm(vms: WritableVmApi, work: VmActionRequest & Vm): Promise<VmOut
   }
 }
 
-/** Resumes a VM and reads its state back, because the task succeeds even if the VM freezes again on its first write. */
+/**
+ * Resumes a VM and then checks that it is running, because the Proxmox task succeeds even if the VM freezes again on
+ * its first disk write.
+ */
 async function resumeAndVerify(vms: WritableVmApi, vm: Vm): Promise<VmOutcome> {
   const resumed = await vms.resume(vm)
   const sample = resumed.ok ? await vms.sample(vm) : resumed
@@ -259,9 +262,9 @@ async function verifyStarted(watch: ClusterWatch, guest: string, outcome: Cluste
 }
 
 /**
- * Reports whether Proxmox HA has applied the action. HA is only disarmed once every node's local resource manager has
- * released its watchdog too. A service is only ignored once the HA manager has dropped it, one cycle after the request.
- * Until then, HA restarts a stopped guest.
+ * Reports whether Proxmox HA has applied the action. Disarming HA is only complete once the local resource manager on
+ * every node has also released its watchdog. Setting a service to `ignored` is only complete once the HA manager has
+ * dropped the service, one manager cycle after the request. Until then, HA would restart a guest that is stopped.
  */
 function hasHaApplied(watch: ClusterWatch, action: ClusterActionByKind<'quiet-ha' | 'arm-ha'>, now: Instant): boolean {
   const views = Object.values(watch.views().views)
@@ -304,7 +307,10 @@ function sshNotConfiguredResult(node: string): ActionResult {
   return failedResult('not-configured', `SSH is not configured for ${node}.`)
 }
 
-/** Converts a failure to an action result. A request without a response may have arrived, so its outcome is unclear. */
+/**
+ * Converts a failure to an action result. If there was no response, the outcome is `unclear`, because the request may
+ * still have reached the server.
+ */
 function failureToActionResult(outcome: CodedFailure): ActionResult {
   const isUnclear = outcome.code === 'timeout' || outcome.code === 'unreachable' || outcome.code === 'aborted'
   return { outcome: isUnclear ? 'unclear' : 'failed', code: outcome.code, sentence: outcome.sentence }

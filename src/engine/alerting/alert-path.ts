@@ -47,9 +47,9 @@ const MAX_SHOWN_DELIVERIES = 200
 const MAX_RELAY_KEYS = 2_000
 
 /**
- * The alert pipeline. It stores incoming alerts, turns them into incidents, routes them, and delivers them to channels
- * until a person is reached. The engine calls `wake` after it has put its own alerts into the inbox, and
- * `notifyDirectly` if that write failed.
+ * The alert pipeline. It stores incoming alerts, turns them into incidents, routes them, and delivers them to channels,
+ * escalating until a user has been notified. The engine calls `wake` after it has written its own alerts to the inbox,
+ * and `notifyDirectly` if that write failed.
  */
 export class AlertPath implements Alerting {
   #deps: AlertPathDeps
@@ -150,12 +150,18 @@ export class AlertPath implements Alerting {
     })
   }
 
-  /** Recovers the state of the previous process and starts the pipeline. It retries until the store is writable. */
+  /**
+   * Recovers the state of the previous process and starts the pipeline. Recovery is retried until the store is
+   * writable.
+   */
   start(): void {
     this.#running = this.#run()
   }
 
-  /** Waits for calls in flight to finish, or until `signal` aborts. Unsent messages stay on disk. */
+  /**
+   * Stops the pipeline. Waits until the notifier calls in flight have finished, or until `signal` aborts. Unsent
+   * messages stay on disk.
+   */
   async stop(signal: AbortSignal): Promise<void> {
     this.#closing.abort()
     this.#dispatcher.close()
@@ -241,7 +247,7 @@ export class AlertPath implements Alerting {
   }
 
   formerGuests(): Readonly<Record<string, readonly string[]>> {
-    // Like `silences`, this only reads, and must not be mistaken for proof that the store is writable.
+    // Bypass the transaction runner, which would treat a successful read as proof that the store is writable.
     const result = this.#deps.store.transact((rows) => collectFormerGuests(readRecords(rows)))
     return result.ok ? result.value : {}
   }
@@ -271,8 +277,8 @@ export class AlertPath implements Alerting {
   }
 
   silences(): readonly Silence[] {
-    // The store is accessed without the transaction runner, which would mistake each successful read by the web page
-    // for proof that a full disk is writable again.
+    // Bypass the transaction runner. It treats every successful transaction as proof that the store is writable, so
+    // each read by the web page would make a full disk appear to have recovered.
     const result = this.#deps.store.transact((rows) => rows.silences(this.#transactions.nowMs()))
     return result.ok ? result.value : []
   }
@@ -337,8 +343,8 @@ export class AlertPath implements Alerting {
   }
 
   /**
-   * Resolves stale channel alerts at startup, because the previous process may have ended before it reported the
-   * recovery.
+   * Resolves stale alerts about failing channels and undelivered messages at startup. The previous process may have
+   * exited before it could report that a channel had recovered.
    */
   #resolveStaleChannelAlerts(): void {
     const channelsWithDeadLetters = new Set(
@@ -380,8 +386,8 @@ export type RecoveredState = { readonly channels: ReadonlyMap<string, unknown>; 
 const MAX_QUIET_HOURS_MS = 90_000_000
 
 /**
- * Recovers the state of the previous process: it requeues interrupted deliveries and clamps implausible due times.
- * Returns undefined if the store is not writable yet.
+ * Recovers the state of the previous process by requeuing interrupted deliveries and clamping due times that are too
+ * far in the future. Returns undefined if the store is not writable yet.
  */
 function recoverState(
   transactions: TransactionRunner,
@@ -402,9 +408,9 @@ function recoverState(
 }
 
 /**
- * Returns how far in the future each kind of stored due time may be. The limit for deliveries makes them due at once,
- * because they would be delayed if the clock was set back while the daemon was down. A backoff that a notification
- * service requested is stored with the channel instead.
+ * Returns how far in the future each kind of stored due time may be. The limit for deliveries is 0, which makes them
+ * due immediately. Otherwise they would be delayed if the clock was set back while the daemon was down. A backoff that
+ * a notification service requested still applies, because it is stored with the channel.
  */
 function computeDueTimeLimits({ setup }: AlertTransaction): DueTimeLimits {
   const { policy, relayWaitMs } = setup
@@ -448,7 +454,8 @@ function listChannelStatuses(
 const MAX_HOOK_NAMES = 50
 
 /**
- * Counts the responses of each webhook. The set of webhook names is fixed, but their number is limited as a precaution.
+ * Counts the requests to each incoming webhook by result. The webhook names and results come from fixed sets, but the
+ * number of counters is limited as a precaution.
  */
 class HookCounts {
   readonly #counts = new Map<string, Map<string, number>>()

@@ -10,9 +10,9 @@ import type { Notifier } from '../../ports/notifier.ts'
 import type { RelayPeer } from '../../ports/relay-peer.ts'
 
 /**
- * The problems and recoveries that the alert pipeline reports about itself, which the core turns into alerts.
+ * The failures and recoveries that the alert pipeline reports about itself, which the core turns into alerts.
  * `dead-letter` means that a message could not be delivered, and is reported at most once an hour per channel.
- * `dead-letter-gone` is reported once the channel has no such messages left.
+ * `dead-letter-gone` is reported once the channel has no undelivered messages left.
  */
 export const ALERT_OBSERVATION_CODES = [
   'channel-failing',
@@ -49,9 +49,9 @@ export type AlertPathDeps = {
   readonly policy: AlertPolicy
   /** One notifier for each channel of the policy, matched by name. */
   readonly channels: readonly Notifier[]
-  /** Returns the minutes since local midnight, from 0 to 1439. It uses UTC if no zone is given. */
+  /** Returns the minutes since local midnight, from 0 to 1439. Uses UTC if `timeZone` is undefined. */
   readonly minuteOfDay: (wallMs: number, timeZone: string | undefined) => number
-  /** Returns a random number from 0 up to 1. */
+  /** Returns a random number in the range [0, 1). */
   readonly random: () => number
   readonly sender: string
   readonly timeZone?: string
@@ -62,7 +62,10 @@ export type AlertPathDeps = {
   readonly drill?: DrillSettings
   /** Returns false if another instance is currently responsible for the incident's reminders. */
   readonly shouldRemind?: (incident: Incident) => boolean
-  /** Returns the current state of the site. If this function is not set, alerts are not combined into problems. */
+  /**
+   * Returns the current state of the site, which is used to group alerts with a common cause into problems. If this
+   * function is not set, alerts are not grouped into problems.
+   */
   readonly site?: () => ProblemContext
   readonly onObserved: (observation: AlertObservation) => void
   readonly log: (level: LogLevel, sentence: string) => void
@@ -80,7 +83,10 @@ export type AlertingSetup = {
   readonly relayWaitMs: number
   readonly shouldRemind: AlertPathDeps['shouldRemind']
   readonly site: AlertPathDeps['site']
-  /** Reports whether a channel is read by humans. Such channels receive problems instead of individual alerts. */
+  /**
+   * Reports whether a channel is read by humans. Such channels receive one message per problem (a group of alerts with
+   * a common cause) instead of individual alerts.
+   */
   readonly isHumanFacing: (channel: string) => boolean
   readonly receiver: (name: string) => ReceiverPolicy | undefined
   readonly channel: (name: string) => ChannelPolicy | undefined
@@ -91,7 +97,7 @@ export type AlertingSetup = {
   readonly getEditSupport: (channel: string) => Notifier['edits']
   /** Reports whether a channel expires alerts unless they are resent, as Alertmanager does. */
   readonly requiresResend: (channel: string) => boolean
-  /** Returns the minute of the day in the time zone of the quiet hours. */
+  /** Returns the minutes since midnight in the time zone that is configured for quiet hours. */
   readonly quietHoursMinuteOfDay: (nowMs: number) => number
 }
 

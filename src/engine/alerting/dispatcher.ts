@@ -33,7 +33,7 @@ const MAX_STARTUP_BATCHES = 50
  */
 const MIN_SLEEP_MS = 250
 
-/** The longest sleep, which bounds the time until a clock change is noticed. */
+/** The maximum time that the dispatcher sleeps. This limits how long a change of the system clock can go unnoticed. */
 const MAX_SLEEP_MS = 3_600_000
 
 type IterationResult = 'more' | 'done' | 'unwritable'
@@ -81,8 +81,8 @@ export class Dispatcher {
   }
 
   /**
-   * Processes the inbox before the channel workers start, because it may contain resolutions of alerts that are about
-   * to be sent. The amount of work is limited, so that a full inbox cannot delay delivery.
+   * Processes the inbox before the channel workers start, because the inbox may contain resolutions of alerts that are
+   * about to be sent. At most `MAX_STARTUP_BATCHES` batches are processed, so that a full inbox cannot delay delivery.
    */
   drainInbox(): void {
     for (let iteration = 0; iteration < MAX_STARTUP_BATCHES; iteration += 1) {
@@ -101,8 +101,8 @@ export class Dispatcher {
   }
 
   /**
-   * Runs all dispatch steps in one transaction. If one throws, each is rerun separately so that the others make
-   * progress.
+   * Runs all dispatch steps in one transaction. If a step throws, every step is rerun in its own transaction, so that
+   * the failing step does not block the others.
    */
   async #runAllSteps(): Promise<IterationResult> {
     const { transactions } = this.#deps

@@ -3,15 +3,18 @@ import { requiredConcurrency } from '../socket/round.ts'
 import { firstLine } from './fping.ts'
 import { type EchoReport, isUnreachableError } from './report.ts'
 
-/** One process per address costs about fifty times as much as fping, which is only acceptable for a small site. */
+/**
+ * The maximum number of targets for the `ping` fallback. Running one process per address costs about fifty times as
+ * much as running fping, which is only acceptable for a small site.
+ */
 export const MAX_PING_TARGETS = 64
 const DEFAULT_PING_CONCURRENCY = 16
 /** The time allowed for each process to start and exit. */
 const PROCESS_OVERHEAD_MS = 300
 
 /**
- * Runs one `ping` per address, as a fallback if fping is missing. `-c 1 -w SECONDS` sends one echo request per second
- * until the first reply. It works with iputils and BusyBox.
+ * Runs one `ping` process per address, as a fallback if fping is missing or receives no replies. The options `-c 1 -w
+ * SECONDS` send one echo request per second until the first reply, and work with both iputils and BusyBox.
  */
 export async function runPings(
   addresses: readonly string[],
@@ -81,7 +84,8 @@ async function pingOne(
   }
   const errorLine = firstLine(child.stderr)
   if (errorLine !== '') report.unsent.set(address, errorLine)
-  // Exit code 1 means no reply, but BusyBox uses it for every failure, so the packet statistics must confirm it.
+  // Exit code 1 means that there was no reply, but BusyBox also uses that code for every other failure. Check the
+  // packet statistics to tell the two cases apart.
   const isTotalLoss = code === 1 && /\b100% packet loss\b/.test(child.stdout)
   if (isTotalLoss || (errorLine !== '' && isUnreachableError(errorLine))) report.unanswered.add(address)
 }

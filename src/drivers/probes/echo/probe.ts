@@ -14,9 +14,9 @@ import {
   LOOPBACK_ADDRESSES,
 } from './report.ts'
 
-/** The part of the deadline that is reserved for processing the results. */
+/** The time reserved at the end of a probe round for processing the results. */
 const DEADLINE_MARGIN_MS = 100
-/** The maximum fraction of the deadline that name lookups may use. */
+/** The maximum fraction of a probe round's time limit that DNS lookups may use. */
 const DNS_DEADLINE_FRACTION = 0.25
 
 export class IcmpProbe implements Probe<IcmpSettings> {
@@ -47,7 +47,8 @@ export class IcmpProbe implements Probe<IcmpSettings> {
     )
     const addresses = withLoopbackFirst(new Set(addressByName.values()))
     const getResult = await this.#pingAll(addresses, targets, endsMs, signal)
-    // An IP address maps to itself. The results are built in a single pass, because there may be ten thousand.
+    // `addressByName` also covers targets that are configured by IP address. The results are built in a single pass,
+    // because there may be ten thousand targets.
     return targets.map(({ id, address: name }) => {
       const address = addressByName.get(name)
       return address === undefined ? toLookupFailureResult(id, unresolved.get(name)) : { id, ...getResult(address) }
@@ -116,12 +117,12 @@ export class IcmpProbe implements Probe<IcmpSettings> {
   }
 }
 
-/** The error message for the case that fping receives no replies and ping cannot be used instead. */
+/** The error message used when fping receives no replies and ping cannot be used instead. */
 const FPING_NO_REPLIES_MESSAGE = 'fping receives no replies; grant it the NET_RAW capability'
 
 /**
- * Puts the loopback addresses first, so that they are pinged even if not all addresses fit. `::1` is only added for
- * IPv6 targets, because not every host has it.
+ * Returns the addresses with the loopback addresses in front, so that loopback is pinged even if the round is too short
+ * to ping every target. `::1` is only added if there is an IPv6 target, because not every machine has that address.
  */
 function withLoopbackFirst(addresses: Set<string>): string[] {
   const [ipv4Loopback, ipv6Loopback] = LOOPBACK_ADDRESSES

@@ -14,24 +14,25 @@ export type EchoReport = {
   readonly unreliableReason: string | undefined
   /** The time that the program waited for a reply. */
   readonly waitedMs: number
-  /** The addresses that did not fit in the round. */
+  /** The addresses that were not pinged because the probe round was too short. */
   readonly skippedAddresses?: ReadonlySet<string>
 }
 
 export type EchoResult = Omit<ProbeResult, 'id'>
 
 /**
- * The loopback addresses, which always reply unless there is a local problem. Each address family has its own, because
- * each uses a separate socket.
+ * The loopback addresses, which always reply unless there is a local problem. IPv4 and IPv6 are tested separately,
+ * because they use separate sockets.
  */
 export const LOOPBACK_ADDRESSES = ['127.0.0.1', '::1'] as const
 
 export const isLoopback = (address: string) => (LOOPBACK_ADDRESSES as readonly string[]).includes(address)
 
 /**
- * Converts a report into probe results. A reply always counts, whatever else went wrong. A missing reply only counts if
- * the program exited normally, reported it for this address, and got a reply from the loopback address of the same
- * family in the same round.
+ * Returns a function that looks up the probe result for an address in `report`. An address that replied is always
+ * reported as alive, even if other errors occurred. An address is only reported as not responding if the ping program
+ * exited normally, listed the address as unanswered, and got a reply from the loopback address of the same family in
+ * the same round. Otherwise the result is `probe-broken`.
  */
 export function interpretEchoReport(report: EchoReport): (address: string) => EchoResult {
   const { rttMsByAddress, unanswered, unsent, unreliableReason, waitedMs, skippedAddresses } = report

@@ -15,8 +15,9 @@ export type CanaryFactory = () => Canary
 const SELF_TEST_TIMEOUT_MS = 5_000
 
 /**
- * The self-test for connection-based probes. On first use it opens a loopback listener that sends one byte on each
- * connection. The test therefore takes the same path as a probe: socket, connect, event loop and read.
+ * Creates the self-test for connection-based probes. On first use, the self-test opens a loopback listener that sends
+ * one byte on each connection. Connecting to that listener exercises the same steps as a real probe: creating a socket,
+ * connecting, and reading through the event loop.
  */
 export const createLoopbackCanary: CanaryFactory = () => {
   let serverPromise: Promise<Server> | undefined
@@ -55,8 +56,9 @@ function listen(): Promise<Server> {
 }
 
 /**
- * Runs the self-test alongside each round. If the self-test fails, the prober is broken, so missing replies from other
- * targets prove nothing. Targets that replied still count as alive.
+ * Wraps `probe` so that the self-test runs in parallel with each probe round. If the self-test fails, the problem is
+ * local, so targets that did not reply are reported as `probe-broken`. Targets that replied are still reported as
+ * alive.
  */
 export function withCanary<Settings>(probe: Probe<Settings>, canary: Canary): Probe<Settings> {
   return {

@@ -17,25 +17,25 @@ export type ExchangeRequest = {
   readonly tls?: { readonly connect: typeof connectTls; readonly pin: Pin; readonly servername?: string }
   /** The data to send once the connection is established. */
   readonly request?: string
-  /** Interprets the response. Without it, the probe only checks that the connection is accepted. */
+  /** Interprets the response. If `read` is not set, the probe only checks that the connection is accepted. */
   readonly read?: (bytes: Buffer) => ResponseCheck | undefined
 }
 
-/** This is more than any status line or banner needs. */
+/** The number of bytes after which the probe stops reading. No status line or banner is this long. */
 const MAX_READ_BYTES = 4096
 /**
- * The errors that mean that the target is unreachable. Any other error before the connection is established is a local
- * problem.
+ * The error codes that indicate an unreachable target. Any other error while connecting, except a refused or reset
+ * connection, is treated as a local problem.
  */
 const UNREACHABLE_CODES = new Set(['EHOSTUNREACH', 'ENETUNREACH', 'EHOSTDOWN', 'ENETDOWN', 'ETIMEDOUT'])
 
 /**
- * Connects, sends the request, reads until `read` is satisfied, and closes the connection. In doubt, the result favors
- * not cutting power:
- * - If `read` is satisfied, userland is alive.
+ * Connects, sends the request, reads until `read` returns a result, and closes the connection. Ambiguous cases are
+ * reported in the way that avoids cutting the host's power:
+ * - If `read` accepts the response, userland is alive.
  * - If the connection is accepted but followed by no data, garbage, a reset, a failed handshake or a wrong certificate,
  * the kernel is alive, because something at this address completed the TCP handshake. A wrong certificate proves
- * nothing about the intended host's userland, but an address that responds must not lose power.
+ * nothing about the intended host's userland, but a host must not be powered off while its address responds.
  * - If the connection is refused, the kernel is alive, because it sent the refusal.
  * - If there is no reply or the target is unreachable, the host is not responding.
  * - If the attempt fails locally (EMFILE, EADDRNOTAVAIL, ENOBUFS, EACCES, ...), the probe is broken.
@@ -81,8 +81,8 @@ class RunningExchange {
     this.#request = request
     this.#socket = socket
     this.#onDone = onDone
-    // If the event loop was blocked, replies may be waiting unread in the kernel. They are read before the timeout is
-    // reported.
+    // If the event loop was blocked, a reply may be waiting unread in the kernel. `setImmediate` lets the event loop
+    // read the reply before the timeout is reported.
     this.#timer = setTimeout(() => setImmediate(() => this.#onTimeout()), request.timeoutMs)
   }
 

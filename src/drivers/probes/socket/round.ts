@@ -15,12 +15,12 @@ export type ProbeFunction<Settings> = (
  * little memory and do not block the event loop.
  */
 const DEFAULT_CONCURRENCY = 32
-/** The part of the deadline that is reserved for processing the results. */
+/** The time reserved at the end of a probe round for processing the results. */
 const DEADLINE_MARGIN_MS = 100
 
 /**
- * Returns the concurrency needed to probe `count` targets within `remainingMs`, even if each one takes its full `timeoutMs`.
- * The result is at least `minConcurrency`, unless there are fewer targets.
+ * Returns the concurrency needed to probe `count` targets within `remainingMs`, even if each one takes its full
+ * `timeoutMs`. The result is at least `minConcurrency`, unless there are fewer targets.
  */
 export function requiredConcurrency(
   count: number,
@@ -33,9 +33,9 @@ export function requiredConcurrency(
 }
 
 /**
- * Probes every target once within `deadlineMs`. It starts with low concurrency and raises it only if the round would
- * not finish in time. A hanging host costs nothing but its timeout, so the concurrency grows as far as needed if most
- * hosts hang.
+ * Probes every target once within `deadlineMs`. The round starts with low concurrency, which is only raised if the
+ * round would not finish in time. There is no upper limit on the concurrency, because waiting for an unresponsive host
+ * takes time but almost no other resources.
  */
 export async function probeAllTargets<Settings extends { readonly timeout: number }>(
   targets: readonly ProbeTarget<Settings>[],
@@ -67,19 +67,18 @@ export async function probeAllTargets<Settings extends { readonly timeout: numbe
     previousStartedCount += newlyStartedCount
     const projectedMs =
       newlyStartedCount === 0 ? Number.POSITIVE_INFINITY : (remainingCount / newlyStartedCount) * checkIntervalMs
-    // At the current pace, less than one full timeout may be left when the last target is started. In that case, more
-    // workers are added.
+    // Add workers if, at the current rate, the last target would be started with less than one full timeout left.
     if (remainingCount > 0 && projectedMs > remainingMs - maxTimeoutMs)
       growPoolTo(workers.length + requiredConcurrency(remainingCount, maxTimeoutMs, remainingMs, 0))
   }
-  // If the deadline allows for two full timeouts, the round starts slowly and measures its progress. Otherwise all
-  // targets are probed at once.
+  // If there is time for two full timeouts, start with the default concurrency and let `growPoolIfBehind` raise it.
+  // Otherwise probe all targets at once.
   growPoolTo(
     deadlineMs - DEADLINE_MARGIN_MS < 2 * maxTimeoutMs ? targets.length : Math.min(targets.length, DEFAULT_CONCURRENCY),
   )
   const timer = setInterval(growPoolIfBehind, checkIntervalMs)
   try {
-    // The loop repeats if more workers were started in the meantime.
+    // Wait in a loop, because `Promise.all` does not cover workers that are added while it is waiting.
     while (results.length < targets.length) await Promise.all(workers)
   } finally {
     clearInterval(timer)

@@ -27,11 +27,12 @@ export type ChannelWorkerDeps = AlertResenderDeps & {
 }
 
 /**
- * The longest sleep of an idle worker. Workers are normally woken when a message is queued, so this is only a fallback.
+ * The maximum time that an idle worker sleeps. Workers are normally woken when a message is queued, so this limit is
+ * only a fallback.
  */
 const MAX_IDLE_SLEEP_MS = 3_600_000
 const ERROR_PAUSE_MS = 60_000
-/** An urgent message interrupts a channel's retry backoff, but at most once per this interval. */
+/** The minimum time since the last send attempt before an urgent message may interrupt a channel's retry backoff. */
 const MIN_URGENT_RETRY_INTERVAL_MS = 30_000
 const MAX_JOBS = 200
 
@@ -47,7 +48,7 @@ export class ChannelWorker {
   #tokenBucket: TokenBucket
   #jobs: DirectJob[] = []
   #pausedUntilMs = Number.NEGATIVE_INFINITY
-  /** True if the notification service asked for the pause, for example with Retry-After. */
+  /** True if the notification service requested the current pause in sending, for example with Retry-After. */
   #pauseRequestedByService = false
   #lastAttemptMs = Number.NEGATIVE_INFINITY
   #closed = false
@@ -91,7 +92,7 @@ export class ChannelWorker {
     return { delivered: this.#deliveredCount, failures: Object.fromEntries(this.#failures) }
   }
 
-  /** Starts the worker. `kept` is the channel health that the previous process stored. */
+  /** Starts the worker. `storedHealth` is the channel health that the previous process stored. */
   start(storedHealth: unknown): void {
     const wallMs = this.#deps.transactions.nowMs()
     const health = parseStoredHealth(storedHealth, wallMs, MAX_DELIVERY_WAIT_MS)
@@ -120,17 +121,17 @@ export class ChannelWorker {
     return true
   }
 
-  /** Switches to a new notifier from the next call on. Resolves once the old notifier is no longer in use. */
+  /** Uses `notifier` for all subsequent messages. Resolves once the old notifier is no longer in use. */
   async replaceNotifier(channel: ChannelPolicy, notifier: Notifier): Promise<void> {
     this.#channel = channel
     this.#notifier = notifier
     this.#resender.begin()
-    // Retry at once, because the old configuration may have caused the failures.
+    // Retry immediately, because any earlier failures may have been caused by the old configuration.
     this.#tryNow()
     await this.#callInFlight
   }
 
-  /** Waits for a call in flight to finish, or until `signal` aborts. */
+  /** Stops the worker. Waits until the notifier call in flight has finished, or until `signal` aborts. */
   async stop(signal: AbortSignal): Promise<void> {
     this.#closed = true
     this.#sleeper.wake()
@@ -161,7 +162,10 @@ export class ChannelWorker {
     }
   }
 
-  /** Does the next piece of work and returns how long the worker may sleep. */
+  /**
+   * Runs the next due job or sends the next queued delivery. Returns the number of milliseconds that the worker may
+   * sleep.
+   */
   async #processNext(): Promise<number> {
     const nowMs = this.#nowMs()
     const job = this.#jobs.find(({ notBeforeMs }) => notBeforeMs <= nowMs)
@@ -291,8 +295,8 @@ const ABORT_GRACE_MS = 5_000
 type SendFailure = Extract<SendOutcome, { ok: false }>
 
 /**
- * Calls a notifier with a deadline. It never rejects and always returns, so a hanging notifier cannot block its
- * channel. `stop` ends the call at once.
+ * Calls a notifier with a timeout. The promise always resolves and never rejects, so a hanging notifier cannot block
+ * its channel. Aborting `stopSignal` cancels the call immediately.
  */
 export async function callNotifier(
   notifier: Notifier,
@@ -305,7 +309,8 @@ export async function callNotifier(
   if (outcome === 'overdue')
     return uncertainFailure('timeout', `No reply within ${formatDurationText(CALL_TIMEOUT_MS)}.`)
   if ('failed' in outcome) return uncertainFailure('agent-failed', `The integration failed: ${outcome.failed}`)
-  // A notifier reports a timeout as an abort, so the error code is corrected here.
+  // A notifier returns `aborted` for both a shutdown and a timeout. Change the code to `timeout` unless the worker is
+  // stopping.
   if (!outcome.ok && outcome.code === 'aborted') {
     return stopSignal.aborted
       ? outcome

@@ -37,7 +37,7 @@ export class RemovedChannels {
     this.#names.add(channel)
   }
 
-  /** Forgets a channel that is configured again. */
+  /** Stops tracking a removed channel after it has been added back to the configuration. */
   remove(channel: string): void {
     this.#names.delete(channel)
   }
@@ -66,8 +66,8 @@ const BACKFILL_PAGE_SIZE = 50
  */
 export class FirstChannelBackfill {
   /**
-   * The start time of the current scan. It is part of the deduplication key, so an incident with several dead letters
-   * causes only one notification.
+   * The start time of the current scan: 0 if the scan has not started yet, and undefined once it has finished. The
+   * start time is part of the deduplication key, so an incident with several dead letters causes only one notification.
    */
   #scanStartMs: number | undefined = 0
   /** The pagination cursor: the next page starts below this delivery ID. */

@@ -10,13 +10,14 @@ import type { Message, ReadBackResult, SendOutcome, SendRequest } from '../../..
 import type { AlertingSetup, LogLevel } from '../deps.ts'
 
 /**
- * A job that bypasses a channel's persistent queue. Such jobs send test messages, and alerts that could not be stored.
+ * A job that bypasses a channel's persistent queue. Direct jobs are used for test messages and for alerts that could
+ * not be stored.
  */
 export type DirectJob = {
   /** The earliest time to run the job, on the monotonic clock. */
   readonly notBeforeMs: number
   readonly run: (sender: DirectSender) => Promise<void>
-  /** Called instead of `run` if the worker stops first. */
+  /** Called if the worker stops before the job has run, or if `run` throws. */
   readonly cancel: () => void
 }
 
@@ -38,7 +39,7 @@ export type DirectDeliveryDeps = {
 const MAX_ATTEMPTS = 6
 const MAX_TRACKED_DELIVERIES = 2_000
 
-/** Identifies an alert event by the data that its source reported. */
+/** Identifies an alert event without an incident ID, using only the data that the alert's source reported. */
 export type AlertEventIdentity = Pick<Incident, 'fingerprint' | 'startsMs'> & { readonly kind: AlertEventKind }
 
 type DirectDeliveryState = 'waiting' | 'sent' | 'left'
@@ -61,8 +62,8 @@ export class DirectDelivery {
   }
 
   /**
-   * Reports whether an event was already sent to a channel from memory. Call this before sending the stored copy of the
-   * event, which replaces any copy that is still waiting in memory.
+   * Reports whether an event was already sent to a channel from memory. Call this before sending the event from the
+   * store. If the in-memory copy has not been sent yet, this call cancels it, and the caller must send the event.
    */
   wasSent(channel: string, event: AlertEventIdentity): boolean {
     if (this.#states.size === 0) return false

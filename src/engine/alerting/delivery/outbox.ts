@@ -29,8 +29,8 @@ type SendableDelivery = Extract<PreparedDelivery, { readonly kind: 'send' }>
 const ERROR_PAUSE_MS = 60_000
 
 /**
- * The persistent queue of one channel. It marks a delivery as being sent when it is taken, and records the result
- * afterwards.
+ * The persistent queue of one channel. It sets a delivery's state to `sending` when the worker claims the delivery, and
+ * records the result of the attempt afterwards.
  */
 export class Outbox {
   readonly #channel: string
@@ -73,8 +73,8 @@ export class Outbox {
   }
 
   /**
-   * Records the result of an attempt. If `shouldPrefetch` is true, the same transaction may prefetch the next delivery. Returns
-   * undefined if the write failed.
+   * Records the result of an attempt. If `shouldPrefetch` is true, the same transaction may prefetch the next delivery.
+   * Returns undefined if the write failed.
    */
   async recordAttempt(
     delivery: Delivery,
@@ -96,7 +96,7 @@ export class Outbox {
     }
   }
 
-  /** Requeues a delivery that was not sent or has an unknown outcome, so that the next process sends it. */
+  /** Requeues a delivery that was not sent or has an unknown outcome, so that it is sent after the next restart. */
   requeue(delivery: Delivery, outgoing: OutgoingMessage, progress: string | undefined): void {
     this.#deps.transactions.run((tx) => {
       const requeued: Delivery = { ...delivery, state: 'queued', dueMs: tx.nowMs }
@@ -133,8 +133,8 @@ export class Outbox {
     const next = shouldPrefetch && attemptResult.pauseMs === 0 ? this.#prepare(tx) : undefined
     tx.afterCommit(() => {
       this.#health = healthUpdate.health
-      // An empty result is not cached, because a message may be queued after this transaction and its wake-up would be
-      // missed.
+      // Only keep a delivery that is ready to send. If an `idle` result were kept, the worker would miss a message that
+      // is queued after this transaction, and go to sleep.
       this.#prefetched = next?.kind === 'send' ? next : undefined
       if (healthUpdate.observation !== undefined) tx.effects.observe(healthUpdate.observation)
     })
@@ -179,7 +179,7 @@ type AttemptResult = {
   /** The number of consecutive failed attempts. */
   readonly failures: number
   readonly pauseMs: number
-  /** True if the notification service asked for the pause, for example with Retry-After. */
+  /** True if the notification service requested the pause in sending, for example with Retry-After. */
   readonly isPauseRequested: boolean
 }
 
@@ -206,7 +206,8 @@ function recordDeliveryAttempt(
     if (attempt.delivery.state === 'dead') moveToDeadLetters(tx, attempt.delivery, outcome.code, outcome.sentence)
     else {
       rows.updateDelivery(attempt.delivery)
-      // Only the first failure is recorded, because three days of retries would flood the timeline.
+      // Only the first failure is added to the incident's timeline, because three days of retries would flood the
+      // timeline.
       if (delivery.attempts === 1) {
         const sentence = `Not yet delivered by ${delivery.channel}: ${outcome.sentence}`
         addTimelineEntries(tx, outgoing.incidents, [{ kind: 'failed', sentence }])
@@ -260,9 +261,9 @@ function describeDelivery({ edit, update }: OutgoingMessage, edits: Notifier['ed
 }
 
 /**
- * Queues a separate delivery for the recipients that a partly successful message did not reach. Reaching some
- * recipients is enough to stop escalation. The new delivery uses events of the kind `update`, because the original
- * events would be dropped as duplicates.
+ * Queues a separate delivery for the recipients that a partly successful message did not reach. The original delivery
+ * is still treated as successful, so it stops escalation. The new delivery uses events of the kind `update`, because
+ * the original events would be dropped as duplicates.
  */
 function queueRemainingRecipients(
   tx: AlertTransaction,
@@ -288,7 +289,10 @@ function queueRemainingRecipients(
   )
 }
 
-/** Removes the incidents that the sent message covered from another delivery that is queued for the same channel. */
+/**
+ * Removes incidents from another queued delivery on the same channel, because the message that was just sent already
+ * included them. If no incidents remain, that delivery is marked as merged.
+ */
 function mergeCoveredDelivery(
   tx: AlertTransaction,
   { delivery: id, incidents }: MergedDelivery,

@@ -31,12 +31,15 @@ import { type AlertTransaction, addTimelineEntries } from '../transaction-runner
 import type { AlertEventIdentity } from './direct.ts'
 import type { Relay } from './relay.ts'
 
-/** Another queued delivery that is merged into the outgoing message, with the IDs of the incidents that they share. */
+/**
+ * Another queued delivery that is merged into the outgoing message. `incidents` lists the IDs of the delivery's
+ * incidents that the message includes.
+ */
 export type MergedDelivery = { readonly delivery: number; readonly incidents: readonly number[] }
 
 /**
- * An outgoing message with the incidents and deliveries that it covers. If only part of the message was sent, it is
- * stored in the delivery's `frozen` field.
+ * An outgoing message with the incidents and deliveries that it covers. If only part of the message was sent, this
+ * object is stored in the delivery's `frozen` field, so that the next attempt continues with the same content.
  */
 export type OutgoingMessage = {
   readonly message: Message
@@ -45,7 +48,7 @@ export type OutgoingMessage = {
   readonly edit?: string
   /** True if the edit only refreshes the existing message and contains no new events. */
   readonly update?: boolean
-  /** Set if the message is about a problem rather than about single alerts. */
+  /** Set if the message describes a problem (a group of alerts with a common cause) rather than individual alerts. */
   readonly problem?: SentProblem
 }
 
@@ -54,7 +57,10 @@ export type PreparedDelivery =
   | { readonly kind: 'idle'; readonly dueMs?: number }
   /** A delivery was dropped or postponed, so the caller should try again. */
   | { readonly kind: 'again' }
-  /** The other relay must first be asked whether it has already delivered the events with these keys. */
+  /**
+   * Before sending, the caller must check whether the other relay instance has already delivered the events in
+   * `eventKeys`.
+   */
   | { readonly kind: 'ask'; readonly eventKeys: readonly string[] }
   | { readonly kind: 'send'; readonly delivery: Delivery; readonly outgoing: OutgoingMessage }
 
@@ -89,7 +95,8 @@ export function prepareDelivery(
   const blockingDelivery = otherDeliveries.find(({ progress }) => progress !== undefined)
   if (blockingDelivery !== undefined) return postponeDelivery(tx, delivery, blockingDelivery)
   const isUpdateOnly = hasOnlyUpdateEvents(events)
-  // The edit is unnecessary, because another queued message will show the same changes.
+  // Drop a delivery that would only edit an existing message, because another queued message will show the same
+  // changes.
   if (isUpdateOnly && otherDeliveries.length > 0) return dropDelivery(tx, delivery)
   return prepareMessage(tx, delivery, events, otherDeliveries)
 }
@@ -106,8 +113,8 @@ function findDeliveryProblem(tx: AlertTransaction, { channel, notification }: De
 }
 
 /**
- * Prepares the message about a problem. If an earlier message already covers the delivery, it completes the delivery
- * without sending anything.
+ * Prepares the message for a problem (a group of alerts with a common cause). If an earlier message already covers the
+ * delivery's events, the delivery is completed without sending anything.
  */
 function prepareProblemMessage(
   tx: AlertTransaction,
@@ -210,8 +217,9 @@ function formatLikeProblem({ setup, nowMs }: AlertTransaction, entry: NotifiedIn
 }
 
 /**
- * Records which incidents a message shows as resolved because they ended while it was queued. Their resolutions are
- * treated like a merged delivery, so that they are not sent a second time.
+ * Handles incidents that were resolved while their message was queued, and that the message therefore already shows as
+ * resolved. Queues their resolution events as a separate delivery and returns that delivery for merging into the
+ * message, so that the resolutions are not sent a second time.
  */
 function recordIncludedResolutions(
   { rows, nowMs }: AlertTransaction,
@@ -263,7 +271,7 @@ function loadNotifiedIncidents(
 
 /**
  * Reports whether a resolved alert is firing again. On a channel that tracks alert state, such as Alertmanager, sending
- * the old resolution would end the new alert.
+ * the old resolution would resolve the new alert too.
  */
 function isFiringAgain(rows: AlertTransaction['rows'], { id, status, fingerprint }: Incident): boolean {
   const last = status === 'resolved' ? rows.lastIncident(fingerprint) : undefined
@@ -271,8 +279,8 @@ function isFiringAgain(rows: AlertTransaction['rows'], { id, status, fingerprint
 }
 
 /**
- * Returns the incident that identifies the message thread. It is the oldest one in any earlier message about these
- * incidents, so that the thread stays the same as alerts are added and resolved.
+ * Returns the incident that identifies the message thread. This is the oldest incident among `notified` and the
+ * incidents that shared an earlier message with them, so the thread stays the same as alerts are added and resolved.
  */
 function findThreadRootIncident({ rows }: AlertTransaction, channel: string, notified: readonly NotifiedIncident[]) {
   const ids = notified.flatMap(({ incident }) => [
@@ -315,10 +323,16 @@ export type OtherDeliveryPaths = {
   readonly wasSentDirectly: (channel: string, event: AlertEventIdentity) => boolean
 }
 
-/** A delivery this old was probably delayed by an outage, so the other relay may have sent it already. */
+/**
+ * The age at which a queued delivery is checked against the other relay instance before sending. Such a delivery was
+ * probably delayed by an outage, so the other instance may have sent it already.
+ */
 const RELAY_RECHECK_AGE_MS = 60_000
 
-/** Returns the keys of the events that the other relay must be asked about before they are sent. */
+/**
+ * Returns the keys of the events that cannot be sent until the other relay instance has reported whether it delivered
+ * them.
+ */
 function listRelayQueryKeys(
   tx: AlertTransaction,
   delivery: Delivery,
@@ -329,7 +343,10 @@ function listRelayQueryKeys(
     .map(({ key }) => key)
 }
 
-/** Removes the events that were already sent by another path. Returns true if nothing is left to send. */
+/**
+ * Removes the events that were already sent by the other relay instance or directly from memory. Returns true if the
+ * delivery has nothing left to send.
+ */
 function dropSentElsewhere(tx: AlertTransaction, delivery: Delivery, otherPaths: OtherDeliveryPaths): boolean {
   const { rows } = tx
   const { relay, wasSentDirectly: sentDirectly } = otherPaths

@@ -10,7 +10,7 @@ export type RelayVerdict = 'ask' | 'asking' | 'delivered' | 'deliver'
 const RESPONSE_TIMEOUT_MS = 5_000
 /** A relay that did not respond is not queried again for this long. Events are delivered locally in the meantime. */
 const NO_REPLY_PAUSE_MS = 30_000
-/** A cached response expires after this time. */
+/** How long a response from the other relay instance is cached. */
 const CACHE_TTL_MS = 60_000
 const MAX_KEYS_PER_QUERY = 200
 const MAX_CACHED_RESPONSES = 5_000
@@ -18,8 +18,8 @@ const MAX_CACHED_RESPONSES = 5_000
 type CachedRelayResponse = { readonly delivered: boolean; readonly atMs: number }
 
 /**
- * Queries the other relay and caches its responses. If there is no other relay or a query fails, events are delivered
- * locally.
+ * Queries the other watchdog instance that relays the same alerts, to find out which events it has delivered, and
+ * caches the responses. If there is no other instance or a query fails, events are delivered locally.
  */
 export class Relay {
   readonly #clock: Clock
@@ -35,7 +35,7 @@ export class Relay {
     this.#closing = closing
   }
 
-  /** The number of keys with a query in flight. */
+  /** The number of event keys for which a query is in flight. */
   get pendingKeyCount(): number {
     return this.#queriesInFlight.size
   }
@@ -58,8 +58,8 @@ export class Relay {
   }
 
   /**
-   * Asks the other relay whether it has delivered the events with these keys, and caches the response for `verdict`.
-   * Never rejects.
+   * Queries whether the other relay instance has delivered the events in `keys`, and caches the response for use by
+   * `verdict`. Never rejects.
    */
   async queryPeer(keys: readonly string[]): Promise<void> {
     const uniqueKeys = [...new Set(keys)]

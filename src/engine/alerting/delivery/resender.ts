@@ -35,16 +35,16 @@ type ServerResendState = {
 }
 
 /**
- * How often to check whether a server missed a message. After each message, the checks continue for as long as its
- * request could still be in flight.
+ * How often to check whether a server failed to accept a message. After a message is sent, the checks continue at this
+ * interval for `MAX_RESPONSE_TIME_MS`, because the request may be in flight for that long.
  */
 const CHECK_INTERVAL_MS = 5_000
 const MAX_RESPONSE_TIME_MS = 90_000
 /** The number of alerts per request. Prometheus' notifier uses 256 (`DefaultMaxBatchSize`). */
 const ALERTS_PER_REQUEST = 200
 /**
- * The interval for reloading firing alerts from the store. It is short enough that alerts which the other relay sent
- * are resent before Alertmanager expires them.
+ * The interval for reloading firing alerts from the store. The reload picks up alerts that the other relay instance
+ * sent, so it must run often enough to resend them before Alertmanager expires them.
  */
 const RELOAD_INTERVAL_MS = 4 * ALERT_RESEND_INTERVAL_MS
 
@@ -199,8 +199,8 @@ export class AlertResender {
   }
 
   /**
-   * Sends a batch and reports whether the server accepts alerts. A rejected batch is split, so that one invalid alert
-   * does not block the others.
+   * Sends a batch of alerts and reports whether the server is accepting alerts. A rejected batch is split, so that one
+   * invalid alert does not block the others.
    */
   async #push(server: StatefulServer, alerts: readonly NotifiedIncident[], isPlainText = false): Promise<boolean> {
     const { clock, setup } = this.#deps
@@ -219,7 +219,10 @@ export class AlertResender {
     return (await this.#push(server, alerts.slice(0, half))) && this.#push(server, alerts.slice(half))
   }
 
-  /** Logs any error from `work`. These promises are not awaited, so an unhandled rejection would end the process. */
+  /**
+   * Runs `task` and logs any error instead of rejecting. Tasks run in the background, where an unhandled rejection
+   * would terminate the process.
+   */
   async #logErrors<T>(task: () => Promise<T>): Promise<T | undefined> {
     try {
       return await task()
@@ -250,8 +253,8 @@ type TrackedAlertsDeps = {
 }
 
 /**
- * An alert that is being resent. `expiresAtMs` is the expiry of a one-off alert, and `resolvedAtMs` is the time at
- * which the alert was first seen resolved. Both use the monotonic clock.
+ * An alert that is being resent. `expiresAtMs` is the time at which a one-off alert expires, and `resolvedAtMs` is the
+ * time at which the resender first noticed that the alert was resolved. Both use the monotonic clock.
  */
 type TrackedAlert = { readonly incident: number; readonly expiresAtMs?: number; readonly resolvedAtMs?: number }
 
@@ -260,9 +263,10 @@ const MAX_DELIVERIES = 100
 const COMPLETED_STATES: readonly Delivery['state'][] = ['delivered', 'merged', 'dropped']
 
 /**
- * Tracks which alerts a stateful channel holds, and for how long. Their content is read from the store at send time, so
- * ten thousand alerts use little memory. The reads use no transaction, because firing alerts must not expire just
- * because the disk is full.
+ * Tracks which alerts must be resent to a stateful channel such as Alertmanager, and for how long. The content of an
+ * alert is only read from the store when it is sent, so even ten thousand alerts use little memory. These reads do not
+ * use a transaction, so that they still work if the disk is full. Otherwise the channel would expire alerts that are
+ * still firing.
  */
 class TrackedAlerts {
   readonly #channel: string
@@ -281,8 +285,8 @@ class TrackedAlerts {
   }
 
   /**
-   * Drops older occurrences of alerts that are about to be sent, so that an old resolution cannot follow the new firing
-   * alert.
+   * Stops tracking earlier occurrences of the alerts that are about to be sent. Otherwise the resolution of an earlier
+   * occurrence could be resent after the new firing alert.
    */
   replace(alerts: readonly MessageAlert[]): void {
     for (const { fingerprint, incident, state } of alerts) {
@@ -300,8 +304,8 @@ class TrackedAlerts {
   }
 
   /**
-   * Returns the current state of these alerts, firing ones first. Otherwise a server that lost its state would see one
-   * alert resolve before it learns that others in the group still fire.
+   * Returns the current state of the alerts in `keys`, with firing alerts first. In any other order, a server that has
+   * lost its state could see one alert resolve before it learns that other alerts in the same group are still firing.
    */
   read(keys: readonly string[], resolvedRetentionMs: number): readonly NotifiedIncident[] {
     const alerts = keys.flatMap((key) => this.#read(key, resolvedRetentionMs))
@@ -309,8 +313,8 @@ class TrackedAlerts {
   }
 
   /**
-   * Loads the firing alerts that were sent to this channel. It runs at startup and periodically, because the other
-   * relay or a direct delivery may have sent some.
+   * Starts tracking the stored firing alerts that were sent to this channel. This runs at startup and then
+   * periodically, because alerts may also be sent by the other relay instance or directly from memory.
    */
   async readFiring(signal: AbortSignal): Promise<void> {
     const { store } = this.#deps
@@ -330,8 +334,8 @@ class TrackedAlerts {
   }
 
   /**
-   * Loads the alerts that the previous process sent recently, including those that have ended since. `about` returns
-   * the incidents of a delivery.
+   * Starts tracking the alerts that the previous process sent recently, including those that have since been resolved.
+   * `loadIncidents` returns the incidents of a delivery.
    */
   async readRecent(loadIncidents: (delivery: number) => readonly Incident[], signal: AbortSignal): Promise<void> {
     const { clock, store } = this.#deps
@@ -351,7 +355,7 @@ class TrackedAlerts {
     }
   }
 
-  /** Reports whether this incident is a later occurrence of the alert than the tracked one. */
+  /** Reports whether `incident` is newer than the incident that is tracked for `fingerprint`, or none is tracked. */
   #isNewer(fingerprint: string, incident: number): boolean {
     return (this.#alerts.get(fingerprint)?.incident ?? 0) < incident
   }
@@ -372,7 +376,7 @@ class TrackedAlerts {
     const tracked = this.#alerts.get(key)
     if (tracked === undefined) return []
     const [incident] = this.#deps.store.listIncidents({ limit: 1, beforeId: tracked.incident + 1 })
-    // Keep tracking the alert, because a failed read does not mean that it has ended.
+    // If the incident could not be read, skip the alert but keep tracking it, because it may still be firing.
     if (incident?.id !== tracked.incident) return []
     const nowMs = this.#nowMs()
     const { expiresAtMs, resolvedAtMs = nowMs } = tracked
@@ -389,8 +393,8 @@ class TrackedAlerts {
   }
 
   /**
-   * Reports whether an incident should be resent to this channel. This is also true if the channel never received the
-   * incident but is now its first escalation step, because the channel may be new or renamed.
+   * Reports whether an incident should be resent to this channel. A channel that never received the incident also
+   * qualifies if it is now in the incident's first escalation step, because the channel may be new or renamed.
    */
   #belongsOnChannel(incident: Incident): boolean {
     if (!isResentPeriodically(incident)) return false

@@ -42,7 +42,10 @@ export class ChannelWorkerPool {
     return this.#workers.get(channel)?.queueDirectJob(job)
   }
 
-  /** Starts, updates and stops workers to match the configuration. `kept` holds the stored health of each channel. */
+  /**
+   * Starts, updates and stops workers to match the configuration. `storedHealth` holds the health of each channel as
+   * stored by the previous process.
+   */
   applySetup(setup: AlertingSetup, storedHealth: ReadonlyMap<string, unknown>): void {
     for (const policy of setup.policy.channels) {
       const notifier = setup.notifier(policy.name)
@@ -60,8 +63,8 @@ export class ChannelWorkerPool {
   }
 
   /**
-   * Gives calls in flight a few seconds to finish, or until `signal` aborts, and then abandons them. The next process
-   * resends the abandoned messages.
+   * Stops all workers. Notifier calls in flight are abandoned after `STOP_TIMEOUT_MS`, or earlier if `signal` aborts.
+   * The abandoned messages are sent again after the next restart.
    */
   async stop(signal: AbortSignal): Promise<void> {
     const ended = new AbortController()
@@ -142,7 +145,7 @@ async function withdrawOpenMessages(
   if (notifier.edits !== 'end') return
   const result = transactions.run((tx) => ({
     refs: takeOpenMessageRefs(tx, notifier.name),
-    // The request requires a message, but this one is never displayed.
+    // A withdrawal request must contain a message, so use a placeholder. The placeholder is never displayed.
     message: composeTestMessage('test', 'gone', tx.setup.senderInfo, tx.nowMs),
   }))
   if (!result.ok) return

@@ -23,8 +23,8 @@ import { openNotifications, queueMessageEdits } from './notifications.ts'
 // This file groups alert events. Each event is buffered per receiver until its group is due to be sent.
 
 /**
- * Buffers an alert event for each of its receivers until the group wait, the quiet hours or the wait for the other
- * relay has ended.
+ * Buffers an alert event for each of its receivers. The event stays buffered for the group wait or until quiet hours
+ * end. An event from a webhook is also delayed to give the other relay instance time to deliver it first.
  */
 export function queueEventForReceivers(
   tx: AlertTransaction,
@@ -62,8 +62,8 @@ export function quietHoursEndMs({ nowMs, setup }: AlertTransaction): number {
 }
 
 /**
- * Returns the receivers of an event. A resolution also goes to every receiver that was notified of the alert, at any
- * severity.
+ * Returns the receivers of an event. A resolution also goes to every receiver that was notified of the alert earlier,
+ * even if the alert had a different severity then.
  */
 function listEventReceivers(
   { rows, setup }: AlertTransaction,
@@ -88,7 +88,7 @@ const MAX_EVENTS_PER_FLUSH = 100
 export type FlushResult = {
   /** True if more events may be due. */
   readonly hasMore: boolean
-  /** The keys of events that the other relay must be asked about first. */
+  /** The keys of the events that cannot be sent until the other relay instance has been queried about them. */
   readonly relayQueryKeys: readonly string[]
 }
 
@@ -132,8 +132,8 @@ function rerouteEvents(tx: AlertTransaction, bufferedEvents: readonly HeldEvent[
 }
 
 /**
- * Creates the notifications for one group of alert events. `waiting` is the number of events that stay buffered until
- * the other relay responds.
+ * Creates the notifications for one group of alert events. In the result, `bufferedCount` is the number of events that
+ * stay buffered until the other relay instance responds.
  */
 function flushGroup(
   tx: AlertTransaction,
@@ -180,7 +180,7 @@ function flushGroup(
   return { relayQueryKeys, bufferedCount }
 }
 
-/** Loads the incidents of these events and re-evaluates whether they are muted. */
+/** Loads the incidents that `bufferedEvents` refer to, and re-evaluates whether each incident is muted. */
 function loadWithMuting(tx: AlertTransaction, bufferedEvents: readonly HeldEvent[]): readonly Incident[] {
   return tx.rows.incidents([...new Set(bufferedEvents.map(({ incident }) => incident))]).map((incident) => {
     if (incident.status === 'resolved' && incident.told) return incident

@@ -29,7 +29,8 @@ import { withProblemAcknowledged } from '../problems/records.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
 
 // A notification sends a group of alert events along a receiver's escalation chain. It queues a delivery for each
-// channel of the current step, and is re-evaluated whenever a delivery ends or the step times out.
+// channel of the current escalation step, and is re-evaluated whenever a delivery succeeds, a delivery fails
+// permanently, or the step times out.
 
 export type NotificationGroup = {
   readonly receiver: ReceiverPolicy
@@ -37,7 +38,10 @@ export type NotificationGroup = {
   readonly isDigest: boolean
 }
 
-/** The query limit, which is higher than the number of deliveries that one incident can have. */
+/**
+ * The limit for querying the deliveries of an incident. It is higher than the number of deliveries that one incident
+ * can have.
+ */
 const MAX_DELIVERIES = 100
 const UPLINK_DOWN_ALERT: BuiltInAlertName = 'WatchdogUplinkDown'
 
@@ -114,8 +118,8 @@ function withLocalChannels(
 }
 
 /**
- * Returns the escalation step that the alerts reached while firing, so that the same channels are told about their
- * resolution.
+ * Returns the highest escalation step that the resolved alerts in `events` reached while they were firing, so that
+ * their resolution can be sent to the same channels.
  */
 function findReachedStep(
   { listDeliveries }: AlertTransaction,
@@ -166,7 +170,10 @@ export function reviewIncidentNotifications(tx: AlertTransaction, incident: numb
   for (const { id } of tx.rows.listOpenNotifications(incident)) reviewNotification(tx, id)
 }
 
-/** Decides whether a notification is confirmed, escalates by one step, or has exhausted its chain. */
+/**
+ * Re-evaluates an open notification. Depending on the state of its deliveries, the notification keeps waiting, is
+ * marked as confirmed, escalates to the next step, or is marked as exhausted.
+ */
 export function reviewNotification(tx: AlertTransaction, id: number): void {
   const notification = tx.rows.notification(id)
   if (notification?.state !== 'open') return
@@ -225,7 +232,10 @@ function escalateToStep(
   queueDeliveries(tx, next, targets, events, incidents)
 }
 
-/** Clears a past due time if no step is left, so that the notification is not selected as due forever. */
+/**
+ * Clears an expired `nextStepMs` if no escalation step is left. Otherwise the notification would be selected as due on
+ * every dispatcher iteration.
+ */
 function clearPastDueTime(
   { rows, nowMs }: AlertTransaction,
   notification: Notification,
@@ -241,7 +251,7 @@ function withFinalState(notification: Notification, state: 'confirmed' | 'exhaus
   return { ...rest, state }
 }
 
-/** Returns the incidents that these events report as firing, and that are still firing and not muted. */
+/** Returns the incidents that are reported as firing in `events`, are still firing, and are not muted. */
 function stillFiringIncidents(events: readonly AlertEvent[], incidents: readonly Incident[]): readonly Incident[] {
   const firingIds = new Set(
     events.filter(({ kind }) => FIRING_EVENT_KINDS.includes(kind)).map(({ incident }) => incident),
@@ -250,8 +260,9 @@ function stillFiringIncidents(events: readonly AlertEvent[], incidents: readonly
 }
 
 /**
- * Reports whether a channel in the escalation steps reached so far has already delivered all these events for another
- * receiver. Delivering the resolution of an incident counts as delivering all its events.
+ * Reports whether a channel in the escalation steps reached so far has already delivered all of `events` for another
+ * receiver. If a channel has delivered the resolution of an incident, all events of that incident are treated as
+ * delivered.
  */
 function wasDeliveredElsewhere(
   tx: AlertTransaction,
@@ -278,7 +289,8 @@ function wasDeliveredElsewhere(
 }
 
 /**
- * Queues one delivery per channel, without the events that the channel already has. Returns the number of deliveries.
+ * Queues one delivery per target channel, omitting events that are already queued or delivered on that channel. Returns
+ * the number of deliveries that were queued.
  */
 function queueDeliveries(
   tx: AlertTransaction,
@@ -333,7 +345,10 @@ function newDelivery(
   }
 }
 
-/** Adds the resolutions of incidents that have already ended, so that they are not sent again in a separate message. */
+/**
+ * Adds a resolution event for each incident that is already resolved and not muted, so that the resolution is not sent
+ * again in a separate message.
+ */
 function withResolutions(events: readonly AlertEvent[], incidents: readonly Incident[]): readonly AlertEvent[] {
   const resolutionEvents = incidents
     .filter(({ status, muted }) => status === 'resolved' && muted === undefined)
@@ -368,8 +383,9 @@ const EDIT_DELAY_MS = 3_000
 const NO_RECEIVER = ''
 
 /**
- * Queues an edit of each message that shows an incident, on channels that support editing. The edit covers all
- * incidents of the message, and is skipped if a queued message will cover it. `only` limits this to one channel.
+ * Queues an edit of each message that shows the incident, on channels that support editing. The edit covers all
+ * incidents in the message, and is skipped if another message about the incident is already queued. If `onlyChannel` is
+ * set, only that channel is updated.
  */
 export function queueMessageEdits(tx: AlertTransaction, incident: Incident, onlyChannel?: string): void {
   const { rows, setup } = tx
@@ -384,8 +400,8 @@ export function queueMessageEdits(tx: AlertTransaction, incident: Incident, only
 }
 
 /**
- * Queues a delivery that only brings a channel up to date. The delivery gets the same priority as an event of kind
- * `priorityKind`.
+ * Queues a delivery that updates a channel with the current state of `incidents` but reports no new event. The delivery
+ * gets the same priority as an event of kind `priorityKind`.
  */
 export function queueUpdate(
   tx: AlertTransaction,

@@ -33,7 +33,10 @@ export type HeartbeatMonitorDeps = {
   readonly onChange?: (name: string, state: IncomingHeartbeatStatus['state']) => void
 }
 
-/** The longest time between two checks. Regular checks detect a stall of this process and retry failed writes. */
+/**
+ * The maximum time between two checks of the incoming heartbeats. The periodic checks also detect when this process has
+ * stalled, and retry failed writes.
+ */
 export const CHECK_INTERVAL_MS = 15_000
 /**
  * If a periodic check is delayed by more than this, the process has stalled and may have missed incoming heartbeats.
@@ -52,7 +55,7 @@ export class HeartbeatMonitor implements Port {
   #expectations = new Map<string, ExpectedSender>()
   /** The label matchers for each sender whose heartbeat arrives as an alert. */
   #alertMatchers: readonly (readonly [ExpectedSender, readonly Matcher[]])[] = []
-  /** The time since which the process has been listening without interruption. */
+  /** The time since which this process has been listening for heartbeats without a restart or a stall. */
   #listeningSince: Instant
   #checkedAt: Instant
   #emitInFlight: Promise<void> | undefined
@@ -76,8 +79,8 @@ export class HeartbeatMonitor implements Port {
   }
 
   /**
-   * Applies a new list of expected senders. Those that remain keep their state, and the alerts of removed senders are
-   * resolved.
+   * Applies a new list of expected senders. Senders that are still in the list keep their state, and the alerts of
+   * removed senders are resolved.
    */
   reconfigure(expectations: readonly ExpectedSender[]): void {
     const now = this.#deps.clock.now()
@@ -103,7 +106,7 @@ export class HeartbeatMonitor implements Port {
   }
 
   consumeHeartbeatAlert(update: AlertUpdate, atWallMs: number): boolean {
-    // The watchdog's own alerts never count as heartbeats.
+    // The watchdog's own alerts are never treated as heartbeats.
     if (update.source !== 'alertmanager' && update.source !== 'generic') return false
     const labels = getMatchLabels(update)
     const matchingSenders = this.#alertMatchers.filter(([, matchers]) => matchesAll(matchers, labels))
@@ -127,7 +130,7 @@ export class HeartbeatMonitor implements Port {
     )
   }
 
-  /** Saves the state. Alerts that could not be emitted are emitted after the next start. */
+  /** Stops the monitor and saves its state. Alerts that could not be emitted are emitted after the next restart. */
   async close(): Promise<void> {
     this.#closed = true
     this.#timer.cancel()
@@ -169,7 +172,8 @@ export class HeartbeatMonitor implements Port {
   }
 
   #detectStall(now: Instant): void {
-    // The limit is scaled, because the simulator's fast clock makes a short real delay look like a long one.
+    // Scale the threshold by the clock's speed, because the simulator's fast clock would make a short real delay look
+    // like a stall.
     const limitMs = CHECK_INTERVAL_MS + STALL_THRESHOLD_MS * Math.max(1, this.#deps.clock.pace)
     const gapMs = elapsedMs(this.#checkedAt, now)
     this.#checkedAt = now
@@ -222,8 +226,8 @@ export class HeartbeatMonitor implements Port {
 }
 
 /**
- * Parses the label matchers that identify a sender's heartbeat alert. Returns undefined if there are none, and also if
- * any is invalid, because the valid ones alone would match too many alerts.
+ * Parses the label matchers that identify a sender's heartbeat alert. Returns undefined if there are no matchers or if
+ * any matcher is invalid, because the remaining matchers alone would match too many alerts.
  */
 function parseSenderMatchers({ alertMatchers = [] }: ExpectedSender): readonly Matcher[] | undefined {
   const matchers = alertMatchers.flatMap((text) => {
@@ -245,7 +249,9 @@ class HeartbeatRowStore {
     this.#store = store
   }
 
-  /** Loads the rows. A row in another version's format is skipped, so its sender counts as new. */
+  /**
+   * Loads the stored sender records. A record in another version's format is skipped, so its sender is treated as new.
+   */
   load(): readonly SenderRecord[] {
     const result = this.#store.transact((rows) => rows.listRecords('heartbeat'))
     if (!result.ok) return []
@@ -254,7 +260,10 @@ class HeartbeatRowStore {
     return found
   }
 
-  /** Saves the changed rows. If `all` is true, it also saves rows in which only the timestamp changed. */
+  /**
+   * Saves the changed rows. A row in which only the timestamp changed is saved at most once per `SAVE_INTERVAL_MS`,
+   * unless `force` is true.
+   */
   save(rows: ReadonlyMap<string, SenderRecord>, force: boolean): void {
     const changed = [...rows.values()].filter((row) => this.#needsSaving(row, force))
     const removedNames = [...this.#savedRows.keys()].filter((name) => !rows.has(name))

@@ -62,7 +62,7 @@ export class HeartbeatScheduler {
     this.#debounceTimer.scheduleIn(DEBOUNCE_MS)
   }
 
-  /** Replaces the senders. A sender with an existing name inherits the rate limit state of the old one. */
+  /** Replaces the senders. A new sender inherits the rate limiter of the previous sender with the same name. */
   reconfigure(senders: readonly OutgoingHeartbeat[]): void {
     const previous = new Map(this.#loops)
     this.#loops.clear()
@@ -77,7 +77,10 @@ export class HeartbeatScheduler {
     return [...this.#loops.values()].map((loop) => loop.status())
   }
 
-  /** Stops without a final heartbeat, so that the service correctly notices that the watchdog is gone. */
+  /**
+   * Stops without sending a final heartbeat, so that the external services detect that the watchdog is no longer
+   * running.
+   */
   async close(): Promise<void> {
     this.#debounceTimer.cancel()
     this.#started = false
@@ -91,7 +94,7 @@ export class HeartbeatScheduler {
   }
 }
 
-/** The longest time between two health checks if no change is signalled. */
+/** The maximum time between two health checks. `scheduleHealthCheck` triggers a check sooner. */
 export const CHECK_INTERVAL_MS = 10_000
 /**
  * The timeout for sending a heartbeat. It is longer than each sender's own timeout and only catches a sender that
@@ -100,9 +103,9 @@ export const CHECK_INTERVAL_MS = 10_000
 export const SEND_TIMEOUT_MS = 90_000
 /** The retry delays after a failed heartbeat. A retry is skipped if the next heartbeat is due first. */
 export const HEARTBEAT_RETRY_DELAYS_MS = [2_000, 8_000] as const
-/** If a timer fires later than this, the whole process has stalled. */
+/** If a timer fires more than this many milliseconds late, the whole process is assumed to have stalled. */
 export const STALL_THRESHOLD_MS = 30_000
-/** How long unhealthy results are ignored after the process has stalled, because they may be based on stale data. */
+/** How long failed health checks are ignored after the process has stalled, because they may be based on stale data. */
 export const GRACE_AFTER_STALL_MS = 45_000
 
 type CallKind = 'start' | 'beat'
@@ -118,7 +121,7 @@ class HeartbeatLoop {
   #sleepAbort = new AbortController()
   /** The time at which the next regular heartbeat is due. */
   #dueMs: number
-  /** The health that the last heartbeat reported, whether or not it was delivered. */
+  /** Whether the last heartbeat reported the watchdog as healthy, even if that heartbeat was not delivered. */
   #lastReportedHealthy: boolean | undefined
   /** The number of failed attempts for the current heartbeat. */
   #failedAttempts = 0
@@ -127,7 +130,7 @@ class HeartbeatLoop {
   #reportedFailureCode: string | undefined
   #graceEndsAtMs = 0
 
-  /** `before` is the loop that this one replaces after a reload. */
+  /** `previous` is the loop that the new loop replaces after a configuration reload. */
   constructor(deps: HeartbeatSchedulerDeps, heartbeat: OutgoingHeartbeat, previous: HeartbeatLoop | undefined) {
     this.#deps = deps
     this.#heartbeat = heartbeat
@@ -142,7 +145,7 @@ class HeartbeatLoop {
     this.#running = this.#run()
   }
 
-  /** Checks the health immediately. */
+  /** Wakes the loop so that it checks the watchdog's health immediately. */
   checkNow(): void {
     this.#sleepAbort.abort()
   }
@@ -251,8 +254,8 @@ class HeartbeatLoop {
     try {
       return await Promise.race([sending ?? timeout, timeout])
     } catch {
-      // An exception in one heartbeat sender must affect neither the other senders nor its own next attempt. The error
-      // is not reported, because it may contain a secret.
+      // Convert the exception to a failed outcome, so that it affects neither the other senders nor this sender's next
+      // attempt. The error message is omitted, because it may contain a secret.
       return {
         ok: false,
         code: 'sender-failed',
@@ -265,9 +268,7 @@ class HeartbeatLoop {
   }
 }
 
-/**
- * The default number of heartbeats per minute. It matches Healthchecks.io, which drops pings beyond five per minute.
- */
+/** The default limit on heartbeats per minute. It matches Healthchecks.io, which drops pings beyond five per minute. */
 export const DEFAULT_HEARTBEATS_PER_MINUTE = 5
 const MINUTE_MS = 60_000
 /** The longest backoff that an external service can impose. */

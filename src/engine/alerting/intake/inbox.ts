@@ -14,7 +14,10 @@ import { writeIncidentChange } from './incidents.ts'
 const MAX_ROWS = 64
 /** The time limit for processing one batch of inbox rows. */
 const BATCH_TIME_LIMIT_MS = 4
-/** The maximum number of failing rows to skip. More failures than this suggest that the rows are not the cause. */
+/**
+ * The maximum number of failing inbox rows to skip. If more rows fail, the error is probably not caused by their
+ * content.
+ */
 const MAX_SKIPPED_ROWS = 100
 
 /** Processes inbox rows in small batches. A row that fails stays in the inbox and does not block the others. */
@@ -29,7 +32,7 @@ export class InboxProcessor {
     this.#clock = clock
   }
 
-  /** Processes some rows, and returns true if more may be left. */
+  /** Processes one batch of inbox rows, and returns true if more may be left. */
   processBatch(tx: AlertTransaction): boolean {
     const startedMs = this.#clock.now().monoMs
     this.#currentRowId = undefined
@@ -37,8 +40,8 @@ export class InboxProcessor {
     tx.afterCommit(() => {
       this.#rowsToIsolate = remainingToIsolate
     })
-    // The batch size doubles each time, because a row may hold one alert or fifty, and unprocessed rows must be read
-    // again.
+    // Start with one row and double the number on each read. A row may hold up to fifty alerts, so the time limit can
+    // be reached after a few rows, and any remaining rows would have been read for nothing.
     for (let count = 1; count <= MAX_ROWS; count *= 2) {
       const rows = tx.rows.inbox(count + this.#skippedRowIds.size).filter(({ id }) => !this.#skippedRowIds.has(id))
       for (const row of rows) {
@@ -52,9 +55,9 @@ export class InboxProcessor {
   }
 
   /**
-   * Handles an exception from processing a batch. Returns `looking` while the failing row is still being searched for,
-   * and the row's ID once it is found. That row is skipped until the next restart. Returns undefined if no row caused
-   * the error.
+   * Handles an exception from processing a batch by retrying the rows one at a time. Returns `looking` until the
+   * failing row is identified, and then the row's ID. That row is skipped until the next restart. Returns undefined if
+   * no row caused the error, or if too many rows have already been skipped.
    */
   handleBatchFailure(): number | 'looking' | undefined {
     const rowId = this.#currentRowId
@@ -70,7 +73,7 @@ export class InboxProcessor {
 
 const MAX_TIMELINE_ENTRIES = 50
 
-/** Turns a row of the inbox into incidents and their events, and removes it. */
+/** Turns an inbox row into incidents and alert events, and then deletes the row. */
 function processRow(tx: AlertTransaction, row: InboxRow): void {
   const receivedMs = Math.min(row.receivedMs, tx.nowMs)
   for (const item of row.incoming) processItem(tx, item, receivedMs)

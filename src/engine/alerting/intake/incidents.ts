@@ -25,7 +25,7 @@ const DISABLED_TIMELINE_ENTRY: TimelineLine = {
   sentence: 'No notifications will be sent: the alert is disabled in the configuration.',
 }
 
-/** Stores one change of an incident and queues the resulting notifications. */
+/** Stores one change to an incident and queues the resulting notifications. */
 export function writeIncidentChange(tx: AlertTransaction, change: IncidentChange, atMs = tx.nowMs): Incident {
   const isNew = !isStoredIncident(change.incident)
   const cause = isNew ? tx.muting.findMuteCause(tx.rows, change.incident, tx.nowMs) : undefined
@@ -57,7 +57,8 @@ function isDisabled({ setup }: AlertTransaction, { source, labels }: Incident): 
 function scheduleMutingSweep(tx: AlertTransaction, incident: Incident, wasInhibiting: boolean): void {
   const inhibits = tx.muting.inhibits(incident)
   if (inhibits && !wasInhibiting) tx.afterCommit(() => tx.effects.reevaluateMuting('firing'))
-  // A silenced incident inhibits fewer alerts than before.
+  // Silencing an incident disables its inhibition rules that have `unlessSilenced` set, so the alerts that it inhibits
+  // must be re-evaluated in that case too.
   const inhibitsLess = !inhibits || incident.muted?.by === 'silence'
   if (inhibitsLess && (wasInhibiting || incident.status === 'resolved') && tx.rows.countInhibitedBy(incident.id) > 0) {
     tx.afterCommit(() => tx.effects.reevaluateMuting('muted'))
@@ -91,7 +92,10 @@ function sendReminder(tx: AlertTransaction, incident: Incident): void {
     queueEventForReceivers(tx, incident, 'reminder', remindAtMs)
 }
 
-/** Reports whether a notification is still undelivered, in which case no reminder is sent. */
+/**
+ * Reports whether the incident has an open notification that no channel has delivered yet. No reminder is sent in that
+ * case.
+ */
 function isStillUndelivered({ rows }: AlertTransaction, { id }: Incident): boolean {
   return rows
     .listOpenNotifications(id)
@@ -101,20 +105,24 @@ function isStillUndelivered({ rows }: AlertTransaction, { id }: Incident): boole
 const SWEEP_PAGE_SIZE = 100
 
 /**
- * Re-evaluates muting one page at a time. It scans the muted incidents after a silence or an inhibiting incident ends,
- * and all firing incidents after one begins.
+ * Re-evaluates which incidents are muted, one page at a time. It scans the muted incidents when a silence ends or an
+ * inhibiting incident is resolved. It scans all firing incidents when a silence is created or an inhibiting incident
+ * starts firing.
  */
 export class MutingSweep {
   readonly #cursors: { muted: number | undefined; firing: number | undefined } = { muted: 0, firing: 0 }
   readonly #rerunRequested = { muted: false, firing: false }
 
-  /** Requests a re-evaluation of which alerts are muted. If one is already running, the new one starts afterwards. */
+  /**
+   * Requests a re-evaluation of which alerts are muted. If a scan of the same scope is already running, another scan
+   * starts when it has finished.
+   */
   schedule(scope: 'muted' | 'firing'): void {
     if (this.#cursors[scope] === undefined) this.#cursors[scope] = 0
     else this.#rerunRequested[scope] = true
   }
 
-  /** Reloads the silences. The dispatcher calls this first, so that all its decisions use the current ones. */
+  /** Reloads the silences. The dispatcher runs this step first, so that all later steps use the current silences. */
   readSilences({ muting, rows, nowMs }: AlertTransaction): false {
     if (muting.readSilences(rows, nowMs)) this.schedule('muted')
     return false
@@ -137,7 +145,7 @@ export class MutingSweep {
       else scheduleMissingReminder(tx, incident)
     }
     const last = page.at(-1)
-    // The cursor only advances after the commit, so that a failed page is not skipped.
+    // Advance the cursor only after the commit, so that the page is processed again if the transaction fails.
     tx.afterCommit(() => {
       this.#cursors[scope] = page.length < SWEEP_PAGE_SIZE || last === undefined ? this.#restart(scope) : last.id
     })

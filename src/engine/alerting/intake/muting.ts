@@ -14,7 +14,7 @@ import type { AlertRows } from '../../../ports/alert-store.ts'
 const PAGE_SIZE = 500
 /** The longest chain of inhibitions to follow. A longer chain is assumed to be a cycle. */
 const MAX_INHIBITION_DEPTH = 8
-/** The maximum number of inhibiting alerts to examine. One match is enough to mute an alert. */
+/** The maximum number of inhibiting alerts to examine per inhibition key. One match is enough to mute an alert. */
 const MAX_SOURCES_EXAMINED = 64
 
 type CachedFiringIncident = {
@@ -47,7 +47,10 @@ export class Muting {
     this.#changedInTransaction = false
   }
 
-  /** Invalidates the cache if it was changed since `begin`, because those changes were not committed. */
+  /**
+   * Handles a failed transaction. Invalidates the cache if it was changed since the last call to `begin`, because those
+   * changes were not committed.
+   */
   rollBack(): void {
     if (this.#changedInTransaction) this.invalidate()
   }
@@ -77,7 +80,7 @@ export class Muting {
     return [...previousIds].some((id) => !this.#silenceIds.has(id))
   }
 
-  /** Updates the cache. It must be called for every incident that is written. */
+  /** Updates the cached state of an incident. This must be called whenever an incident is written. */
   updateCache(incident: Incident): void {
     this.#changedInTransaction = true
     this.#cacheIncident(incident)
@@ -102,7 +105,7 @@ export class Muting {
     }
   }
 
-  /** Reports whether an incident inhibits others while it fires. */
+  /** Reports whether an incident is firing and matches the source of an inhibition rule. */
   inhibits(incident: Incident): boolean {
     return (this.#firing.get(incident.id)?.inhibitionKeys.length ?? 0) > 0
   }
@@ -122,8 +125,8 @@ export class Muting {
   }
 
   /**
-   * Follows the chain of inhibitions and returns the incident at its root, which is the only one that people are
-   * notified of.
+   * Returns the ID of the incident that inhibits `incident`, if any. If the inhibiting incident is itself inhibited,
+   * the chain is followed to its root, because users are only notified of the root incident.
    */
   #findInhibitor(incident: Incident | NewIncident): number | undefined {
     if (this.#routing === undefined) return undefined
@@ -136,7 +139,7 @@ export class Muting {
         if (examinedCount > MAX_SOURCES_EXAMINED) break
         const root = source === incidentId ? undefined : this.#findRootInhibitor(source, incidentId)
         if (root === undefined) continue
-        // Prefer the incident that already inhibits this one, if it still applies.
+        // Keep the current inhibitor if it still applies.
         if (incident.muted?.by === 'inhibition' && incident.muted.id === root) return root
         if (found === undefined || root < found) found = root
       }

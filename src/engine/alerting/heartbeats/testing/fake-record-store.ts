@@ -30,7 +30,7 @@ export class FakeRecordStore {
     return { ok: true, value }
   }
 
-  /** Writes a raw record, as another version of the program might have. */
+  /** Writes a heartbeat record without validation, to simulate data from another version of the program. */
   put(key: string, value: unknown): void {
     this.#rows.set(`heartbeat/${key}`, JSON.stringify(value))
   }

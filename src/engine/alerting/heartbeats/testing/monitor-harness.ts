@@ -20,7 +20,7 @@ export class SettableClock extends ManualClock {
   }
 }
 
-/** Runs a dead man's switch in virtual time and records what it stores and reports. */
+/** Runs a `HeartbeatMonitor` in virtual time and records what it stores and reports. */
 export class HeartbeatMonitorHarness {
   readonly clock = new SettableClock()
   readonly recordStore = new FakeRecordStore()
@@ -58,7 +58,7 @@ export class HeartbeatMonitorHarness {
     return this.emitted.map(({ status, labels }) => `${status} ${labels.alertname} ${labels.heartbeat}`)
   }
 
-  /** Creates a new instance. The previous instance counts as crashed, so its writes and alerts are discarded. */
+  /** Creates a new monitor. The previous monitor is treated as crashed, so its writes and alerts are discarded. */
   #createMonitor(expectations = this.#expectations): HeartbeatMonitor {
     this.#generation += 1
     const generation = this.#generation
