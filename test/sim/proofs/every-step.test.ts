@@ -4,18 +4,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, onTestFinished, test } from 'vitest'
-import {
-  fromStoredCollection,
-  fromStoredRow,
-  fromStoredState,
-  toStoredCollection,
-  toStoredRow,
-  toStoredState,
-} from '../../../src/core/state/stored-names.ts'
-import type { Change, Effect, State } from '../../../src/core/state/types.ts'
-import { type Core, realCore } from '../core.ts'
+import { toStoredCollection, toStoredRow } from '../../../src/core/state/stored-names.ts'
+import { realCore } from '../core.ts'
 import { MINUTE, SECOND } from '../setup.ts'
 import { ProofNight, type ProofSiteOptions } from './proof-night.ts'
+import { adaptReleasedDecide } from './released-names.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
 const RELEASE = '3772619'
@@ -106,34 +99,6 @@ test(
 const hasRelease = spawnSync('git', ['cat-file', '-e', `${RELEASE}^{commit}`], { cwd: ROOT }).status === 0
 if (!hasRelease) console.warn(`skipped: a takeover by an older version: commit ${RELEASE} is not in this clone`)
 
-/** The names that the released version uses for the fields of an update observation. */
-const RELEASED_OBSERVATION_FIELDS: Readonly<Record<string, string>> = {
-  clusterStates: 'sites',
-  disarmBlocker: 'cannotRelease',
-  exclusionReasons: 'refusedBy',
-  failingChecks: 'troubles',
-  haAllowedNodes: 'confinedTo',
-  inspection: 'inspected',
-  isPatching: 'patching',
-  isQuorumCritical: 'losingCosts',
-  isResponding: 'answers',
-  isStartingGuests: 'startsGuests',
-  localResources: 'ties',
-  migrationConstraints: 'mobility',
-  nodesHoldingWatchdog: 'holding',
-  overheadMemoryBytes: 'ownMemoryBytes',
-  uncertaintyReason: 'doubt',
-  upgradeCheck: 'checked',
-}
-
-function toReleasedObservation(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(toReleasedObservation)
-  if (typeof value !== 'object' || value === null) return value
-  return Object.fromEntries(
-    Object.entries(value).map(([key, item]) => [RELEASED_OBSERVATION_FIELDS[key] ?? key, toReleasedObservation(item)]),
-  )
-}
-
 /** Unpacks the released version, and returns its decision and its check of stored rows. */
 async function importRelease() {
   const folder = mkdtempSync(join(tmpdir(), 'release-'))
@@ -148,21 +113,7 @@ async function importRelease() {
   const [core, updates, rows] = await Promise.all(
     ['core/state/decide.ts', 'core/updates/step.ts', 'store/rows.ts'].map(load),
   )
-  const decide: Core['decide'] = (state, input, now) => {
-    const releasedInput =
-      input.kind === 'update-observation'
-        ? { ...input, kind: 'update-sight', sight: toReleasedObservation(input.observation) }
-        : input
-    const decision = core.decide(toStoredState(state), releasedInput, now, updates.stepUpdates)
-    const changes = decision.changes.map((change: Change) => {
-      const collection = fromStoredCollection(change.collection)
-      return { ...change, collection, value: fromStoredRow(collection, change.value) }
-    })
-    const effects = decision.effects.map((effect: Effect) =>
-      effect.kind === 'command' ? { ...effect, command: fromStoredRow('commands', effect.command) } : effect,
-    )
-    return { ...decision, state: fromStoredState(decision.state) as State, changes, effects }
-  }
+  const decide = adaptReleasedDecide((state, input, now) => core.decide(state, input, now, updates.stepUpdates))
   const validateRow = (collection: string, row: unknown): string | undefined =>
     rows.troubleWith(toStoredCollection(collection), toStoredRow(collection, row))
   return { decide, validateRow }
