@@ -181,7 +181,10 @@ export async function listenSocket(
   return { ok: true, server }
 }
 
-/** Binds the socket. `listen` creates the file, so the umask keeps other users out until `chmod` runs. */
+/**
+ * Binds the Unix socket. `listen` creates the socket file, so a restrictive umask is set during the call to deny other
+ * users access until `chmod` runs.
+ */
 function bind(server: Server, path: string): void {
   if (!isMainThread) {
     // The umask belongs to the process and cannot be set from a worker thread.
@@ -224,7 +227,8 @@ async function removeStaleSocket(path: string): Promise<ServerListenResult | und
 }
 
 /**
- * Tries to connect to a socket and returns the error code, or undefined if it is in use. A timeout counts as in use.
+ * Tries to connect to a Unix socket and returns the error code. Returns undefined if the connection succeeds or times
+ * out, both of which mean that the socket is in use.
  */
 function probeSocket(path: string): Promise<string | undefined> {
   return new Promise((resolve) => {

@@ -5,8 +5,8 @@
 const CHUNK_LENGTH = 16_384
 
 /**
- * Writes Prometheus' text format directly. A cluster of 500 guests has about 17,000 samples, and a registry would
- * create and look up a label object for each of them at every scrape. See
+ * Writes the Prometheus text format without a client library. A cluster of 500 guests has about 17,000 samples, and a
+ * library's metric registry would create and look up a label object for each of them at every scrape. See
  * https://prometheus.io/docs/instrumenting/exposition_formats/
  */
 export class MetricText {

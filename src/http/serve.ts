@@ -30,7 +30,9 @@ export type HttpOptions = {
   readonly getWebhookAuth?: () => WebhookAuth
   /** Called with each internal error that caused an HTTP 500 response. */
   readonly onInternalError?: (error: unknown) => void
-  /** Called with a log message when a client is rejected or prevents others from being served. */
+  /**
+   * Called with a log message when a client is rejected, or when one client prevents other clients from being served.
+   */
   readonly onNotice?: (sentence: string) => void
 }
 

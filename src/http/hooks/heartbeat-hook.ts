@@ -13,8 +13,8 @@ const MAX_REASON_LENGTH = 2000
 const UNHEALTHY_STATUS = /^(?:ill|fail\w*|down|err\w*|bad|critical|not ok|false)$/i
 
 /**
- * The hook at `/heartbeats/NAME`. Any request counts as a heartbeat. Its body may report that the sender is unhealthy,
- * and why.
+ * The webhook at `/heartbeats/NAME`. Every authorized request is recorded as a heartbeat. The request body may report
+ * that the sender is unhealthy and list the reasons.
  */
 export const heartbeatHook: Hook = {
   label: 'heartbeats',
@@ -43,7 +43,10 @@ async function handleHeartbeat({ alerting, call, bytes, oversizedBody }: HookCon
   return unavailableReply(result.sentence)
 }
 
-/** Reads a heartbeat from any body, even an invalid one. The sender counts as unhealthy only if it says so. */
+/**
+ * Parses a heartbeat from a request body, which may be empty or invalid. The sender is treated as healthy unless the
+ * body explicitly reports an unhealthy status.
+ */
 function parseHeartbeat(
   bytes: Buffer,
   { form }: HookContext['call'],
@@ -57,7 +60,7 @@ function parseHeartbeat(
   }
   const bodyError = `Could not parse the request body: ${body.ok ? validation.sentence : body.sentence}`
   const fields = body.ok && isRecord(body.value) ? body.value : {}
-  // A truncated body may still contain the status.
+  // If the body could not be parsed, for example because it was truncated, search its raw text for the status.
   const status = coerceToString(fields.status) || (/status["']?\s*[:=]\s*["']?([\w ]+)/i.exec(body.text)?.[1] ?? '')
   const reasons = (Array.isArray(fields.reasons) ? fields.reasons : [fields.reasons])
     .map((reason) => truncateWithEllipsis(coerceToString(reason), MAX_REASON_LENGTH))

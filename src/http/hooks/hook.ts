@@ -28,7 +28,7 @@ export type HookContext = {
   readonly nowMs: number
   readonly call: HookCall
   readonly bytes: Buffer
-  /** This is set if the body was too large. `bytes` then holds the truncated body. */
+  /** Set if the request body was too large, in which case `bytes` holds the truncated body. */
   readonly oversizedBody?: OversizedBody | undefined
 }
 
@@ -37,7 +37,7 @@ export type Hook = {
   /** The value of the `hook` label in the metrics. */
   readonly label: string
   readonly methods: readonly string[]
-  /** The error message for a disabled hook, which says what to configure. */
+  /** The error message that is returned if the hook is disabled. It explains which setting enables the hook. */
   readonly disabledMessage: string
   /** The maximum size of the body in bytes. It defaults to `hooks.maxBodyBytes` from the configuration. */
   readonly maxBodyBytes?: number
@@ -45,8 +45,8 @@ export type Hook = {
   isAuthorized(auth: WebhookAuth, call: HookCall): boolean | undefined
   handle(context: HookContext): HookReply | Promise<HookReply>
   /**
-   * Handles an authorized request that could not be read. `bytes` holds whatever arrived of its body, and `isWhole` is
-   * false if the request was cut off.
+   * Handles an authorized request whose body could not be read. `context.bytes` holds the part of the body that was
+   * received, and `isWhole` is false if the request was cut off.
    */
   handleUnreadable?(context: HookContext, reason: string, isWhole: boolean): Promise<void>
 }

@@ -1,7 +1,7 @@
 const KIBIBYTE = 1024
 /** The maximum size of one JSON string. It is higher than the label and annotation limits that are applied later. */
 const MAX_STRING_BYTES = 64 * KIBIBYTE
-/** The space reserved for the fields after a list, such as the labels that all its alerts share. */
+/** The output space reserved for fields that follow the list of alerts, such as the labels common to all alerts. */
 const TRAILING_FIELDS_BYTES = 64 * KIBIBYTE
 
 const QUOTE = 0x22
@@ -27,8 +27,8 @@ export class JsonTruncator {
 
   #depth = 0
   /**
-   * The depth of the open list whose elements may be dropped, or 0 if there is none. That list is the body itself or a
-   * direct child of it.
+   * The nesting depth of the JSON array whose elements may be dropped, or 0 outside such an array. Only a top-level
+   * array or a direct child of the top-level value qualifies.
    */
   #listDepth = 0
   #elementStartOffset = 0

@@ -26,9 +26,9 @@ const ALERT_NAMES = new Map<string, readonly [string, string]>([
 
 /**
  * Converts a notification from Proxmox VE (8.3 and later) or Proxmox Backup Server that uses the template in
- * docs/hooks.md. It has `title`, `message`, `severity` (info, notice, warning, error, unknown), `timestamp` in seconds,
- * and `fields`, usually `type`, `hostname` and `job-id`. The result is a notice, because Proxmox never reports that
- * something is resolved.
+ * docs/hooks.md. The payload has `title`, `message`, `severity` (info, notice, warning, error, unknown), `timestamp` in
+ * seconds, and `fields` (usually `type`, `hostname` and `job-id`). The result is a one-time alert with the status
+ * `notice`, because Proxmox never reports that a problem is resolved.
  */
 export function fromProxmox(payload: unknown, nowMs: number): ConvertedPayload {
   if (!isRecord(payload))
@@ -93,7 +93,10 @@ function buildAlertName(type: string | undefined, severity: string): string {
   return `Proxmox${words.join('')}${failed ? 'Failed' : ''}`
 }
 
-/** Converts fields to labels whose names are valid everywhere, so that `job-id` becomes `job_id`. */
+/**
+ * Converts the `fields` of a notification to labels. Characters that are not valid in a Prometheus label name are
+ * replaced, so `job-id` becomes `job_id`. Returns undefined if `fields` is present but is not an object.
+ */
 function fieldsToLabels(fields: unknown): Record<string, string> | undefined {
   if (fields === undefined || fields === null) return {}
   if (!isRecord(fields)) return undefined

@@ -20,7 +20,7 @@ export type Body = {
  * finished sending.
  */
 export const MAX_READ_BYTES = 128 * 1024 * 1024
-/** The number of bytes of a truncated body that are kept for the notification. */
+/** The number of bytes to keep from the body of an interrupted request, for use in the alert about that request. */
 const PREFIX_BYTES = 16 * 1024
 const COMPRESSED_ENCODING = /gzip|deflate/i
 
@@ -28,7 +28,7 @@ const COMPRESSED_ENCODING = /gzip|deflate/i
 export async function readBody(incoming: IncomingMessage, maxBytes: number): Promise<Body> {
   const body = await receiveBody(incoming, maxBytes)
   const { kind, bytes, size } = body
-  // The declared encoding is trusted only if the first byte matches it.
+  // Trust the Content-Encoding header only if the body starts like gzip (0x1f) or zlib (0x78) data.
   const isCompressed =
     COMPRESSED_ENCODING.test(incoming.headers['content-encoding'] ?? '') && (bytes[0] === 0x1f || bytes[0] === 0x78)
   if (!isCompressed) return body
@@ -56,7 +56,10 @@ function receiveBody(incoming: IncomingMessage, maxBytes: number): Promise<Body>
   })
 }
 
-/** Decompresses a body within the size limit, because a few bytes can expand thousands of times. */
+/**
+ * Decompresses a body and truncates the output to `maxBytes`, because compressed data can expand to thousands of times
+ * its size.
+ */
 async function decompressBody(compressedBody: Body, maxBytes: number): Promise<Body> {
   const buffer = new BodyBuffer(maxBytes)
   const unzip = createUnzip()
@@ -72,7 +75,7 @@ async function decompressBody(compressedBody: Body, maxBytes: number): Promise<B
   return compressedBody.kind === 'gone' ? { ...buffer.body(), kind: 'gone' } : buffer.body()
 }
 
-/** Buffers a body unchanged up to the size limit. Beyond the limit, it shrinks the body to fit. */
+/** Collects the chunks of a request body. Once the body exceeds `maxBytes`, `JsonTruncator` shrinks it to fit. */
 class BodyBuffer {
   size = 0
   readonly #maxBytes: number

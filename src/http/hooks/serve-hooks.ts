@@ -44,9 +44,9 @@ const BODYLESS_METHODS = ['HEAD', 'OPTIONS']
 const AUTH_CHALLENGE = 'Bearer realm="proxmox-watchdog", Basic realm="proxmox-watchdog"'
 
 /**
- * Serves the hooks directly on Node's HTTP server. Alertmanager can send thousands of requests per second, and a web
- * framework would spend more time on each than the disk does. Hooks never redirect, and no body is read before its
- * sender is authenticated.
+ * Serves the webhooks directly on Node's HTTP server. Alertmanager can send thousands of requests per second, and the
+ * overhead of a web framework would exceed the time spent writing each request to disk. Webhooks never redirect, and a
+ * body is read only after its sender is authenticated.
  */
 export function serveHooks(deps: HookServerDeps): RawHandler {
   const rejectionLog = new RejectedClientLog(deps.onNotice)
@@ -163,8 +163,8 @@ const HOUR_MS = 3_600_000
 const MAX_LOGS_PER_HOUR = 50
 
 /**
- * Logs each rejected hook client once an hour. The rejected payload is lost, and most senders never show the response
- * to a person.
+ * Logs rejected webhook requests, at most once per hour for each client, hook and reason. Without the log, the lost
+ * payload could go unnoticed, because most senders never show the error response to the user.
  */
 class RejectedClientLog {
   readonly #onNotice: ((sentence: string) => void) | undefined

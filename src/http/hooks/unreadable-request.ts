@@ -80,8 +80,8 @@ function redactSecrets(text: string, { authorization = '', token = '' }: HookCal
   const secrets = [credentials, token, userAndPassword, userAndPassword.slice(userAndPassword.indexOf(':') + 1)].filter(
     (secret) => secret !== '',
   )
-  // Only the start of the text is scanned. It is long enough for the excerpt that is shown, and short enough not to
-  // block the event loop.
+  // Scan only the start of the text, so that a large body cannot block the event loop. The scanned part is still much
+  // longer than the excerpt that the alert shows.
   return redactSecretEncodings(text.slice(0, 8 * MAX_TEXT_LENGTH), secrets)
     .replace(PEM_KEY_PATTERN, '***')
     .replace(NAMED_SECRET, '$1***')
@@ -99,7 +99,8 @@ function extractTitle(text: string): string {
 }
 
 /**
- * Extracts the severity from an unparsable payload. It is at least `warning`, because the unread part may be important.
+ * Extracts the severity from an unparsable payload. The result is at least `warning`, because the part that could not
+ * be parsed may be important.
  */
 function extractSeverity(text: string): AlertSeverity {
   const severityText = /severity["']?\s*[:=]\s*["']?([A-Za-z]+)/i.exec(text)?.[1]
@@ -115,7 +116,7 @@ const OVERSIZED_BODY_ADVICE: Readonly<Record<UnreadableRequest['hook'], string>>
   generic: 'Raise hooks.maxBodyBytes in the watchdog’s configuration, or send fewer alerts at once.',
 }
 
-/** Reports whether whole alerts were lost, as opposed to only the ends of long strings. */
+/** Reports whether truncating an oversized body dropped entire alerts, rather than only shortening long strings. */
 export function wereAlertsDropped({ skippedCount = 1 }: OversizedBody, accepted: number): boolean {
   return skippedCount > 0 || accepted === 0
 }
@@ -131,8 +132,8 @@ export function describeOversizedBody(oversized: OversizedBody, accepted: number
 }
 
 /**
- * Returns an alert about an oversized body, because the sender may never retry and its responses may go unread. If
- * `senderRetries` is true, the sender keeps retrying, so one notice per hour is enough.
+ * Returns an alert about an oversized request body. The error response alone is not enough, because the sender may
+ * ignore it and never retry. If `senderRetries` is true, the alert is limited to one per hour.
  */
 export function oversizedBodyAlert(
   { hook, senderRetries }: Pick<UnreadableRequest, 'hook' | 'senderRetries'>,

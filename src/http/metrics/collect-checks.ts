@@ -36,7 +36,7 @@ export function collectChecks(
     }
   }
   for (const alert of alerts) {
-    // Prometheus rejects a scrape that has the same series twice.
+    // Deduplicate the findings by subject, because Prometheus rejects a scrape that contains the same series twice.
     const findings = new Map(listActiveFindings(alert, context).map((finding) => [finding.subject, finding]))
     for (const { subject, labels, series = [{}] } of findings.values()) {
       const alertLabels = checkAlertLabels(alert.name, qualifySubject(context.source, subject))

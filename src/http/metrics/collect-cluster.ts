@@ -66,8 +66,8 @@ function collectApiCallStats(
 }
 
 /**
- * Maps node alerts to the metrics that mirror them. The alerts are the only source, because the Proxmox API does not
- * report these conditions.
+ * Maps the names of node alerts to the metrics that export their state. These metrics are derived from the alerts,
+ * because the Proxmox API does not report the underlying conditions.
  */
 const NODE_ALERT_METRICS = {
   PveGuestNotStarted: 'proxmox_watchdog_node_guests_not_started',

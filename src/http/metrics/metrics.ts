@@ -57,8 +57,8 @@ function renderAllMetrics(daemon: Daemon, counters: EventCounters): string {
 }
 
 /**
- * Collects the samples of one scrape directly as text. A registry would create and look up an object for each of the
- * many thousand series of a large site at every scrape.
+ * Collects the samples of one scrape directly as text. A client library's metric registry would create and look up an
+ * object for every series at every scrape, and a large site has many thousands of series.
  */
 class MetricFamilies {
   readonly #samples = new Map<string, MetricText>()

@@ -2,7 +2,10 @@
 const MIN_RENDER_MS = 20
 /** The cache lifetime, as a multiple of the render time. */
 const CACHE_FACTOR = 4
-/** The cache time is capped, because the process may have been suspended while it was rendering. */
+/**
+ * The maximum cache lifetime. The measured render time can be arbitrarily long if the process was suspended while
+ * rendering.
+ */
 const MAX_CACHE_MS = 5_000
 
 /**

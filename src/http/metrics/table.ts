@@ -8,8 +8,8 @@ export type Metric = {
   readonly help: string
   readonly labels: readonly string[]
   /**
-   * The name of the metric in an earlier release. Its series are exported under both names, so avoid this for per-host
-   * metrics.
+   * The name of the metric in an earlier release. Every series is exported under both names, so avoid setting this
+   * field for metrics that have one series per host.
    */
   readonly formerName?: string
 }
@@ -163,8 +163,9 @@ const CHANNEL_LABELS = ['channel', 'type'] as const
 const NO_LABELS = [] as const
 
 /**
- * All metrics. Counters start at 0 with the process, and everything else is read from the state at each scrape. Names
- * and labels are stable, because dashboards and alert rules depend on them.
+ * The metrics whose definitions do not come from the checks. Counters start at 0 when the process starts, and all other
+ * values are read from the state at each scrape. Names and labels must not change, because dashboards and alert rules
+ * depend on them.
  */
 const FIXED_METRICS = {
   proxmox_watchdog_host_up: {

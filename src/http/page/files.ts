@@ -32,8 +32,8 @@ const BUNDLE_TIMEOUT_MS = 120_000
 const BUNDLE_OUTPUT_BYTES = 16 * 1024 * 1024
 
 /**
- * Loads the files of the page. A package ships them prebuilt, and a git clone bundles them now. Rejects if the
- * installation is broken.
+ * Loads the files of the web page. An installed package contains a prebuilt bundle, while a git clone builds the bundle
+ * from source during this call. Rejects if the installation is broken.
  */
 export async function loadPageFiles(): Promise<PageFiles> {
   const isClone = import.meta.filename.endsWith('.ts')
@@ -58,8 +58,8 @@ async function readPrebuiltBundle(folder: string): Promise<Bundle> {
 }
 
 /**
- * Runs the bundler in a child process, so that it delays no probe round and its memory is freed afterwards. It writes
- * no files.
+ * Runs the bundler in a child process, so that it does not delay probe rounds and its memory is freed afterwards. The
+ * bundle is returned in memory and is not written to disk.
  */
 async function bundleFromSource(): Promise<Bundle> {
   const { termination, stdout, stderr, timedOut } = await runChild({

@@ -13,7 +13,10 @@ import { mapDefined, toIsoTimestamp } from '../views/timestamps.ts'
 import type { PreviewDetails } from './preview-order.ts'
 import { roundedRatio } from './rows.ts'
 
-/** The number of recent events that are searched for a guest's name. Stored events have no field for the guest. */
+/**
+ * The number of recent events that are searched for mentions of a guest. A text search is needed because stored events
+ * have no field for the guest.
+ */
 const MAX_SEARCHED_EVENTS = 2_000
 const MAX_SHOWN_EVENTS = 30
 
@@ -117,8 +120,8 @@ export async function loadGuestDetails(daemon: Daemon, id: string): Promise<Gues
 }
 
 /**
- * Returns a function that reports whether a sentence mentions the guest. An ID without a name identifies a guest only
- * if there is a single cluster.
+ * Returns a function that reports whether a message mentions the guest. A bare ID such as `qemu/100` matches only if
+ * `isIdUnique` is true, because different clusters can use the same ID.
  */
 function createMentionMatcher({ id, vmid, name }: GuestModel, isIdUnique: boolean): (sentence: string) => boolean {
   const idPattern = new RegExp(`\\b(?:qemu/|lxc/|vm:|ct:)${vmid}\\b`)

@@ -62,11 +62,12 @@ export function buildHostRows(
         remarks,
         next: mapDefined(host.next, ({ sentence, due }) => ({
           sentence,
-          // If a guard blocks the recovery, the host is checked again in every round, so a countdown would be
-          // meaningless.
+          // Omit the countdown while a safety guard blocks the host's recovery. The guards are re-evaluated in every
+          // probe round, so a countdown would be meaningless.
           due: host.holds.length > 0 && host.verdict !== 'up' ? undefined : due && toStableTimestamp(due, now),
         })),
-        // Proxmox keeps reporting the load of a dead node for a while.
+        // Omit the node's statistics unless the host is responding, because Proxmox keeps reporting the load of a dead
+        // node for a while.
         node:
           node &&
           (host.verdict === 'up' && host.failures === 0
@@ -77,8 +78,8 @@ export function buildHostRows(
 }
 
 /**
- * Returns the warnings about a host's setup. Remarks about an outage are omitted, because the problem list and the host
- * screen already show them.
+ * Returns the warnings about a host's setup. Warnings about an outage are omitted, because the problem list and the
+ * host's detail screen already show them.
  */
 function listSetupWarnings(host: Host): string[] {
   return listHostWarnings({ ...host, lockout: undefined, outlets: [], holds: [], bootGraceUntil: undefined })
@@ -106,7 +107,10 @@ function getHostDisplayState(
 
 type BootTime = { readonly wallMs: ServerTimeMs; readonly readAt: Instant }
 
-/** Returns the start of a host's uptime, or of its present state if it is not up. */
+/**
+ * Returns the time since which a host has been in its displayed state. For a responding host, that is its boot time, if
+ * known.
+ */
 function computeStateStart(
   daemon: Daemon,
   host: Host,
@@ -116,7 +120,8 @@ function computeStateStart(
   const since = mapDefined(host.since, (at) => toStableTimestamp(at, now))
   if (host.verdict !== 'up') return since
   if (host.failures > 0) return mapDefined(host.lastLife, (at) => toStableTimestamp(at, now))
-  // An uptime that was read before the host came back may belong to its previous boot.
+  // Use the boot time only if it was read after the host came back up. An earlier reading may be from the previous
+  // boot.
   const isCurrentBoot = booted !== undefined && elapsedMs(booted.readAt, now) <= (host.since?.agoMs ?? 0)
   return isCurrentBoot ? booted.wallMs : (daemon.archive?.upSinceMs(host.name) ?? since)
 }
@@ -157,7 +162,7 @@ function getFencingState(
   holdsWatchdog: boolean,
 ): NodeSummary['fencing'] {
   if (online !== true || ha?.fresh !== true) return 'unknown'
-  // The HA manager also keeps the watchdog of its node armed, even if that node runs no services.
+  // The node that runs the HA manager also has an armed watchdog, even if it runs no HA services.
   if (
     holdsWatchdog ||
     (ha.value.armed !== 'disarmed' && ha.value.armed !== 'standby' && ha.value.master?.node === name)
@@ -166,7 +171,10 @@ function getFencingState(
   return ha.value.armed === 'disarmed' || ha.value.armed === 'disarming' ? 'disarmed' : 'idle'
 }
 
-/** Computes the availability from the recorded time. Planned downtime and time without data do not count. */
+/**
+ * Computes a host's availability from its daily uptime and downtime totals. Planned downtime and periods without data
+ * are excluded from the ratio.
+ */
 export function computeAvailability(days: readonly HostDay[], now: Instant): HostRow['availability'] {
   const total = (field: 'upMs' | 'downMs') => days.reduce((sum, day) => sum + day[field], 0)
   const [upMs, downMs] = [total('upMs'), total('downMs')]
@@ -190,17 +198,18 @@ function toDaySymbol({ upMs, downMs, plannedMs }: HostDay): string {
 }
 
 /**
- * Returns the measurements of a host in the last `spanMs`: every round for an hour, and half-hourly means for longer
- * spans and for the time before the watchdog started.
+ * Returns a host's response times and power readings for the last `spanMs`. Spans of up to an hour have one sample per
+ * probe round. Longer spans, and the time before the watchdog started, use half-hourly averages.
  */
 export function buildHostHistory(daemon: Daemon, host: string, spanMs: number): HostHistory {
   const now = daemon.now()
-  // The times of rounds are computed backwards from now, so that they stay in order if the wall clock was changed.
+  // Derive each sample's time from its age, so that the samples stay in order even if the wall clock was changed.
   const rounds = (spanMs > HOUR_MS ? [] : (daemon.histories?.samples(host) ?? [])).map(({ at, ...values }) => ({
     ...values,
     wallMs: Math.round(now.wallMs - elapsedMs(at, now)),
   }))
-  // The half hour in which the first round falls is left empty, so that no line is drawn across a restart.
+  // Clear the values of the half-hourly average that overlaps the first probe round, so that the chart shows a gap
+  // where the watchdog was restarted.
   const firstMs = rounds[0]?.wallMs ?? Number.POSITIVE_INFINITY
   const archivedSamples = (daemon.archive?.samples(host) ?? [])
     .filter(({ wallMs }) => wallMs < Math.min(firstMs, now.wallMs))

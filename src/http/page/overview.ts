@@ -27,7 +27,9 @@ import {
 } from './rows.ts'
 import { buildPatchingSection, buildPendingUpdates, buildUpdatesSection } from './updates.ts'
 
-/** The page lists at most this many of the newest alerts. The others are only counted. */
+/**
+ * The maximum number of alerts that the page lists, starting with the newest. For older alerts it shows only a count.
+ */
 export const MAX_PAGE_ALERTS = 200
 /**
  * How long the overview is cached while the state is unchanged. Displayed ages and the stale flag can lag by this much.

@@ -27,7 +27,10 @@ export function buildPowerFailureSection(state: State, now: Instant): OverviewSe
   return outage === undefined ? null : { next: describeNextStage(state, outage, now) }
 }
 
-/** Describes the stage that is due first, which need not be the first one in the plan. */
+/**
+ * Describes the shutdown stage that is due next, which is not necessarily the next one listed in the power failure
+ * plan.
+ */
 function describeNextStage(state: State, outage: PowerOutage, now: Instant): CountdownMessage | undefined {
   const [next] = upcomingStages(state, outage, now).toSorted((a, b) => a.dueInMs - b.dueInMs)
   if (next === undefined) return undefined

@@ -22,8 +22,8 @@ import { toRequestView } from '../views/power.ts'
 import { mapDefined } from '../views/timestamps.ts'
 
 /**
- * The parts of a preview that depend on the action. `facts` is hashed to detect changes before confirmation, so it must
- * not contain ages or readings, which change constantly.
+ * The parts of a preview that depend on the action. `facts` is hashed to detect whether the situation changed before
+ * the user confirmed, so it must not contain values that change constantly, such as elapsed times or measurements.
  */
 export type PreviewDetails = Pick<Preview, 'will' | 'refused' | 'typeToConfirm'> & {
   readonly against?: readonly string[]
@@ -123,8 +123,8 @@ function findUnblockedHosts(before: State, after: State, now: Instant): string[]
 }
 
 /**
- * The guards (safety checks) that restrict only automatic actions. They are not shown for a manual request, because
- * that would suggest protection that does not apply.
+ * The safety guards that restrict only automatic actions. The preview of a manual request omits them, because listing
+ * them would wrongly suggest that they apply to that request.
  */
 const AUTOMATIC_ONLY_GUARDS: ReadonlySet<GuardCode> = new Set(['dry-run', 'startup-grace', 'protected-outlet'])
 
@@ -142,7 +142,7 @@ function previewSwitch(order: SwitchOrderRequest, viewContext: ViewContext, refu
   ]
   const hosts = poweredHosts.map((host) => toHostView(host, undefined, viewContext))
   const action = order.verify === true ? 'verify' : order.goal
-  // If the outlet is a host's only power source, the power stays off for the time configured for that host.
+  // If the outlet is a host's only power source, use that host's `offHoldMs` as the default off time.
   const fullyPoweredHost =
     targetHost ?? poweredHosts.find(({ levels }) => levels[0]?.map(outletKey).join() === order.target)
   const holdMs = order.holdMs ?? fullyPoweredHost?.offHoldMs ?? state.policy.offHoldMs

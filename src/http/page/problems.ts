@@ -31,7 +31,7 @@ export function buildProblemRows(
     const alert = alerts.find((row) => row.id === problem.alerts[0])
     return {
       ...{ id, kind, planned, title: asClause(title), doing, action, acknowledgedBy, silenced, runbook },
-      // The probe results of a failed host are shown on the host screen instead.
+      // Omit the detail for a failed host, because the host's own screen shows its probe results.
       detail: kind === 'host' && !planned ? undefined : detail,
       tone: silenced ? 'unknown' : SEVERITY_TONES[problem.severity],
       due: due && { what: due.what, at: toStableTimestamp(due.at, now) },
@@ -92,14 +92,18 @@ export function actionToEndRequest({ purpose, goal, target }: PowerRequest): Act
   return { order: 'switch', target: target.replace(/^outlet:/, ''), goal: 'on', reason: 'released' }
 }
 
-/** Chooses the headline: the first problem, or else the work in progress, or else the state of the hosts. */
+/**
+ * Chooses the headline of the page: the first serious problem if there is one, otherwise planned work in progress, and
+ * otherwise a summary of the hosts.
+ */
 export function buildHeadline(
   status: Status,
   problems: readonly ProblemRow[],
   unlistedAlerts: number,
 ): OverviewSections['headline'] {
   const { health, hosts } = status
-  // An unhealthy or isolated watchdog comes first, because it makes everything else on the page unreliable.
+  // A warning that the watchdog is unhealthy or isolated takes precedence, because everything else on the page is then
+  // unreliable.
   const [watchdogWarning] = health.live
     ? formatIsolationNotice(status)
     : [`The watchdog is unhealthy. ${health.reasons.join(' ')}`]

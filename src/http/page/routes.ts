@@ -17,7 +17,7 @@ import { createForecaster } from './plan.ts'
 export type PageApiDeps = {
   readonly daemon: Daemon
   readonly onInternalError?: (error: unknown) => void
-  /** Aborting this signal ends streams and forecasts. */
+  /** Aborting this signal closes the event streams and cancels any running power failure forecast. */
   readonly closeSignal: AbortSignal
 }
 
@@ -96,8 +96,8 @@ export function addPageApi(app: Hono, { daemon, onInternalError, closeSignal }: 
 }
 
 /**
- * Returns a JSON response, compressed if it is large. Uncompressed, a thousand hosts would take a slow phone more than
- * a second to fetch.
+ * Returns a JSON response, compressed if it is large. Without compression, the data for a thousand hosts would take
+ * more than a second to download on a slow phone.
  */
 async function compressedJsonResponse(context: Context, value: object): Promise<Response> {
   const text = JSON.stringify(value)

@@ -37,8 +37,9 @@ import { mapDefined } from '../views/timestamps.ts'
 const CLOCK_STEP_MS = 2_000
 
 /**
- * Converts a time to a timestamp that is stable between refreshes, but still gives the true age after the wall clock
- * was changed.
+ * Converts an API time to a timestamp for the page. The recorded time is corrected for wall clock changes, so that the
+ * page shows the true age. The correction is rounded to `CLOCK_STEP_MS`, so that the result is stable between
+ * refreshes.
  */
 export function toStableTimestamp(time: PastTime | FutureTime, now: Instant): ServerTimeMs {
   const measuredMs = now.wallMs + ('inMs' in time ? time.inMs : -time.agoMs)
@@ -50,7 +51,7 @@ export function compareByTone(a: { readonly tone: Tone }, b: { readonly tone: To
   return compareTones(a.tone, b.tone)
 }
 
-/** Returns a ratio in steps of one per cent, so that a row does not change with every poll. */
+/** Returns `part / total` rounded to two decimal places, so that a row on the page does not change with every poll. */
 export function roundedRatio(part: number, total: number): number | undefined {
   return total > 0 ? Math.round((100 * part) / total) / 100 : undefined
 }
@@ -79,7 +80,8 @@ export function buildDeviceRows({ devices }: Status, outlets: readonly Outlet[])
 function toOutletRow(source: Outlet): OutletRow {
   const { device, outlet, host, state, watts, overLimit } = source
   const names = { outlet, target: `${device}/${outlet}`, label: source.label ?? source.alias, host }
-  // The device's own timer is only a fallback, and would be a second countdown for the same power cycle.
+  // Hide the power device's own timer. It is only a fallback, and the page would otherwise show two countdowns for the
+  // same power cycle.
   const remarks = formatOutletNotes({ ...source, deviceTimer: undefined })
   return { ...names, state, watts, overLimit, protected: source.protected, remarks }
 }
@@ -96,7 +98,8 @@ export function buildClusterRow(model: ClusterModel, hosts: readonly HostRow[]):
     id: name,
     trusted,
     tone: cluster.troubles?.[0]?.severity ?? 'ok',
-    // The power failure plan gives up quorum on purpose.
+    // Do not show a loss of quorum as an error while nodes are intentionally off, because the power failure plan gives
+    // up quorum on purpose.
     quorum:
       plannedOffNodes.size > 0 && !trusted ? { ...toQuorumStatus(cluster), tone: 'unknown' } : toQuorumStatus(cluster),
     weakHost:
@@ -114,7 +117,10 @@ export function buildClusterRow(model: ClusterModel, hosts: readonly HostRow[]):
   }
 }
 
-/** Renders a command-line sentence as plain text, with the tone of the most severe colour in it. */
+/**
+ * Runs a CLI formatter and returns its output as plain text. The tone (severity) of the result is derived from the most
+ * severe colour that the formatter used.
+ */
 function renderWithTone(render: (paint: Colorizer) => string): StatusMessage {
   const colours = new Set<string>()
   const sentence = render((colour, text) => {
@@ -128,7 +134,8 @@ function toQuorumStatus(cluster: Cluster): StatusMessage {
   if (cluster.nodes.length === 0) return { tone: 'unknown', sentence: 'has not responded yet' }
   // A single-node cluster can never survive a failure, so its quorum margin would always be shown as critical.
   if (cluster.nodes.length === 1 && cluster.trusted) return { tone: 'ok', sentence: 'is a single node' }
-  // The command line uses capitals for emphasis. The page has colours and icons for that.
+  // Convert the words that the CLI capitalizes for emphasis to lower case, because the page uses colours and icons
+  // instead.
   const { tone, sentence } = renderWithTone((paint) => describeClusterState(cluster, paint))
   return { tone, sentence: sentence.replace(/NO QUORUM|NOT RESPONDING|CANNOT/g, (word) => word.toLowerCase()) }
 }
@@ -155,7 +162,7 @@ function buildStorageRows(storages: readonly ClusterStorage[]): ClusterRow['stor
       usedRatio: Math.floor(ratio * 100) / 100,
     }
   })
-  // The card shows only the first few storages, so unhealthy ones are sorted first, followed by the fullest.
+  // The page shows only the first few storages, so sort unhealthy ones first and then by usage, highest first.
   const unhealthyRank = ({ tone }: StatusMessage) => Number(tone === 'critical' || tone === 'warning')
   return rows.sort((a, b) => unhealthyRank(b) - unhealthyRank(a) || (b.usedRatio ?? -1) - (a.usedRatio ?? -1))
 }

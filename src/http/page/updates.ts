@@ -40,7 +40,7 @@ export function buildUpdatesSection(daemon: Daemon, now: Instant): OverviewSecti
       progress: formatRunProgress({ ...run, leftMs: undefined }),
       doneRatio: run.hosts.filter(isHostUpdateDone).length / run.hosts.length,
       sentences: [
-        // While the update is active, the problem list shows what it is doing or why it has stopped.
+        // Omit the status message of an active update run, because the problem list already shows it.
         ...(isActive ? [] : [run.sentence]),
         ...(run.state === 'paused' || run.state === 'stopped' ? describeChangesToUndo(run) : []),
       ],
@@ -85,8 +85,8 @@ export function buildPatchingSection(daemon: Daemon, now: Instant): OverviewSect
 const refusedPreview = (code: string, sentence: string): PreviewDetails => ({ will: [], refused: { code, sentence } })
 
 /**
- * Previews an update action from the state alone, because previews are frequent and must not run apt. The separate plan
- * action runs apt.
+ * Previews an update action using only the stored state, because previews are frequent and must not run apt. Running
+ * apt is left to the separate action that computes the update plan.
  */
 export function previewUpdate(daemon: Daemon, action: UpdateAction): PreviewDetails {
   const { run: last } = buildUpdatesView(daemon, daemon.now())

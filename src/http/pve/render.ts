@@ -109,7 +109,7 @@ function writeQDevice(qdevice: QDevice, id: string, text: MetricText): void {
     id,
     model: qdevice.model ?? '',
     qnetd_host: qdevice.host ?? '',
-    // This is the state as Proxmox reports it, such as `Connect failed`.
+    // The `state` label holds the QDevice state as Proxmox reports it, such as `Connect failed`.
     state: qdevice.words.split(',')[0] ?? '',
     tie_breaker: qdevice.tieBreaker ?? '',
   }

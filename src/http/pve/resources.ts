@@ -9,8 +9,8 @@ export type ResourceRows = {
 }
 
 /**
- * Prepares the rows for rendering. `isNodeOnline` is false if the row's node is offline, because Proxmox then keeps reporting
- * the last known values.
+ * Prepares the rows for rendering. `isNodeOnline` is false if the row's node is offline, because Proxmox then keeps
+ * reporting the last known values.
  */
 export function toResourceRows({ guests, nodes, storages }: Resources): ResourceRows {
   const offlineNodes = new Set(nodes.filter(({ online }) => !online).map(({ node }) => node))
@@ -37,7 +37,7 @@ export function writeResources(rows: ResourceRows, text: MetricText): void {
 
 function writeSizes({ guests, nodes, storages }: ResourceRows, text: MetricText): void {
   text.startFamily('pve_disk_size_bytes', 'gauge', 'Size of a storage, a node’s root disk, or a guest’s disk.')
-  // An inactive storage has no size.
+  // Skip inactive storages, which report no size.
   const storagesWithSize = storages.filter(({ totalBytes, status }) => totalBytes > 0 || status === 'available')
   for (const row of guests) text.sample('pve_disk_size_bytes', row.labels, row.diskMaxBytes)
   for (const row of nodes) text.sample('pve_disk_size_bytes', row.labels, row.diskMaxBytes)
@@ -59,7 +59,10 @@ function writeSizes({ guests, nodes, storages }: ResourceRows, text: MetricText)
   for (const row of nodes) if (row.online) text.sample('pve_memory_usage_bytes', row.labels, row.memoryBytes)
 }
 
-/** The traffic metrics. Each is exported as a gauge under its old name, and as a counter. */
+/**
+ * The traffic metrics. Each is exported twice: as a gauge under its old name, and as a counter with the suffix
+ * `_total`.
+ */
 const TRAFFIC_METRICS = [
   [
     'pve_network_transmit_bytes',
@@ -167,7 +170,8 @@ function formatStateLines(
   if (cachedLines !== undefined) return cachedLines
   const prefix = `${name}${labels.slice(0, -1)}`
   const lines = states.map((state) => `${prefix},state="${state}"} ${state === currentState ? 1 : 0}\n`).join('')
-  // The cache is simply cleared when it is full, which takes thousands of guests being added and removed.
+  // Clear the whole cache when it is full. This is rare, because the cache only fills up after thousands of guests have
+  // been added and removed.
   if (stateLineCache.size >= MAX_CACHE_ENTRIES) stateLineCache.clear()
   stateLineCache.set(key, lines)
   return lines

@@ -19,9 +19,9 @@ import type { WatchedClusterModel } from '../views/cluster-models.ts'
 export type ScrapeDataResult = Result<{ scope: ScrapeData }, Failure<{ status: 400 | 404 }>>
 
 /**
- * Resolves the target of a scrape. It is a cluster (by its configured or its own name) or a node (by name, address or
- * API endpoint). A missing target selects the only cluster, and so does `localhost`, the default of
- * prometheus-pve-exporter.
+ * Resolves the target of a scrape, which is either a cluster (by its configured name or its name in Proxmox) or a node
+ * (by name, address or API endpoint). If only one cluster is configured, it is selected by a missing target and by
+ * `localhost`, the default target of prometheus-pve-exporter.
  */
 export function resolveScrapeTarget(
   clusters: readonly WatchedClusterModel[],
@@ -134,7 +134,8 @@ function buildNodeScrapeData(snapshot: ClusterSnapshot, view: NodeView | undefin
 
 function buildClusterWideData(snapshot: ClusterSnapshot, views: readonly NodeView[]): Partial<ScrapeData> {
   const quorateViews = views.filter(({ node }) => snapshot.model.viewComparison.views[node]?.viewQuality === 'fresh')
-  // Even a node without quorum reliably reports that it has no quorum, as well as the state of its own guests.
+  // Prefer data from nodes with quorum, but fall back to the other nodes. A node without quorum still reliably reports
+  // its loss of quorum and the state of its own guests.
   const status = findNewestSection(snapshot, quorateViews, 'status') ?? findNewestSection(snapshot, views, 'status')
   const resources = findNewestSection(snapshot, quorateViews, 'resources') ?? mergeNodeLocalResources(snapshot, views)
   const version = findNewestSection(snapshot, views, 'version')
@@ -184,8 +185,8 @@ function resolveQdevice(snapshot: ClusterSnapshot, views: readonly NodeView[]): 
 }
 
 /**
- * Returns only each node's own resources. A node without quorum reports other nodes' guests as `running` long after
- * they stopped.
+ * Merges the resources that each node reports about itself. Reports about other nodes are ignored, because a node
+ * without quorum lists other nodes' guests as `running` long after they stopped.
  */
 function mergeNodeLocalResources(snapshot: ClusterSnapshot, views: readonly NodeView[]): Resources | undefined {
   const resourcesPerNode = views.flatMap((view) => {

@@ -122,7 +122,10 @@ export function addAlertWriteRoutes(app: Hono, daemon: Daemon): void {
   })
 }
 
-/** Sends the result of a change. All of these routes use the same status for a refusal. */
+/**
+ * Returns the JSON response for a route that modifies alerting state. All such routes use the same HTTP status for a
+ * refused request, so the status is taken from the `acknowledge` route.
+ */
 function changeResponse(context: Context, result: AlertingResponse): Response {
   return context.json(result, result.ok ? 200 : ROUTES.acknowledge.refusalStatus)
 }

@@ -18,7 +18,7 @@ import type {
 import { errorResponse, parseJsonBody, routeResponse, validateInput } from '../responses.ts'
 import { mapDefined, toFutureTime, toPastTime } from '../views/timestamps.ts'
 
-/** Adds the socket routes for the audit and for node watchdogs. */
+/** Adds the control socket routes that run an audit and manage the watchdogs of nodes. */
 export function addNodeWatchdogRoutes(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.audit.path, async (context) => {
     if (daemon.audit === undefined)

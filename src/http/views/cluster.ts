@@ -119,8 +119,8 @@ function toNodeView(node: NodeModel, { viewComparison }: ClusterModel): ClusterN
 }
 
 /**
- * Returns the number of pending updates, or undefined if the list could not be read. Zero would wrongly mean up to
- * date.
+ * Returns the number of pending updates. If the update list could not be read, it returns undefined, because 0 would
+ * suggest that the node is up to date.
  */
 function countPendingUpdates({ updates }: NodeModel): number | undefined {
   return updates === undefined || updates.value.pendingUnknown === true ? undefined : updates.value.pending.length
@@ -224,12 +224,15 @@ export function summarizeGuestCounts(model: ClusterModel): GuestCountSummary {
   }
 }
 
-/** The maximum number of names listed in a message. The rest are only counted. */
+/** The maximum number of names listed in a message. The remaining names are summarized as a count. */
 const MAX_LISTED_NAMES = 4
-/** If an alert's delay is longer than this, its finding is often harmless and is not listed until the alert fires. */
+/**
+ * Findings are normally listed as problems before their alert fires. If the alert's `forMs` delay exceeds this value,
+ * the finding is often harmless, so it is listed only once the alert fires.
+ */
 const MAX_DELAY_FOR_EARLY_LISTING_MS = 300_000
 
-/** Returns the subjects for which an alert's check has a finding that is not suppressed. */
+/** Runs the check behind `alert` and returns the subjects (such as nodes or guests) of its unsuppressed findings. */
 function findFailingSubjects(model: ClusterModel, alert: string): ReadonlySet<string> {
   const { alerts, context } = runClusterChecks(model)
   const findings = alerts.flatMap((evaluation) =>

@@ -77,7 +77,8 @@ function buildHistory({ target, query, members, fromS, toS, timeframe, coversRan
   const inRange = downsampled.map((points) => pointsInRange(points, fromS, toS, stepS ?? 0))
   const definitions = getSeriesDefinitions(target.subject, query.metric) ?? []
   const lines = definitions.map((definition) => combineSeries(definition, inRange))
-  // The unfiltered series show whether the data starts later than the requested range.
+  // Find the earliest sample before filtering by time, to detect whether the data covers the start of the requested
+  // range.
   const firstDataS = earliestSampleTime(definitions.map((definition) => combineSeries(definition, downsampled)))
   return {
     cluster: model.cluster,
@@ -185,8 +186,8 @@ const MAX_CACHE_ENTRIES = 64
 const MAX_CONCURRENT_QUERIES = 16
 
 /**
- * Shields the Proxmox API from the watchdog's HTTP clients. It caches identical queries for 15 seconds and limits the
- * number of queries in flight.
+ * Protects the Proxmox API from bursts of history requests to the watchdog. It caches query results for 15 seconds and
+ * limits the number of queries in flight.
  */
 export class HistoryQueue {
   readonly #cache = new Map<string, CacheEntry>()

@@ -100,8 +100,8 @@ const operationTargets = memoizeByCollection(
 )
 
 /**
- * Reports whether a host is healthy with nothing pending. The status omits the explanation for such hosts, because
- * evaluating every guard is too slow for thousands of hosts.
+ * Reports whether a host is up with no failed probes, open outage or running power operation. The status response omits
+ * the explanation for such hosts, because evaluating every safety guard is too slow for thousands of hosts.
  */
 export function isHealthy(host: string, { state }: ViewContext): boolean {
   const liveState = state.hostsNow[host]
@@ -118,8 +118,8 @@ function toProbeView(host: string, probe: HostPolicy['channels'][number], contex
   const stat = context.stats.get(probeStatKey('host', host, probe.name))
   return {
     name: probe.name,
-    // The last reply takes precedence over the probe's definition, because a particular reply may only prove that the
-    // kernel is running.
+    // Prefer the `proves` value of the last reply to the one in the probe's definition, because some replies prove only
+    // that the kernel is running.
     proves: evidence?.says === 'life' ? evidence.proves : probe.proves,
     says: evidence?.says,
     detail: evidence?.detail,

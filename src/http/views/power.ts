@@ -12,7 +12,10 @@ import type { State } from '../../core/state/types.ts'
 import { addMs, type Instant } from '../../core/time.ts'
 import { mapDefined, msUntilDue, toFutureTime, toPastTime } from './timestamps.ts'
 
-/** Most outlet names are plain numbers, which are compared without loading collation data. */
+/**
+ * Compares outlet names in natural order. Most names are plain numbers, so they are compared numerically first, which
+ * avoids loading the collation data that `localeCompare` needs.
+ */
 const compareOutletNames = (a: string, b: string) =>
   Number(a) - Number(b) || a.localeCompare(b, 'en', { numeric: true })
 
@@ -122,7 +125,10 @@ export function listDeviceViews(state: State, now: Instant): Device[] {
   })
 }
 
-/** Reports whether the watchdog turned the outlet off and still has to turn it on and verify that. */
+/**
+ * Reports whether the watchdog turned the outlet off and has not yet confirmed that it is back on. It is false for
+ * power-off operations, which leave the outlet off.
+ */
 function mustTurnBackOn(operation: PowerOperation, progress: OutletProgress): boolean {
   return operation.kind !== 'off' && progress.offCommittedAt !== undefined && progress.step !== 'on'
 }
@@ -166,8 +172,8 @@ function armedTimerDeadline(progress: OutletProgress): Instant | undefined {
 }
 
 /**
- * Returns when the outlets are due to be turned on again. The off time counts from the power-off or from when this
- * process first saw the outlets off, whichever gives the earlier result.
+ * Returns when the outlets are due to be turned on again. The off period is measured both from the power-off and from
+ * when this process first saw the outlets off, and the earlier end time is used.
  */
 function offPeriodEnd(operation: PowerOperation, now: Instant): Instant | undefined {
   const ends = [operation.allOffAt, operation.holdSeenAt]

@@ -101,12 +101,17 @@ function tryAlertingSummary(daemon: Daemon): Health['alerting'] {
   }
 }
 
-/** Reports whether the state can be written. It is assumed to be writable until the first round shows otherwise. */
+/**
+ * Reports whether the state store is writable. Before the first probe round has finished, it is assumed to be writable.
+ */
 export function isStoreWritable(daemon: Daemon): boolean {
   return daemon.state().roundNow.now?.storeOk !== false
 }
 
-/** Reduces the problems to the sentences that older clients expect. */
+/**
+ * Converts problems to the format that older clients expect, which has only a severity and a message. Informational
+ * problems are omitted.
+ */
 function toLegacyProblems(problems: readonly Problem[]): SiteProblem[] {
   return problems.flatMap(({ severity, title }): SiteProblem[] =>
     severity === 'info' ? [] : [{ severity: severity === 'warning' ? severity : 'critical', sentence: `${title}.` }],

@@ -1,12 +1,16 @@
 import type { FutureTime, PastTime } from '../../api/values.ts'
 import { elapsedMs, type Instant } from '../../core/time.ts'
 
-/** The largest time that a Date can hold. A clock beyond it is broken, but that must not make a response fail. */
+/**
+ * The largest time that a Date can represent. Times are clamped to it, so that a broken clock cannot make a response
+ * fail.
+ */
 const MAX_WALL_MS = 8.64e15
 
 export function toIsoTimestamp(wallMs: number): string {
   const clampedMs = Number.isFinite(wallMs) ? Math.min(Math.max(wallMs, -MAX_WALL_MS), MAX_WALL_MS) : 0
-  // Years outside 0-9999 print with a sign, which the schemas reject.
+  // `toISOString` prefixes years outside 0-9999 with a sign, which the API schemas reject. Use the Unix epoch for
+  // those.
   const text = new Date(clampedMs).toISOString()
   return /^\d{4}-/.test(text) ? text : '1970-01-01T00:00:00.000Z'
 }
@@ -28,7 +32,8 @@ export function toFutureTime(due: Instant, now: Instant): FutureTime {
 }
 
 /**
- * Converts a past wall clock time for the API. Times that are exchanged with other machines have no monotonic value.
+ * Converts a past wall clock time to a `PastTime`. Use it for times that have no monotonic clock reading, such as those
+ * exchanged with other machines.
  */
 export function pastTimeFromWallMs(wallMs: number, now: Instant): PastTime {
   return { at: toIsoTimestamp(wallMs), agoMs: Math.max(0, now.wallMs - wallMs) }

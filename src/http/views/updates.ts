@@ -38,7 +38,8 @@ export function getUpdateRunState(run: UpdateRun): UpdateRunResponse['state'] {
   if (run.ended !== undefined) return run.abortedBy === undefined ? 'finished' : 'aborted'
   if (run.paused !== undefined) return hasUpdateStopped(run) ? 'stopped' : 'paused'
   if (run.abortedBy !== undefined) return 'aborting'
-  // Waiting for a migration, dpkg or a boot is part of updating a host, so it counts as running.
+  // Once the update of a host has started, waiting for a migration, dpkg or a reboot is part of the work, so the run is
+  // reported as `running` rather than `waiting`.
   return run.waiting !== undefined && !run.isProof && currentHost(run)?.startedAt === undefined ? 'waiting' : 'running'
 }
 
@@ -58,7 +59,8 @@ export function toUpdateRunResponse({ policy }: State, run: UpdateRun, now: Inst
     ended: mapDefined(ended, ({ at }) => toPastTime(at, now)),
     leftMs: state === 'running' ? estimateRemainingMs(run, policy.updates?.canary?.host, now) : undefined,
     leftovers: ended === undefined ? changesToUndo(run) : [],
-    // A test stores `work` only for compatibility with older instances, so it is not shown as an update.
+    // A test run (`isProof`) installs nothing and stores `work` only for compatibility with older instances. Omit the
+    // field, so that the test is not shown as an update.
     hosts: run.hosts.map((host) => toHostUpdateResponse(run.isProof ? { ...host, work: undefined } : host, now)),
   }
 }

@@ -12,7 +12,7 @@ export type HttpCall = {
   readonly method?: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE' | 'HEAD'
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: string | Uint8Array
-  /** The time allowed until the last byte of the response. */
+  /** The timeout for the whole request, including reading the response body. */
   readonly timeoutMs: number
   readonly signal?: AbortSignal
   /** How to verify the certificate of an https server. By default, the usual certificate authorities are trusted. */
@@ -20,8 +20,9 @@ export type HttpCall = {
   /** The maximum size of the response body, 256 KiB by default. A larger response is a failure. */
   readonly maxResponseBytes?: number
   /**
-   * A guard for requests that must not arrive late. It is called once the connection is established, and nothing is
-   * sent if it returns false. If the request fails, the connection is reset so that the kernel stops retransmitting it.
+   * A last-moment check for requests that must not arrive late. It is called once the connection is established, and
+   * nothing is sent if it returns false. If this option is set and the request fails, the TCP connection is reset so
+   * that the kernel stops retransmitting the request.
    */
   readonly canSend?: () => boolean
 }
@@ -35,7 +36,10 @@ export type HttpFailure = Failure<{
   mayHaveArrived: boolean
 }>
 
-/** A response with any status. Redirects are never followed, because that would turn a POST into an empty GET. */
+/**
+ * An HTTP response with any status code. Redirects are never followed, because following one could turn a POST into a
+ * GET without a body.
+ */
 export type HttpResponse = {
   readonly ok: true
   readonly status: number
@@ -103,8 +107,8 @@ function createRequest(
 }
 
 /**
- * Creates the connection without an HTTP agent. Only a TCP socket can be reset, and an agent does not expose the TCP
- * socket beneath a TLS connection.
+ * Returns request options that connect without an HTTP agent and pass the TCP socket to `onTcpSocket`. The caller needs
+ * that socket to reset the connection, and an agent does not expose the TCP socket beneath a TLS connection.
  */
 function resettableConnectionOptions(
   url: URL,

@@ -5,10 +5,10 @@ import type { Pin } from '../tls/pinning.ts'
 
 export type ExchangeOptions = {
   readonly body?: string | Uint8Array
-  /** The time allowed until the last byte of the response. */
+  /** The timeout for the whole exchange, including reading the response body. */
   readonly timeoutMs?: number
   readonly signal?: AbortSignal
-  /** A response with a longer body fails. The limit applies after `decode`. */
+  /** The maximum size of the response body, measured after `decode`. The exchange fails if the body is larger. */
   readonly maxBytes: number
   /** If set, only the end of the body is kept: at least this many bytes, rounded up to whole chunks. */
   readonly tailBytes?: number
@@ -26,15 +26,15 @@ export type ExchangeResponse = {
   readonly incoming: IncomingMessage
   readonly text: string
   readonly wireBytes: number
-  /** The number of bytes before `text` that `tailBytes` dropped. */
+  /** The number of bytes that were dropped from the start of the body because of the `tailBytes` option. */
   readonly droppedBytes: number
 }
 
 export type ExchangeError = {
   readonly ok: false
   /**
-   * `invalid` means that the request is not valid HTTP, `late` that `canSend` refused, and `truncated` that the body
-   * was cut off.
+   * The reason for the failure. `invalid` means that the request is not valid HTTP, `late` means that `canSend`
+   * returned false, and `truncated` means that the response body was cut off.
    */
   readonly cause: 'invalid' | 'connection' | 'untrusted' | 'late' | 'timeout' | 'aborted' | 'truncated' | 'too-large'
   /** Node's error code, such as `ECONNRESET`, or the reason why the certificate was rejected. Otherwise it is empty. */
@@ -65,11 +65,12 @@ export function exchange(
     finished = true
     clearTimeout(timer)
     signal?.removeEventListener('abort', abort)
-    // The cleanup is deferred because it must not run inside Node's own event handler. Resetting the socket beneath TLS
-    // closes it immediately, Node 24 then frees its HTTP parser twice, and a later call crashes the process.
+    // Defer the cleanup so that it does not run inside one of Node's own event handlers. Resetting the TCP socket
+    // beneath a TLS connection closes it immediately. Inside a handler, that makes Node 24 free its HTTP parser twice,
+    // which crashes the process during a later request.
     queueMicrotask(() => {
       if (!result.ok && wasSent) options.onAbandon?.()
-      // This leaves a kept-alive connection open if it has already returned to its agent.
+      // `destroy` does not close a keep-alive connection that has already been returned to its agent's pool.
       outgoing?.destroy()
     })
     resolve(result)

@@ -2,11 +2,14 @@ import { scryptSync } from 'node:crypto'
 import { basename } from 'node:path'
 
 /**
- * This file decides which parts of a configured command may be shown. Its arguments may contain a password, and device
- * IDs appear in the unauthenticated API, the log, events and the state.
+ * This file decides which parts of a configured command may be shown. The command's arguments may contain a password,
+ * so they must not leak into device IDs, which appear in the unauthenticated API, the log, events and the state.
  */
 
-/** Each hash takes a few milliseconds, which slows down brute-forcing a short password in the arguments. */
+/**
+ * The scrypt parameters. They make each hash take a few milliseconds, which slows down brute-force attacks on a short
+ * password in a command's arguments.
+ */
 const SCRYPT_COST = { N: 4096, r: 8, p: 1 } as const
 const SALT = 'proxmox-watchdog: the words of a command'
 
@@ -39,7 +42,7 @@ function candidateSecrets(arg: string): string[] {
   const value = arg.startsWith('-') ? optionValue(arg) : arg
   if (value === undefined) return []
   const parts = /^[a-z][a-z0-9+.-]*:\/\/|[@?]/i.test(value) ? urlCredentialsAndQueryValues(value) : []
-  // The parts after `=` and `:` are included too, as in `--user me:password`.
+  // The text after `=` or `:` may be a secret on its own, such as `password` in `--user me:password`.
   return [
     value,
     ...parts,
@@ -48,7 +51,10 @@ function candidateSecrets(arg: string): string[] {
   ]
 }
 
-/** Returns the value of `--password=x` or `-px`, unless the latter could be a multi-letter option. */
+/**
+ * Returns the value attached to an option, as in `--password=x` or `-ps3cret`. Returns undefined for an argument such
+ * as `-verbose`, which could be a multi-letter option name.
+ */
 function optionValue(arg: string): string | undefined {
   return /=(.*)$/s.exec(arg)?.[1] ?? /^-[a-z](?=.*[^a-z-])(.+)$/is.exec(arg)?.[1]
 }
@@ -56,7 +62,10 @@ function optionValue(arg: string): string | undefined {
 /** Matches one word, with its quotes, of a script passed as an argument (`sh -c 'curl -u me:password ...'`). */
 const SCRIPT_WORD = /(?:'[^']*'|"(?:\\.|[^"\\])*"|\\.|[^\s'"\\;|&()<>])+/gs
 
-/** Returns the unquoted words of an inline script, except for the names of the programs that it runs. */
+/**
+ * Splits an inline shell script into words and removes their quotes. The names of the programs that it runs are
+ * omitted.
+ */
 function scriptArguments(script: string): string[] {
   const argv = [...script.matchAll(SCRIPT_WORD)].filter(({ index, 0: word }) => {
     return /^\w+=/.test(word) || !/(?:^|[;|&(\n])\s*$/.test(script.slice(0, index))
@@ -78,7 +87,10 @@ const LEGACY_COMMAND_ID = /command (\["(?:[^"\\]|\\.)*"(?:,"(?:[^"\\]|\\.)*")*\]
 const TRUNCATED_COMMAND_ID = /command \[(?:\\*"|&quot;|&#34;)[\s\S]*$/
 const FENCE_DEVICE_ID = /\bfence_\w+(?: \w+=\S+)*/g
 
-/** Replaces the device IDs in a text from an earlier version with the current ones, which contain no secrets. */
+/**
+ * Replaces the device IDs in text written by an earlier version with IDs in the current format, which contain no
+ * secrets.
+ */
 export function redactLegacyDeviceIds(text: string): string {
   return text
     .replace(LEGACY_COMMAND_ID, (_, argv: string) => commandIdentity(JSON.parse(argv)))
