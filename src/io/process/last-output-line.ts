@@ -3,9 +3,9 @@ import type { ChildOutcome } from './run-child.ts'
 const MAX_LINE_LENGTH = 240
 
 /**
- * Returns one line of a failed program's output for an error message, or an empty string if it printed nothing.
- * `selectLine` picks from the lines of stdout followed by stderr, and takes the last by default. Control characters are
- * removed, and secrets are redacted in all known encodings.
+ * Returns one line of a failed program's output for use in an error message, or an empty string if there is no output.
+ * `selectLine` receives the lines of stdout followed by those of stderr, and by default returns the last line. Control
+ * characters are removed, and secrets are redacted in all known encodings.
  */
 export function lastOutputLine(
   outcome: ChildOutcome,
@@ -28,7 +28,8 @@ export function redactSecretEncodings(text: string, secrets: readonly string[]):
 }
 
 /**
- * Splits output into lines. It drops the last line of truncated output, because a partial secret would not be redacted.
+ * Splits output into lines. If the output was truncated, the last line is dropped, because it could end in the middle
+ * of a secret, which redaction would then fail to match.
  */
 function completeLines(text: string, isTruncated: boolean): string[] {
   return text.split('\n').slice(0, isTruncated ? -1 : undefined)
@@ -48,7 +49,7 @@ function listEncodings(secret: string): string[] {
     jsonEscaped,
     xmlEscaped,
     encodeURIComponent(secret.toWellFormed()),
-    // The next two entries are the escaping used by Python's repr() and by its shlex.quote().
+    // The next two entries are the secret as escaped by Python's repr() and shlex.quote().
     secret.replaceAll('\\', '\\\\').replaceAll("'", "\\'"),
     secret.replaceAll("'", `'"'"'`),
     Buffer.from(secret).toString('base64'),

@@ -7,14 +7,17 @@ export type ChildRequest = {
   readonly args: readonly string[]
   /** The data to write to standard input, which is then closed. By default the input is empty. */
   readonly stdin?: string | Uint8Array
-  /** The time limit. When it expires, the process group gets SIGTERM, and SIGKILL after `killGraceMs`. */
+  /**
+   * The time limit. When it expires, the child's process group is sent SIGTERM, followed by SIGKILL after
+   * `killGraceMs`.
+   */
   readonly timeoutMs: number
   readonly signal?: AbortSignal
   /** The number of bytes to keep from each of stdout and stderr, 1 MiB by default. The rest is read and discarded. */
   readonly maxOutputBytes?: number
   /** Extra environment variables. They override the few variables that a child inherits. */
   readonly env?: Readonly<Record<string, string>>
-  /** The user to run the program as. Only root can choose one. */
+  /** The user to run the program as. Setting this requires root privileges. */
   readonly user?: { readonly uid: number; readonly gid: number }
   /** The delay between SIGTERM and SIGKILL, 500 ms by default. */
   readonly killGraceMs?: number
@@ -23,9 +26,9 @@ export type ChildRequest = {
 }
 
 /**
- * How a child process ended. `not-started` guarantees that nothing ran, and its `code` is a system error (`ENOENT`,
- * `EACCES`, `EMFILE`, ...) or `ABORTED`. `unkillable` means that the process survived SIGKILL because it is stuck in
- * the kernel, and may still act.
+ * How a child process terminated. `not-started` guarantees that the program never ran, and its `code` is a system error
+ * (`ENOENT`, `EACCES`, `EMFILE`, ...) or `ABORTED`. `unkillable` means that the process did not exit after SIGKILL
+ * because it is stuck in the kernel, so it may still have side effects later.
  */
 export type ChildTermination =
   | { readonly kind: 'exited'; readonly exitCode: number }
@@ -47,21 +50,23 @@ export type ChildOutcome = {
 }
 
 /**
- * The variables that a child inherits. The others are withheld because they may contain the watchdog's secrets. LC_ALL
- * is set to C so that the output can be parsed.
+ * The environment variables that a child inherits. All other variables are removed because they may contain the
+ * watchdog's secrets. In addition, LC_ALL is set to C so that the child's output can be parsed.
  */
 const INHERITED_VARIABLES = ['PATH', 'HOME', 'TZ', 'TMPDIR', 'LD_LIBRARY_PATH', 'PYTHONPATH', 'PERL5LIB']
 const DEFAULT_MAX_OUTPUT_BYTES = 1024 * 1024
 const DEFAULT_KILL_GRACE_MS = 500
 const DEFAULT_REAP_TIMEOUT_MS = 1_000
-/** How long to wait after the program exits for its background children to close the inherited pipes. */
+/**
+ * How long to keep reading output after the program exits, in case its background processes still hold the pipes open.
+ */
 const PIPE_DRAIN_MS = 250
 
 /**
- * Runs a program to completion and returns the outcome. It never rejects, and always resolves within `timeoutMs` +
- * `killGraceMs` + `reapTimeoutMs`. The program gets its own process group, which is signalled as a whole so that none of its
- * children outlives a timeout. If the watchdog is killed, the program keeps running, so that an ON in progress
- * completes.
+ * Runs a program to completion and returns the outcome. The promise never rejects, and always resolves within
+ * `timeoutMs` + `killGraceMs` + `reapTimeoutMs`. The program runs in its own process group, and a timeout kills the
+ * whole group, including the program's children. If the watchdog is killed, the program keeps running, so that a
+ * power-on command that is in progress can complete.
  */
 export function runChild(request: ChildRequest): Promise<ChildOutcome> {
   const startedMs = performance.now()
@@ -127,7 +132,8 @@ function supervise(
   const onAbort = () => stop('abort')
 
   child.on('error', (error) => {
-    // This event also fires if a signal could not be sent. Only a child without a pid was never started.
+    // The `error` event is also emitted if a signal could not be sent. It indicates a failed spawn only if the child
+    // has no PID.
     if (child.pid === undefined) finish(notStartedOutcome(request, errorCode(error), startedMs).termination)
   })
   child.on('exit', (exitCode, signal) => {
@@ -161,7 +167,7 @@ function signalGroup(child: ChildProcess, signal: NodeJS.Signals): void {
   try {
     process.kill(-child.pid, signal)
   } catch {
-    // ESRCH means that the whole group has already exited.
+    // The error is ignored. It is normally ESRCH, which means that every process in the group has already exited.
   }
 }
 

@@ -7,9 +7,9 @@ import type { Result } from '../../core/result.ts'
 export type SubprocessLimits = { readonly timeoutMs: number; readonly heapMib: number; readonly signal: AbortSignal }
 
 /**
- * Sends one request to a new subprocess and returns its response, so that the work does not block probing and its
- * memory is freed afterwards. Error messages omit the subject, as in "took longer than 1 min", so that the caller can
- * prepend it.
+ * Sends one request to a new subprocess and returns its response. Using a subprocess keeps heavy work from blocking the
+ * probes, and frees the memory afterwards. Error messages are sentence fragments such as "took longer than 1 min", to
+ * which the caller prepends the name of the task.
  */
 export function runInSubprocess<Reply>(
   program: URL,

@@ -29,8 +29,9 @@ export const tlsSchema = () =>
 export type TlsSettings = z.output<ReturnType<typeof tlsSchema>>
 
 /**
- * A certificate policy. Pass `context` to `tls.connect` with `rejectUnauthorized: false`, and call `getRejectionReason` after the
- * handshake and before sending anything. It returns the reason if the certificate must be rejected.
+ * A policy for verifying a server's certificate. Pass `context` to `tls.connect` with `rejectUnauthorized: false`, then
+ * call `getRejectionReason` after the handshake and before sending any data. That method returns why the certificate
+ * must be rejected, or undefined if it is acceptable.
  */
 export type Pin = {
   readonly context: SecureContext
@@ -40,19 +41,21 @@ export type Pin = {
 export type LoadPinResult = Result<{ pin: Pin }>
 
 /**
- * Classic curves replace the post-quantum hybrid that Node prefers. They use a tenth less CPU per connection, and
- * nothing that a liveness probe sends has to stay secret for decades.
+ * The key exchange uses classic elliptic curves instead of Node's default post-quantum hybrid. This saves about 10% of
+ * the CPU time per connection, and liveness probes send nothing that has to stay secret for decades.
  */
 const CURVES = 'X25519:P-256:P-384:P-521'
 
 let contextWithoutCa: SecureContext | undefined
 
 /**
- * Loads the policy for a `tls` setting. An unreadable or invalid CA file is returned as a failure rather than thrown.
+ * Builds the certificate verification policy for a `tls` setting. If the CA file is unreadable or invalid, it returns a
+ * failure result instead of throwing.
  */
 export function loadPin(settings: TlsSettings): LoadPinResult {
   if ('ca' in settings) return loadCa(settings.ca)
-  // The list of authorities is empty, because the system's hundred or more would use memory and are not needed here.
+  // Use an empty CA list. No certificate chain is verified in these modes, and loading the hundred or more default root
+  // certificates would waste memory.
   contextWithoutCa ??= createContextWithCa([])
   if (!('fingerprint' in settings))
     return { ok: true, pin: { context: contextWithoutCa, getRejectionReason: () => undefined } }
@@ -80,8 +83,8 @@ function loadCa(path: string): LoadPinResult {
     const code = (error as NodeJS.ErrnoException).code ?? 'UNKNOWN'
     return { ok: false, sentence: `could not read the CA file ${path} (${code})` }
   }
-  // The file is validated here, because createSecureContext skips invalid data and the error would surface only on the
-  // first probe.
+  // Validate the CA file now, because createSecureContext silently skips invalid data and the error would otherwise
+  // surface only on the first probe.
   try {
     new X509Certificate(pem)
   } catch {
@@ -91,7 +94,10 @@ function loadCa(path: string): LoadPinResult {
   return { ok: true, pin: { context, getRejectionReason: caVerificationError } }
 }
 
-/** Loads `node:tls` lazily, because every configuration needs the schema in this file but not every one uses TLS. */
+/**
+ * Creates a TLS context that trusts `ca`. `node:tls` is loaded lazily, because this file is imported for its schema
+ * even if the configuration does not use TLS.
+ */
 function createContextWithCa(ca: Buffer | Buffer[]): SecureContext {
   return process.getBuiltinModule('node:tls').createSecureContext({ ca, ecdhCurve: CURVES })
 }

@@ -18,8 +18,9 @@ const FILLER_CONNECT_TIMEOUT_MS = 40
 export type Blackhole = { end(): Promise<void> }
 
 /**
- * Takes over the listening socket of `server`, and resolves once connection attempts to that socket time out. A child
- * process holds the socket. The child reads from a pipe to this process, so it exits whenever this process dies.
+ * Takes over the listening socket of `server`, and resolves once connection attempts to that socket time out. The
+ * socket is handed to a child process that never accepts connections. The child blocks reading a pipe from this
+ * process, so it exits automatically if this process dies.
  */
 export async function blackholePort(server: Server, address: string, port: number): Promise<Blackhole> {
   const child = await spawnSocketHolder(server)
@@ -48,7 +49,8 @@ async function connectsWithinTimeout(filler: Socket): Promise<boolean> {
   const controller = new AbortController()
   filler.once('connect', () => controller.abort())
   await setTimeout(FILLER_CONNECT_TIMEOUT_MS, undefined, { signal: controller.signal }).catch(() => {})
-  // A late timer can fire before a pending connect event, so let the event loop run once more.
+  // If the event loop was delayed, the timeout can fire before a pending `connect` event is delivered. Let the loop run
+  // once more before checking the socket.
   await setImmediate()
   await setImmediate()
   return !filler.connecting
@@ -59,7 +61,8 @@ async function spawnSocketHolder(server: Server): Promise<ChildProcess> {
   const handle = (server as unknown as { _handle?: { fd?: number } })._handle
   const fd = handle?.fd
   if (fd === undefined || fd < 0) throw new LabError('cannot-hang', 'the listening socket has no file descriptor')
-  // The child is detached so that Ctrl-C in the terminal does not kill it before the lab does.
+  // The child is detached so that Ctrl-C in the terminal does not reach it. The lab kills the child itself during
+  // shutdown.
   const child = spawn('cat', { stdio: ['pipe', 'ignore', 'ignore', fd], detached: true })
   await new Promise<void>((resolve, reject) => {
     child.once('spawn', resolve)

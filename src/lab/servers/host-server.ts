@@ -14,7 +14,7 @@ export type HostServer = {
   stop(): Promise<void>
 }
 
-/** Serves a request to `/api2/`. The callback reports whether the host is still able to respond. */
+/** Serves a request to `/api2/`. `isResponding` reports whether the simulated host is still able to respond. */
 export type ApiRequestHandler = (
   request: IncomingMessage,
   response: ServerResponse,

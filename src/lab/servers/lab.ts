@@ -18,7 +18,7 @@ import { describeLab, type LabServers, type LabState } from './state.ts'
 import type { SwitchServer } from './switches/switch-server.ts'
 import type { UpsdServer } from './upsd/upsd-server.ts'
 
-/** Timer delays are capped because `setTimeout` overflows at 31 bits. */
+/** Timer delays are capped because `setTimeout` cannot handle delays above 2^31 - 1 ms. */
 const MAX_TIMER_DELAY_MS = 60_000
 
 type AllLabServers = LabServers & {
@@ -71,7 +71,10 @@ export class Lab {
     for (const watcher of this.#watchers) watcher()
   }
 
-  /** Applies an action and resolves when the sockets reflect it. Throws `LabError` if they cannot be updated. */
+  /**
+   * Applies an action to the simulated world and resolves when the sockets have been updated to match. Throws
+   * `LabError` if they cannot be updated.
+   */
   async applyAction(action: Action): Promise<LabActionResult> {
     this.catchUp()
     const result = applyLabAction(this.world, action)
@@ -114,8 +117,8 @@ export class Lab {
   }
 
   /**
-   * Resolves to true as soon as the condition holds, or to false if `realTimeoutMs` of real time passes or the lab stops
-   * first. The condition is checked after each action, request and scheduled event, not continuously.
+   * Resolves to true as soon as `predicate` returns true, or to false if `realTimeoutMs` of real time passes or the lab
+   * stops first. The predicate is evaluated after each action, request and scheduled event, not continuously.
    */
   async waitUntil(predicate: (state: LabState) => boolean, realTimeoutMs: number): Promise<boolean> {
     if (predicate(this.state())) return true
@@ -193,7 +196,8 @@ export class Lab {
 }
 
 /**
- * Returns how a host's ports behave in its current state. No ports are open while the firmware or kernel is booting.
+ * Returns the listener mode that matches the host's current state. While the firmware or kernel is booting, connection
+ * attempts time out.
  */
 function listenerModeForHost(world: World, host: Host): ListenerMode {
   if (world.isWatchdogIsolated || host.isNetworkDown) return 'silent'

@@ -56,7 +56,8 @@ export class Listener {
   }
 
   /**
-   * Changes the mode and resolves when it is in effect. Responses stop immediately; mode changes are applied in order.
+   * Changes the mode and resolves when the socket has been updated. `isResponding` reflects the new mode immediately,
+   * while the socket updates are queued and applied in order.
    */
   set(mode: ListenerMode): Promise<void> {
     if (mode !== this.#mode) {

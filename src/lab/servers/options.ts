@@ -16,7 +16,10 @@ export type LabPorts = {
   readonly upsd: number
 }
 
-/** The default ports. Unprivileged users cannot listen below 1024, so the strip uses 8080 instead of 80. */
+/**
+ * The default ports. Unprivileged users cannot bind ports below 1024, so the emulated power strip uses 8080 instead of
+ * 80.
+ */
 export const DEFAULT_LAB_PORTS: LabPorts = {
   https: 8006,
   banner: 2222,
@@ -42,10 +45,7 @@ export type LabOptions = {
   readonly ports?: Partial<LabPorts>
   /** The model to emulate, by default `HS300`. */
   readonly kasaModel?: KasaModel
-  /**
-   * If set, this class emulates the power strips instead of the default Kasa emulator. It listens on the port that is
-   * configured as `klap`.
-   */
+  /** An emulator class to use for the power strips instead of the default Kasa emulator. It listens on `ports.klap`. */
   readonly switchServer?: new (
     site: SwitchEnvironment,
     login: Login,

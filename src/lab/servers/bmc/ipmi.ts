@@ -28,7 +28,7 @@ export class IpmiServer extends SwitchServer implements Bmc {
   cipher: Bmc['cipher'] = 3
   cipherMismatchBehavior: Bmc['cipherMismatchBehavior'] = 'unknown'
   privilege = 3
-  /** The completion code of Get System GUID. */
+  /** The completion code that the BMC returns for the Get System GUID command. */
   guidStatus = COMPLETION_OK
   readonly #sessions = new RmcpSessions(this)
   readonly #udp = createSocket('udp4')
@@ -109,8 +109,8 @@ export class IpmiServer extends SwitchServer implements Bmc {
 const parseCommand = (message: Buffer): number => ((message.readUInt8(1) >> 2) << 8) | message.readUInt8(5)
 
 /**
- * Handles requests outside a session. Only the capabilities query is supported; it reports that channel 1 accepts named
- * users over IPMI 2.0.
+ * Handles a request that is sent outside a session. Only Get Channel Authentication Capabilities is supported, and the
+ * response reports that channel 1 accepts IPMI 2.0 logins with a username.
  */
 function respondWithoutSession(message: Buffer): Buffer | undefined {
   if (parseCommand(message) !== COMMAND.capabilities) return undefined

@@ -34,9 +34,9 @@ export class RedfishServer extends HttpSwitchServer {
     'ForceOn',
     'PushPowerButton',
   ]
-  /** These properties override the defaults in each system resource. */
+  /** Properties that override the defaults in each ComputerSystem resource. */
   overrides: Readonly<Record<string, unknown>> = {}
-  /** Returns where a path is redirected to with HTTP 308, or undefined if it is served. */
+  /** Returns the target of an HTTP 308 redirect for `path`, or undefined to serve the path normally. */
   redirect: (path: string) => string | undefined = () => undefined
   /** The number of requests that carried credentials, whether valid or not. */
   loginCount = 0
@@ -119,7 +119,8 @@ export class RedfishServer extends HttpSwitchServer {
     if (!headers['content-type']?.startsWith('application/json')) return errorResponse(415, 'UnrecognizedRequestBody')
     const type = String(parseJsonObject(body)?.ResetType)
     if (!this.resetTypes.includes(type)) return errorResponse(400, 'ActionParameterNotSupported')
-    // The other reset types have no effect on a hung host, so its power stays on.
+    // Reset types that are not listed here are accepted but leave the power state unchanged, as they would on a hung
+    // host.
     const on = { On: true, ForceOn: true, ForceOff: false }[type]
     if (on === system.on) return errorResponse(409, 'NoOperation')
     if (on !== undefined) this.switchRelay(system, on)

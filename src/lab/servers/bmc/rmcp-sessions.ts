@@ -2,8 +2,8 @@ import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:
 import type { Login } from '../switches/switch-server.ts'
 
 /**
- * The authentication, integrity and confidentiality algorithms, the hash function and the MAC length of each cipher
- * suite.
+ * The supported cipher suites by ID. `algorithms` lists the IDs of the authentication, integrity and confidentiality
+ * algorithms, and `checkBytes` is the length of the MAC.
  */
 const CIPHER_SUITES = {
   3: { algorithms: [1, 1, 1], hash: 'sha1', checkBytes: 12 },
@@ -53,8 +53,8 @@ export class RmcpSessions {
   }
 
   /**
-   * Returns the response, or undefined if there is none. Both `packet` and the response exclude the RMCP header. Throws
-   * if the packet is malformed.
+   * Handles a packet and returns the response, or undefined if no response should be sent. Neither `packet` nor the
+   * response includes the RMCP header. Throws if the packet is malformed.
    */
   handlePacket(packet: Buffer, serve: (message: Buffer) => Buffer): Buffer | undefined {
     const type = packet.readUInt8(1)
@@ -147,7 +147,8 @@ export class RmcpSessions {
     if (!this.#integrityCode(integrityKey, packet.subarray(0, end)).equals(packet.subarray(end))) return undefined
     session.sequence += 1
     const framed = framePayload(PAYLOAD_TYPE.sealedMessage, encrypt(key, serve(decrypt(key, payload))), session)
-    // The header and ciphertext are multiples of four bytes, so the trailer needs two bytes of padding.
+    // The signed data must be a multiple of four bytes long. The header and ciphertext already are, so two padding
+    // bytes precede the two trailer fields (pad length and next header).
     const signed = Buffer.concat([framed, Buffer.of(0xff, 0xff, 2, 7)])
     return Buffer.concat([signed, this.#integrityCode(integrityKey, signed)])
   }

@@ -40,9 +40,10 @@ type LogEntry = { readonly atMs: number; readonly firing: ReadonlySet<string>; r
 const CLEANUP_INTERVAL_MS = 30_000
 
 /**
- * Models how Alertmanager turns alerts into notifications. Groups are flushed on a schedule (dispatch/dispatch.go), and
- * each flush is compared with the notification log (`DedupStage.needsUpdate` in notify/notify.go). It follows the
- * source of 0.25; 0.34 behaves the same. There are no timers: each call runs the overdue flushes in order.
+ * Models how Alertmanager turns alerts into notifications. Alert groups are flushed on a schedule
+ * (dispatch/dispatch.go), and a flush sends a notification only if the notification log shows that one is needed
+ * (`DedupStage.needsUpdate` in notify/notify.go). The model follows the source of Alertmanager 0.25, and 0.34 behaves
+ * the same. Instead of using timers, `insert` and `advance` run any overdue flushes in order.
  */
 export class AlertmanagerGroups {
   readonly sentNotifications: SentNotification[] = []

@@ -134,9 +134,10 @@ export class AlertmanagerEmulator implements ChannelEmulator {
 }
 
 /**
- * Merges an alert that is pushed again, like `Alerts.Put` in provider/mem/mem.go and `Alert.Merge` in types/types.go.
- * If the time ranges do not overlap, the new alert replaces the old one. Otherwise the earlier start time is kept. An
- * end time in the past resolves the alert, and if both end times are in the future, the later one wins.
+ * Merges a newly pushed alert with its stored version, like `Alerts.Put` in provider/mem/mem.go and `Alert.Merge` in
+ * types/types.go. If the time ranges do not overlap, the new alert replaces the old one. Otherwise the earlier start
+ * time is kept. A new end time in the past resolves the alert. If both end times are in the future, the later one is
+ * used, except that an old end time derived from `resolve_timeout` is always replaced.
  */
 function mergeAlert(old: StoredAlert | undefined, posted: StoredAlert): StoredAlert {
   if (old === undefined) return posted

@@ -30,7 +30,10 @@ export type ChannelReply = {
   readonly body: string
 }
 
-/** Emulates one service: how it responds to a request, and what its 429 response looks like. */
+/**
+ * Emulates the API of one notification service. `reply` builds its normal response, and `rateLimitReply` builds its
+ * response to a rate-limited request.
+ */
 export interface ChannelEmulator {
   readonly name: string
   reply(request: ChannelRequest): ChannelReply
@@ -39,7 +42,10 @@ export interface ChannelEmulator {
 
 const MAX_BODY_BYTES = 4 * 1024 * 1024
 
-/** Serves an emulated notification service on a loopback port, and can inject the failures of such services. */
+/**
+ * Serves an emulated notification service on a loopback port. Set `mode` to inject failures such as rate limiting or
+ * connection resets.
+ */
 export class ChannelServer {
   mode: ChannelMode = 'up'
   responseDelayMs = 500
@@ -128,7 +134,7 @@ export class ChannelServer {
   }
 }
 
-/** Reads a request. Returns undefined if the client disconnected or the body is larger than any service accepts. */
+/** Reads a request. Returns undefined if the client disconnected or the body exceeds `MAX_BODY_BYTES`. */
 async function readRequest(incoming: IncomingMessage): Promise<ChannelRequest | undefined> {
   const chunks: Buffer[] = []
   let bytes = 0

@@ -29,8 +29,8 @@ export type DiscordBody = {
 type JsonObject = Readonly<Record<string, unknown>>
 
 /**
- * Validates a body against Discord's documentation of webhooks and messages, and returns the first error. Like Discord,
- * it measures text after trimming.
+ * Validates a request body against Discord's documented rules for webhooks and messages, and returns the first error.
+ * As in Discord, length limits apply after whitespace is trimmed.
  */
 export function formError(body: JsonObject): FormError | undefined {
   const { content, username, avatar_url: avatar, embeds, allowed_mentions: mentions } = body
@@ -122,7 +122,10 @@ function textError(value: unknown, at: string, minLength: number, maxLength: num
   return length > maxLength ? { at, code: 'BASE_TYPE_MAX_LENGTH' } : undefined
 }
 
-/** Validates an optional part of an embed. If the part is present, its text is required. */
+/**
+ * Validates an optional object in an embed, such as the footer. If the object is present, its `key` property must be a
+ * non-empty string.
+ */
 function requiredTextError(value: unknown, key: string, at: string, maxLength: number): FormError | undefined {
   if (value === undefined) return undefined
   if (!isJsonObject(value)) return { at, code: 'MODEL_TYPE_CONVERT' }

@@ -10,7 +10,7 @@ export type DiscordMessage = {
   readonly embeds: readonly DiscordEmbed[]
   readonly username?: string
   /**
-   * The mentions that notified someone: `everyone`, `role:ID` or `user:ID`. Editing a message never notifies anyone.
+   * The mentions that triggered a notification: `everyone`, `role:ID` or `user:ID`. Edits never trigger notifications.
    */
   readonly pinged: readonly string[]
   readonly edits: number
@@ -37,8 +37,8 @@ const EDIT_REJECTION_REPLIES: Readonly<Record<EditRejectionReason, () => Channel
 const WEBHOOK_PATH_PATTERN = /^\/api(?:\/v(?:6|7|8|9|10))?\/webhooks\/(\d+)\/([\w-]+)(?:\/messages\/(\d+))?$/
 
 /**
- * Emulates a Discord webhook as strictly as https://docs.discord.com/developers/resources/webhook describes it. It
- * records each message and the mentions that caused a ping.
+ * Emulates a Discord webhook and enforces the rules in https://docs.discord.com/developers/resources/webhook. It
+ * records each message and the mentions that triggered a notification.
  */
 export class DiscordEmulator implements ChannelEmulator {
   readonly name = 'discord'
@@ -79,8 +79,8 @@ export class DiscordEmulator implements ChannelEmulator {
   }
 
   /**
-   * Archives a thread, as Discord does after a period of inactivity. Its messages cannot be edited until a new one is
-   * posted there (see topics/threads and resources/webhook in Discord's documentation).
+   * Archives a thread, as Discord does after a period of inactivity. Its messages cannot be edited until a new message
+   * is posted to the thread (see topics/threads and resources/webhook in Discord's documentation).
    */
   archive(thread: string): void {
     this.#archivedThreads.add(thread)
@@ -211,8 +211,8 @@ function dedupeEmbeds(embeds: readonly DiscordEmbed[]): DiscordEmbed[] {
 }
 
 /**
- * Returns the mentions that notify someone. Mentions in embeds never do. If `allowed_mentions` is missing, all mentions
- * are allowed.
+ * Returns the mentions in `content` that trigger a notification. Embeds are not searched, because mentions in embeds
+ * never trigger notifications. If `allowed_mentions` is missing, all mentions are allowed.
  */
 function triggeredMentions(
   content: string,

@@ -20,8 +20,9 @@ const MAX_TEXT_BYTES = 65_535
 const APPLICATION_NAME = 'Proxmox'
 
 /**
- * Emulates a Gotify server, based on its API documentation and source. An application posts messages and a client reads
- * them. It rejects the same requests as the real server, and records the messages that it accepts.
+ * Emulates a Gotify server, based on its API documentation and source. Posting messages requires the application token,
+ * and reading them requires the client token. The emulator rejects the same requests as the real server, and records
+ * the messages that it accepts.
  */
 export class GotifyEmulator implements ChannelEmulator {
   readonly name = 'gotify'

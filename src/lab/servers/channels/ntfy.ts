@@ -4,9 +4,12 @@ import { type NtfyMessage, parsePublishRequest } from './ntfy-publish-request.ts
 export type NtfyOptions = {
   /** The required `Authorization` header, `Bearer TOKEN` or `Basic ...`. If it is unset, any client may publish. */
   readonly authorization?: string
-  /** Whether clients that may publish may also read. The default is true. */
+  /** Whether authorized clients can read topics as well as publish to them. The default is true. */
   readonly readable?: boolean
-  /** The maximum message size in bytes. ntfy turns a larger message into an attachment, which this server rejects. */
+  /**
+   * The maximum message size in bytes. The emulator rejects larger messages, like an ntfy server that is not allowed to
+   * convert them to attachments.
+   */
   readonly messageLimit?: number
   /** The maximum title size in bytes. Only some servers have this limit. */
   readonly titleLimit?: number
@@ -43,7 +46,10 @@ export class NtfyEmulator implements ChannelEmulator {
   /** The sequence IDs of the notifications that have been cleared. */
   readonly #clearedSequenceIds = new Set<string>()
 
-  /** The notifications that a phone would show: the newest message of each sequence that has not been cleared. */
+  /**
+   * The notifications that a phone would show. Only the newest message for each sequence ID is shown, and cleared
+   * sequence IDs are omitted.
+   */
   get visibleMessages(): readonly NtfyMessage[] {
     const newest = new Map(this.messages.map((message) => [message.sequence_id ?? message.id, message]))
     return [...newest].flatMap(([sequence, message]) => (this.#clearedSequenceIds.has(sequence) ? [] : [message]))

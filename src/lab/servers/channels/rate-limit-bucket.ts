@@ -2,13 +2,13 @@ export type BucketOptions = {
   /** The number of calls allowed per window. */
   readonly maxCalls: number
   readonly windowMs: number
-  /** Returns the current time in milliseconds, from any clock. */
+  /** Returns the current time in milliseconds. Only differences are used, so the clock's epoch does not matter. */
   readonly now?: () => number
 }
 
 export type BucketState = { readonly isAllowed: boolean; readonly remaining: number; readonly resetAfterMs: number }
 
-/** A fixed-window rate limiter. Each window starts with its first call. */
+/** A fixed-window rate limiter. A new window starts with the first call after the previous window has expired. */
 export class RateLimitBucket {
   readonly maxCalls: number
   readonly #windowMs: number

@@ -9,8 +9,8 @@ const ALLOWED_BLOCK_KEYS: Readonly<Record<string, readonly string[]>> = {
 }
 
 /**
- * The limit on the total text length of a message. It is undocumented, but slightly above this length Slack returns
- * `msg_blocks_too_long`.
+ * The maximum total text length of a message's blocks. Slack does not document this limit, but returns
+ * `msg_blocks_too_long` for slightly longer messages.
  */
 const MAX_TOTAL_TEXT = 13_000
 

@@ -4,7 +4,10 @@ import { blockTexts, findSlackError } from './slack-validation.ts'
 
 /** A message as it appears to a Slack user. */
 export type SlackMessage = {
-  /** The visible pieces of text, unescaped. The links are listed in `links`. */
+  /**
+   * The text of each block element (or the message text if there are no blocks), with HTML entities decoded. Link
+   * targets are listed in `links`.
+   */
   readonly visibleTexts: readonly string[]
   /** The text of the push notification. */
   readonly notification: string
@@ -34,8 +37,8 @@ const STATUS_BY_CHANNEL_ERROR = {
 const MAX_TEXT_LENGTH = 40_000
 
 /**
- * Emulates a Slack incoming webhook as strictly as its documentation describes it. Responses are plain text, not JSON.
- * See https://docs.slack.dev/messaging/sending-messages-using-incoming-webhooks and
+ * Emulates a Slack incoming webhook and enforces its documented rules. Responses are plain text, not JSON. See
+ * https://docs.slack.dev/messaging/sending-messages-using-incoming-webhooks and
  * https://docs.slack.dev/reference/block-kit/blocks.
  */
 export class SlackEmulator implements ChannelEmulator {

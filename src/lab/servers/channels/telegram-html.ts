@@ -1,4 +1,7 @@
-/** The result of parsing a message's markup. As in the API, offsets and lengths are in UTF-16 code units. */
+/**
+ * The result of parsing a message's markup: the plain text with its links and bold spans, or the error description that
+ * Telegram would return.
+ */
 export type ParsedMarkup =
   | { readonly ok: true; readonly text: string; readonly links: readonly string[]; readonly bold: readonly string[] }
   | { readonly ok: false; readonly description: string }
@@ -54,7 +57,10 @@ export function parseHtml(source: string): ParsedMarkup {
   return { ok: true, text: text.trim(), links, bold }
 }
 
-/** Decodes the HTML entity at a position. Telegram knows only four named entities and leaves the others unchanged. */
+/**
+ * Decodes the HTML entity at `position`, and returns the matched source text and its replacement. Telegram supports
+ * only four named entities and leaves all others unchanged.
+ */
 function decodeEntity(source: string, position: number): [string, string] {
   const [match, decimal, hexadecimal, name = ''] =
     /^&(?:#(\d{1,7})|#x([0-9a-fA-F]{1,6})|([a-z]+));?/.exec(source.slice(position, position + 12)) ?? []

@@ -20,7 +20,10 @@ export type LabPing = {
 
 export type HealthchecksOptions = {
   readonly pingKey: string
-  /** The number of body bytes that the server stores. If it is undefined, the server announces no limit. */
+  /**
+   * The maximum number of bytes that the server stores from a ping's body. If undefined, there is no limit and the
+   * `Ping-Body-Limit` header is omitted.
+   */
   readonly bodyLimit: number | undefined
   /**
    * Whether errors return 200 with `OK (not found)` or `OK (rate limited)`, as the hosted service and older servers do.
@@ -97,8 +100,8 @@ export class HealthchecksEmulator implements ChannelEmulator {
   }
 
   /**
-   * Records a ping. If a success ping has a different run ID than the start ping, the job run stays open, so the real
-   * service would mark the check as down after its grace time.
+   * Records a ping. A success ping whose run ID differs from that of the start ping does not finish the job run. In
+   * that case the real service would mark the check as down after its grace time.
    */
   #recordPing(check: LabCheck, ping: LabPing): void {
     check.pings.push(ping)

@@ -7,9 +7,9 @@ const MAX_PING_MS = 86_400_000
 const GRACE_PERIOD_MS = 1_000
 
 /**
- * Reports whether a monitor without retries would have been marked as down between the first of these successful pushes
- * and `untilMs`. A monitor goes down if no push arrives within its interval plus one second (`bufferTime` in
- * server/model/monitor.js of Uptime Kuma 2.5.3).
+ * Reports whether a monitor without retries would have been marked as down at any time between the first push and
+ * `untilMs`. `pushesMs` holds the times of the successful pushes. A monitor goes down if no push arrives within its
+ * interval plus one second (`bufferTime` in server/model/monitor.js of Uptime Kuma 2.5.3).
  */
 export function wouldMonitorGoDown(pushesMs: readonly number[], intervalMs: number, untilMs: number): boolean {
   return pushesMs.some((atMs, index) => (pushesMs[index + 1] ?? untilMs) - atMs > intervalMs + GRACE_PERIOD_MS)
@@ -18,7 +18,10 @@ export function wouldMonitorGoDown(pushesMs: readonly number[], intervalMs: numb
 /** Emulates the push monitors of Uptime Kuma 2 (`/api/push/<token>`). */
 export class UptimeKumaEmulator implements ChannelEmulator {
   readonly name = 'uptime-kuma'
-  /** The monitors by token. A paused monitor responds as if it did not exist. */
+  /**
+   * The monitors, keyed by push token. A push to a paused monitor gets the same response as a push with an unknown
+   * token.
+   */
   readonly monitors = new Map<string, { active: boolean; readonly pushes: LabPush[] }>()
   /** The HTTP status for an unknown token. It is normally 404, but some versions return 500. */
   unknownTokenStatus = 404

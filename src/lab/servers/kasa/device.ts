@@ -66,7 +66,8 @@ export class Device {
   }
 
   /**
-   * Locks the device for one exchange and returns a function that unlocks it. Returns undefined if the device is busy.
+   * Locks the device while it serves one request, and returns a function that unlocks it. Returns undefined if the
+   * device is already serving another request.
    */
   tryLock(): (() => void) | undefined {
     this.requestStartTimes.add(this.environment.realMs())
@@ -144,8 +145,8 @@ export class Device {
 }
 
 /**
- * Reports whether the client resets its connection within `ms`, which stops its TCP stack from retransmitting the
- * command.
+ * Waits for `ms` and reports whether the client reset its connection in the meantime. A reset cancels a delayed
+ * command, because the client's TCP stack stops retransmitting it.
  */
 async function isCancelledByReset(client: Socket, ms: number): Promise<boolean> {
   let reset = false

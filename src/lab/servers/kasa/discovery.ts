@@ -7,10 +7,10 @@ import { xorDecrypt, xorEncrypt } from './transports/xor-cipher.ts'
 const HEADER_BYTES = 16
 
 /**
- * The UDP listeners for the two discovery protocols. Port 9999 takes `{"system":{"get_sysinfo":{}}}` in the legacy
- * cipher, without a length prefix. Port 20002 takes a 16-byte header that starts with `02 00 00 01`, and replies with a
- * header and plain JSON. A KLAP device replies only on the second port and a legacy device only on the first, which is
- * how python-kasa distinguishes them.
+ * The UDP listeners for the two discovery protocols. Port 9999 expects `{"system":{"get_sysinfo":{}}}` encrypted with
+ * the legacy cipher, without a length prefix. Port 20002 expects a 16-byte header that starts with `02 00 00 01`, and
+ * replies with a header and plain JSON. A KLAP device replies only on port 20002 and a legacy device only on port 9999,
+ * which is how python-kasa distinguishes them.
  */
 export type DiscoveryListeners = { readonly legacyPort: number; readonly klapPort: number; stop(): Promise<void> }
 
@@ -19,7 +19,7 @@ export type DiscoveryContext = {
   readonly address: string
   /** Returns the device's current encryption scheme and HTTP port, or undefined while it is unreachable. */
   readonly getTransportInfo: () => { readonly encryption: string; readonly httpPort: number } | undefined
-  /** Called when a request of the newer discovery protocol arrives. */
+  /** Called when a request arrives on the KLAP discovery port (20002 by default). */
   readonly onDiscoveryRequest?: () => void
 }
 

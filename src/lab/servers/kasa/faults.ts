@@ -9,7 +9,9 @@ export type StripFaults = {
   minHandshakeIntervalMs: number
   /** The time that the device takes to respond to a handshake, in milliseconds of real time. */
   handshakeDelayMs: number
-  /** The device lists `00` to `05` as child IDs, but commands still need the full 42 digits. */
+  /**
+   * The device reports two-digit child (outlet) IDs, `00` to `05`, but still requires the full 42-digit ID in commands.
+   */
   twoDigitChildIds: boolean
   /**
    * The delay before a request is executed, in milliseconds of real time. The request is executed even if the client
@@ -20,7 +22,7 @@ export type StripFaults = {
   fragmentsResponses: boolean
   /** The device closes the connection after each response. */
   closesConnections: boolean
-  /** The device acknowledges every switching command but does not move the relay. */
+  /** The device acknowledges every ON or OFF command but does not switch the relay. */
   ackWithoutApplying: boolean
   /**
    * The format of meter readings: milliwatts (hardware 2.0), floats without units (older firmware), or no meter at all.
@@ -30,7 +32,9 @@ export type StripFaults = {
   sessionTimeoutSeconds: number
   /** An OFF command cancels the outlet's countdown, as has been reported for the KP115. */
   offCancelsTimer: boolean
-  /** After a power loss the HTTP port stays closed until a discovery datagram arrives, as on a P110 with firmware 1.4.6. */
+  /**
+   * After a power loss the HTTP port stays closed until a discovery datagram arrives, as on a P110 with firmware 1.4.6.
+   */
   httpClosedUntilDiscovery: boolean
   /** Extra fields to include in the device information of a Tapo outlet. */
   tapoInfo: Readonly<Record<string, unknown>>
@@ -41,7 +45,7 @@ export type StripFaults = {
   aesLoginVersion: 1 | 2
   /** The TPAP passcode consists of the username and password, rather than a hash of the password alone. */
   tpapPasscodeIncludesUsername: boolean
-  /** These fields override the defaults in the responses to a TPAP login. */
+  /** Fields that override the defaults in the responses to a TPAP login. */
   tpapResponseOverrides: Readonly<Record<string, unknown>>
 }
 
@@ -77,8 +81,8 @@ export const MALFORMED_RESPONSE_KINDS = [
 export type MalformedResponseKind = (typeof MALFORMED_RESPONSE_KINDS)[number]
 
 /**
- * A fault that affects the next `count` matching requests. `appliesTo` selects the requests: switching commands (the default),
- * commands that set or clear timers, read-only requests (`other`), or any request.
+ * A fault that affects the next `count` matching requests. `appliesTo` selects the requests: switching commands (the
+ * default), commands that set or clear timers, read-only requests (`other`), or any request.
  */
 export type RequestFault = { readonly count: number; readonly appliesTo?: 'switching' | 'timers' | 'other' | 'any' } & (
   | { readonly kind: 'lose-command' | 'lose-answer'; readonly failureMode?: 'cut' | 'silence' }

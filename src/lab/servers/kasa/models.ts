@@ -10,8 +10,8 @@ export type Model = {
 }
 
 /**
- * The emulated models. A power strip has as many outlets as the simulation defines, while a single plug uses only the
- * first.
+ * The emulated device models. A power strip exposes every outlet of the simulated strip, while a single plug exposes
+ * only the first outlet.
  */
 export const MODELS = {
   HS300: { label: 'HS300(US)', type: 'IOT.SMARTPLUGSWITCH', dialect: iotProtocol },

@@ -24,7 +24,10 @@ const UNKNOWN_METHOD_REPLY = { error_code: -1002 }
 const MALFORMED_REQUEST_REPLY = { error_code: -1003 }
 const BAD_PARAMETERS_REPLY = { error_code: -1008 }
 const COUNTDOWN_CONFLICT_REPLY = { error_code: -1902 }
-/** This is smaller than the page size of real strips, so that clients have to paginate. */
+/**
+ * The number of outlets per page of `get_child_device_list`. It is smaller than on real power strips, to force clients
+ * to paginate.
+ */
 const CHILDREN_PER_PAGE = 4
 
 const successReply = (result?: Reply): Reply => ({ result, error_code: 0 })

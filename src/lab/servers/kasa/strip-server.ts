@@ -14,8 +14,8 @@ import { serveXor } from './transports/xor-server.ts'
 import type { LoggedQuery, ProtocolViolation } from './violations.ts'
 
 /**
- * The wire protocol of a device. `locked` simulates future firmware with an unknown protocol, which rejects all known
- * protocols with HTTP 403.
+ * The wire protocol of a device. `locked` simulates future firmware that uses an unknown protocol and rejects requests
+ * in all known protocols with HTTP 403.
  */
 export type Transport = KlapVersion | 'legacy-xor' | 'aes' | 'tpap' | 'locked'
 
@@ -83,7 +83,8 @@ export class StripServer {
       await server.#listen(options.ports)
     } catch (error) {
       await server.stop()
-      // The free TCP port that was picked may already be in use for UDP.
+      // Retry with another port. Legacy discovery needs the same port number for UDP as was picked for TCP, and that
+      // UDP port may already be in use.
       if (options.ports.legacy === 0 && maxAttempts > 1)
         return StripServer.open(strip, environment, options, maxAttempts - 1)
       throw error
@@ -103,7 +104,7 @@ export class StripServer {
     return this.#device.faults
   }
 
-  /** Changes the given persistent faults and keeps the others. */
+  /** Updates the given fault settings and leaves the rest unchanged. */
   set(faults: Partial<StripFaults>): void {
     Object.assign(this.#device.faults, faults)
   }
@@ -117,7 +118,10 @@ export class StripServer {
     this.#device.clearScheduledFaults()
   }
 
-  /** Ends all sessions, as happens when the phone app logs in. The next request gets a 403. */
+  /**
+   * Invalidates all sessions, as happens when the phone app logs in. The next request in an old session is rejected
+   * (with HTTP 403 for KLAP).
+   */
   expireSessions(): void {
     this.#sessions.clear()
     this.#aesServer.clearSession()
@@ -135,7 +139,8 @@ export class StripServer {
   }
 
   /**
-   * Switches the transport, which ends all sessions and closes the unused port. Resolves when the sockets are updated.
+   * Switches to another transport, invalidates all sessions and closes the port that the new transport does not use.
+   * Resolves when the sockets have been updated.
    */
   async setTransport(transport: Transport): Promise<void> {
     this.#transport = transport
@@ -165,7 +170,8 @@ export class StripServer {
   /** Updates the sockets to match the simulated world. */
   async follow(): Promise<void> {
     if (this.#strip.bootCount !== this.#lastBootCount) {
-      // When the strip restarts, it closes the legacy protocol port that was enabled in the account settings.
+      // The power strip has rebooted, which invalidates all sessions. A reboot also closes the legacy protocol port if
+      // it had been enabled in the account settings, so the strip reverts to its default transport.
       this.#lastBootCount = this.#strip.bootCount
       this.#awaitsDiscovery = this.faults.httpClosedUntilDiscovery
       if (this.#transport === 'legacy-xor') this.#transport = this.#defaultTransport

@@ -5,8 +5,8 @@ import { LAB_CREDENTIALS, type Lab, type LabOptions, startLab } from '../index.t
 import { type KlapLogin, TestKlapClient, TestXorClient } from './test-client.ts'
 
 /*
- * This file holds helpers for the emulator's tests. They start a lab on free ports in its own subnet, and create
- * clients that are closed with it.
+ * This file contains helpers for the Kasa emulator's tests. They start a lab on free ports in a dedicated subnet and
+ * create clients for it. `cleanUp` stops the lab and closes the clients.
  */
 
 export const SYSINFO_REQUEST = { system: { get_sysinfo: {} } }

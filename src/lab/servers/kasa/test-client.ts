@@ -4,8 +4,8 @@ import { Agent, type IncomingHttpHeaders, request } from 'node:http'
 import { connect, type Socket } from 'node:net'
 
 /*
- * These clients exist only to test the Kasa emulator. They share no code with the emulator, because a bug in shared
- * code would go unnoticed.
+ * The clients in this file exist only to test the Kasa emulator. They share no code with the emulator, because a bug in
+ * shared code would affect both sides and go unnoticed.
  */
 
 const digest = (name: string, ...parts: (string | Buffer)[]) =>
@@ -69,7 +69,8 @@ export class TestKlapClient {
   }
 
   /**
-   * Performs both handshakes and returns the last HTTP status, or `wrong-hash` if the device's proof does not match.
+   * Performs both steps of the KLAP handshake and returns the last HTTP status. Returns `wrong-hash` if the hash that
+   * the device sent does not match the client's credentials.
    */
   async handshake(localSeed = Buffer.from(Array.from({ length: 16 }, (_, i) => i))): Promise<number | 'wrong-hash'> {
     const { version, username, password } = this.login

@@ -21,7 +21,10 @@ export function withBackupServer(spec: WorldSpec): WorldSpec {
   }
 }
 
-/** Starts the Backup Server if the lab has one. `lab` is a getter, because the lab is created after this call. */
+/**
+ * Starts the emulated Backup Server, or returns undefined if none is configured. The lab is passed as the function
+ * `getLab`, because it is not created until after this call.
+ */
 export async function openBackupServer(
   address: string | undefined,
   port: number | undefined,

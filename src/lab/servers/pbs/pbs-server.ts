@@ -58,7 +58,8 @@ export class PbsServer {
     request.resume()
     const { pathname, searchParams } = new URL(request.url ?? '/', this.url)
     try {
-      // Unlike in Proxmox VE, a colon precedes the secret (proxmox-auth-api, src/api/mod.rs, http_check_auth).
+      // Backup Server separates the token ID from the secret with a colon, whereas Proxmox VE uses `=`. See
+      // `http_check_auth` in src/api/mod.rs of proxmox-auth-api.
       const token = /^PBSAPIToken[= ](.*)$/.exec(request.headers.authorization ?? '')?.[1]
       if (token !== `${LAB_PBS_TOKEN.id}:${LAB_PBS_TOKEN.secret}`) throw new PbsError(401, 'authentication failed')
       if (request.method !== 'GET') throw new PbsError(403, 'permission check failed')

@@ -20,7 +20,8 @@ export function handleMeterRequest(
   requestedOutlet: AddressedOutlet,
 ): Reply {
   if (method !== 'get_realtime') return METHOD_NOT_SUPPORTED
-  // A real HS300 reports its first outlet if the request does not specify one, as a recorded response shows.
+  // If the request does not specify an outlet, use the first outlet. A recorded response shows that a real HS300 does
+  // the same.
   const child = requestedOutlet === 'none' ? (context.strip.outlets[0] ?? 'unknown') : requestedOutlet
   if (child === 'unknown') return ENTRY_NOT_FOUND
   const { watts, totalWattHours } = readOutlet(context.world, child)

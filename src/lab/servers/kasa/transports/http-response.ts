@@ -69,7 +69,7 @@ export async function sendHttpResponse(
       await new Promise((resolve) => setImmediate(resolve))
     }
   }
-  // The device stays busy until the response has been written.
+  // Wait until the response has been written, so that the caller keeps the device locked until then.
   await new Promise<void>((resolve) => {
     response.once('close', resolve)
     if (fragmentsResponses) response.end(resolve)

@@ -22,7 +22,10 @@ export function httpRejectionReason(request: IncomingMessage): string | undefine
   return connection === 'keep-alive' || connection === 'close' ? undefined : `connection ${connection}`
 }
 
-/** Returns the session ID of a request, or `unclean` if the cookie contains more than `TP_SESSIONID=...`. */
+/**
+ * Returns the session ID from the request's cookie. Returns `none` if there is no cookie, and `unclean` if the cookie
+ * is anything other than `TP_SESSIONID=<id>`.
+ */
 export function readRequestSessionCookie(request: IncomingMessage): { readonly id: string } | 'none' | 'unclean' {
   const { cookie } = request.headers
   if (cookie === undefined) return 'none'

@@ -11,18 +11,26 @@ export const SIGNATURE_BYTES = 32
 const INT32_MAX = 2 ** 31 - 1
 const INT32_MIN = -(2 ** 31)
 
-/** The secret that both sides derive from the account: 16 bytes for v1, 32 for v2. */
+/**
+ * Returns the shared secret that the client and the device derive from the account credentials. It is 16 bytes long in
+ * KLAP v1 and 32 bytes in v2.
+ */
 export function authHash(version: KlapVersion, { username, password }: Credentials): Buffer {
   if (version === 'klap-v1') return hash('md5', hash('md5', username), hash('md5', password))
   return hash('sha256', hash('sha1', username), hash('sha1', password))
 }
 
-/** Returns the hash that the device sends after its own seed in the first handshake. */
+/**
+ * Returns the hash with which the device proves that it knows the credentials. The hash follows the device's seed in
+ * the response to the first handshake request.
+ */
 export function deviceProof(version: KlapVersion, localSeed: Buffer, remoteSeed: Buffer, auth: Buffer): Buffer {
   return version === 'klap-v1' ? hash('sha256', localSeed, auth) : hash('sha256', localSeed, remoteSeed, auth)
 }
 
-/** Returns the hash that the client must send in the second handshake. */
+/**
+ * Returns the hash that the client must send in the second handshake request to prove that it knows the credentials.
+ */
 export function clientProof(version: KlapVersion, localSeed: Buffer, remoteSeed: Buffer, auth: Buffer): Buffer {
   return version === 'klap-v1' ? hash('sha256', remoteSeed, auth) : hash('sha256', remoteSeed, localSeed, auth)
 }

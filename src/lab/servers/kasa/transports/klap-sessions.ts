@@ -35,7 +35,10 @@ export type SessionSettings = {
   readonly throttleMs: number
 }
 
-/** The device's session table. It is small, so any session may have been evicted by the next request. */
+/**
+ * The device's table of KLAP sessions. It holds only `MAX_SESSIONS` entries and evicts the oldest when it is full, so a
+ * client can lose its session between two requests.
+ */
 export class KlapSessions {
   readonly #realMs: () => number
   readonly #randomBytes: (count: number) => Buffer
@@ -74,7 +77,10 @@ export class KlapSessions {
     return { id, body: Buffer.concat([remoteSeed, deviceProof(settings.version, localSeed, remoteSeed, auth)]) }
   }
 
-  /** Handles the second handshake. A wrong proof drops the session. */
+  /**
+   * Handles the second handshake request and reports whether it succeeded. If the client's proof is wrong, the session
+   * is deleted.
+   */
   confirm(id: string, proof: Buffer): boolean {
     const session = this.#findSession(id, Number.POSITIVE_INFINITY)
     if (session === undefined) return false

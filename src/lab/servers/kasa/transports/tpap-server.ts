@@ -14,8 +14,8 @@ type Session = { readonly stok: string; readonly key: Buffer; readonly nonce: Bu
 const decodeBase64 = (value: unknown) => Buffer.from(String(value), 'base64')
 
 /**
- * Implements TPAP as device owners describe it in python-kasa's pull request 1592. It supports one session at a time,
- * and a lockout after failed logins never expires.
+ * Implements the TPAP protocol as described by device owners in python-kasa pull request 1592. The server supports one
+ * session at a time. After too many failed logins, it permanently rejects further logins.
  */
 export class TpapServer {
   failedLogins = 0

@@ -1,8 +1,8 @@
 import { createHash, createHmac, ECDH, hkdfSync } from 'node:crypto'
 
 /*
- * This file implements the device's side of SPAKE2+ (RFC 9383) on P-256. Plain projective arithmetic is enough, because
- * the lab has no secrets to protect.
+ * This file implements the device's side of SPAKE2+ (RFC 9383) on P-256. The curve arithmetic uses projective
+ * coordinates and is not constant-time, which is acceptable because the lab has no secrets to protect.
  */
 
 type Point = readonly [x: bigint, y: bigint, z: bigint]
@@ -15,14 +15,14 @@ const SPAKE2_POINT_N = decodePoint('03d8bbd6c639c62937b04d997f38c3770719c629d701
 
 export type Verifier = {
   readonly share: Buffer
-  /** Completes the exchange. Returns undefined if the client does not know the password. */
+  /** Completes the SPAKE2+ key exchange. Returns undefined if the client fails to prove that it knows the password. */
   finish(
     clientShare: Buffer,
     clientConfirm: Buffer,
   ): { readonly confirmation: Buffer; readonly sharedKey: Buffer } | undefined
 }
 
-/** Starts an exchange. `derivedKey` holds the 80 bytes that PBKDF2 derived from the passcode. */
+/** Starts a SPAKE2+ key exchange. `derivedKey` holds the 80 bytes that PBKDF2 derived from the passcode. */
 export function startVerifier(context: Buffer, derivedKey: Buffer, random: Buffer): Verifier {
   const toScalar = (bytes: Buffer) => BigInt(`0x${bytes.toString('hex')}`) % CURVE_ORDER
   const w0 = toScalar(derivedKey.subarray(0, 40))
@@ -70,7 +70,10 @@ export function startVerifier(context: Buffer, derivedKey: Buffer, random: Buffe
   }
 }
 
-/** Encodes a number in as few bytes as possible. A sign byte is added only if it makes the length even. */
+/**
+ * Encodes a number in as few big-endian bytes as possible. If the byte count is odd and the top bit is set, a zero sign
+ * byte is prepended.
+ */
 function encodeShortestInteger(value: bigint): Buffer {
   const digits = value.toString(16)
   const hex = digits.length % 2 === 0 ? digits : `0${digits}`

@@ -23,7 +23,7 @@ export const jsonResponse = (value: object): PlainResponse => ({
 
 type WebContext = {
   readonly device: Device
-  /** Reports whether the simulated network currently lets the device respond. */
+  /** Reports whether the device is currently reachable on the simulated network. */
   readonly isReachable: () => boolean
   readonly transport: () => string
   readonly handle: (request: WebRequest) => TransportResult | Promise<TransportResult>
@@ -55,7 +55,7 @@ async function serveRequest(context: WebContext, request: IncomingMessage, respo
     request.socket.resetAndDestroy()
     return
   }
-  // The device can accept the next request once the client disconnects or the response is complete.
+  // Unlock the device as soon as the client disconnects, even if the response is not complete yet.
   request.socket.once('close', release)
   try {
     const body = await readBody(request)

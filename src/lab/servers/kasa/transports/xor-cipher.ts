@@ -1,6 +1,9 @@
 const INITIAL_KEY = 171
 
-/** Encrypts with the legacy cipher, which XORs each byte with the previous ciphertext byte, starting with 171. */
+/**
+ * Encrypts with the legacy cipher, which XORs each byte with the previous ciphertext byte. The first byte is XORed with
+ * 171.
+ */
 export function xorEncrypt(plaintext: string): Buffer {
   const bytes = Buffer.from(plaintext, 'utf8')
   let key = INITIAL_KEY
