@@ -18,7 +18,7 @@ export type RoundTarget = {
 type Mutable<T> = { -readonly [K in keyof T]: T[K] }
 type MutableProbeStat = Mutable<Omit<ProbeStats, 'last'>> & { last?: Mutable<NonNullable<ProbeStats['last']>> }
 
-/** The request and the counters of one target. They are created once and reused in every round. */
+/** A target's probe request and its statistics. Both objects are created once and reused in every probe round. */
 type PreparedTarget = { readonly owner: string; readonly probeTarget: ProbeTarget; readonly stat: MutableProbeStat }
 type ProbeKindGroup = {
   readonly kind: string
@@ -26,7 +26,7 @@ type ProbeKindGroup = {
   readonly probeTargets: readonly ProbeTarget[]
 }
 
-/** The time by which a probe may exceed its deadline before it counts as broken. */
+/** How long a probe may overrun its deadline before it is treated as broken. */
 const DEADLINE_GRACE_MS = 500
 
 /**
@@ -108,8 +108,8 @@ export class RoundProber implements HostProber {
   }
 
   /**
-   * Runs all probes of one kind. If the implementation throws or misses its deadline, it counts as broken and does not
-   * delay the other kinds.
+   * Runs all probes of one kind. If the probe implementation throws or misses its deadline, every target gets a result
+   * that marks the probe as broken, so that the other kinds are not delayed.
    */
   async #runProbe(
     kind: string,
@@ -126,8 +126,8 @@ export class RoundProber implements HostProber {
       }
       deadlineAbort.signal.addEventListener('abort', startGraceTimer, { once: true })
     })
-    // The listener is managed by hand, because AbortSignal.any would leak memory on a signal that lives as long as the
-    // process.
+    // Add and remove the listener explicitly, because `AbortSignal.any` would leak memory on a signal that lives as
+    // long as the process.
     signal.addEventListener('abort', abort, { once: true })
     if (signal.aborted) abort()
     const timer = setTimeout(abort, deadlineMs + DEADLINE_GRACE_MS)

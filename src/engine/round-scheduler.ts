@@ -14,7 +14,7 @@ export type RoundHealth = {
 export const MAX_SKIPPED_ROUNDS = 3
 /** The fraction of the probe interval within which every target must be probed. */
 const DEADLINE_FRACTION = 0.9
-/** A round counts as late if its start is delayed by more than this fraction of the interval. */
+/** A probe round is considered late if its start is delayed by more than this fraction of the probe interval. */
 const LATE_FRACTION = 0.5
 
 /** Starts a probe round at a fixed interval. Rounds never overlap. */

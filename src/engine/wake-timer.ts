@@ -1,7 +1,10 @@
 import type { Instant } from '../core/time.ts'
 import type { Clock } from '../ports/clock.ts'
 
-/** The longest delay that a Node timer supports, rounded down. A longer sleep is split into parts. */
+/**
+ * The longest delay that a Node.js timer supports, rounded down. Longer delays are capped at this value, so the timer
+ * fires early.
+ */
 const MAX_TIMER_DELAY_MS = 2_000_000_000
 
 /** A timer with a single deadline. Setting a new deadline replaces the old one. */
@@ -32,7 +35,7 @@ export class WakeTimer {
   }
 
   cancel(): void {
-    // If no abort reason is given, Node creates an exception with a stack trace on every call.
+    // Pass an abort reason, because Node.js otherwise creates an exception with a stack trace on every call.
     this.#sleepAbort?.abort('cancelled')
     this.#sleepAbort = undefined
   }

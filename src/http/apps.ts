@@ -102,8 +102,8 @@ async function readRecentEvents(daemon: Daemon) {
 }
 
 /**
- * Builds the app for the TCP port. It serves scrapers and health checks without loading the code of the page or the
- * logins.
+ * Builds the app for the TCP port. The code for the web UI and for authentication is loaded on demand, so that metrics
+ * scrapes and health checks do not load it unless reading requires a login.
  */
 export function createTcpApp(deps: AppOptions & AuthenticatedAppOptions): Hono {
   const readOnlyApp = createReadOnlyApp(deps)
@@ -143,8 +143,8 @@ export function createSocketApp(deps: AppOptions & { readonly closeSignal: Abort
 }
 
 /**
- * Restricts the routes that write replicated state directly to the leader instance. The leader responds only after etcd
- * has stored the change.
+ * Adds middleware so that only the leader instance serves the routes that write directly to replicated state. The
+ * leader responds only after etcd has stored the change.
  */
 function restrictRoutesToLeader(app: Hono, pair: PairControl): void {
   for (const name of ['silence', 'endSilence', 'disarmNodeWatchdog', 'armNodeWatchdog'] as const) {

@@ -12,7 +12,10 @@ type KeyPair = { readonly cert: string; readonly key: string }
 type CertificateFailure = CodedFailure<'certificate-unusable'>
 type NoticeCallback = ((sentence: string) => void) | undefined
 
-/** The files are polled, because certbot and Kubernetes swap symlinks, which a file watch does not detect. */
+/**
+ * The interval for checking the certificate files for changes. They are polled, because certbot and Kubernetes swap
+ * symlinks, which a file watcher does not detect.
+ */
 export const CERTIFICATE_CHECK_MS = 10_000
 const HANDSHAKE_TIMEOUT_MS = 10_000
 
@@ -54,7 +57,10 @@ function watchCertificate(server: HttpsServer, files: TlsFiles, initialPair: Key
   server.once('close', () => clearInterval(timer))
 }
 
-/** Reads and validates the certificate and its key. Returns `known` itself if the files have not changed. */
+/**
+ * Reads and validates the certificate and its key. If the files have not changed, the result contains the same
+ * `currentPair` object.
+ */
 async function readKeyPair(
   { certificateFile, keyFile }: TlsFiles,
   currentPair?: KeyPair,

@@ -3,8 +3,9 @@ import type { Socket } from 'node:net'
 import type { ApiError } from '../api/errors.ts'
 
 /**
- * The hard limit on open connections. It is far more than scrapers and users need, but low enough that a flood leaves
- * file descriptors for the probe loop. Idle connections are already closed at the soft limit below.
+ * The hard limit on open connections. It is far more than scrapers and users need, but low enough that a connection
+ * flood leaves file descriptors for the probes. Eviction of idle connections starts earlier, at
+ * `SOFT_CONNECTION_LIMIT`.
  */
 export const MAX_CONNECTIONS = 512
 const SOFT_CONNECTION_LIMIT = 256
@@ -21,8 +22,8 @@ export type ConnectionLimiterOptions = {
   /** Called with a warning to log, at most once a minute. */
   readonly onNotice?: ((sentence: string) => void) | undefined
   /**
-   * Classifies a request for eviction when all connections are busy. Reads are dropped before hook deliveries, and
-   * long-running requests are never dropped.
+   * Classifies a request for eviction when all connections are busy. Stalled ordinary requests (`reads`) are dropped
+   * before stalled webhook requests (`brings`). Long-running requests (`takes-its-time`) are never dropped.
    */
   readonly classifyRequest: (incoming: IncomingMessage) => 'reads' | 'brings' | 'takes-its-time'
   readonly nowMs?: () => number
@@ -53,7 +54,10 @@ export class ConnectionLimiter {
     server.on('error', (error: NodeJS.ErrnoException) => this.#onError(error))
   }
 
-  /** Reports whether an error response can be written to the socket without corrupting one that has already started. */
+  /**
+   * Reports whether an error response can be written to the socket without corrupting a response that is already being
+   * sent.
+   */
   canSendError(socket: Socket): boolean {
     const responses = this.#openConnections.get(socket)
     return responses !== undefined && [...responses].every(({ headersSent }) => !headersSent)
@@ -64,7 +68,10 @@ export class ConnectionLimiter {
     for (const socket of this.#openConnections.keys()) socket.destroy()
   }
 
-  /** After a TLS handshake, requests arrive on a new socket, which replaces the underlying TCP socket. */
+  /**
+   * Tracks the TLS socket in place of its underlying TCP socket, because requests arrive on the TLS socket after the
+   * handshake.
+   */
   #onSecureConnection(socket: Socket): void {
     const addressFields = ['remotePort', 'remoteAddress', 'localAddress'] as const
     const tcpSocket = [...this.#idleSince.keys()].find((candidate) =>
@@ -149,7 +156,10 @@ export class ConnectionLimiter {
     this.#evictedCount = 0
   }
 
-  /** Logs errors from accepting connections. Errors from listening are returned to the code that started the server. */
+  /**
+   * Logs errors from accepting connections. Errors from `listen` are ignored here, because the code that starts the
+   * server handles them.
+   */
   #onError({ syscall, code, message }: NodeJS.ErrnoException): void {
     const nowMs = this.#nowMs()
     if (syscall !== 'accept' || nowMs - this.#lastWarningMs < WARNING_INTERVAL_MS) return
@@ -181,13 +191,13 @@ const CLIENT_ERRORS: Readonly<Record<string, readonly [string, string]>> = {
 const DEFAULT_CLIENT_ERROR = ['400 Bad Request', 'This is not an HTTP/1.1 request.'] as const
 
 /**
- * Responds to malformed requests with an explanation. Node would send a bare status that does not say what was too
- * large.
+ * Responds to malformed, oversized and timed-out requests with a JSON error that explains the problem. By default,
+ * Node.js sends only a status line.
  */
 export function handleClientErrors(server: Server, connections: ConnectionLimiter): void {
   server.on('clientError', (error: NodeJS.ErrnoException, stream) => {
     const socket = stream as Socket
-    // A client that sent nothing gets no response, and an error cannot be sent in the middle of another response.
+    // Close the connection without a response if the client sent nothing, or if another response is already being sent.
     if (!socket.writable || socket.bytesRead === 0 || !connections.canSendError(socket)) return socket.destroy()
     const [status, sentence] = CLIENT_ERRORS[error.code ?? ''] ?? DEFAULT_CLIENT_ERROR
     const body = JSON.stringify({ error: { code: 'bad-request', sentence } } satisfies ApiError)

@@ -69,13 +69,17 @@ function matchesQuery(event: Event, query: Query): boolean {
 type StreamedEvent = Event & { readonly id?: number }
 
 const PAGE_SIZE = 500
-/** The maximum number of events buffered for a slow client. Further events are read from the history. */
+/**
+ * The maximum number of events buffered for a slow client. Events that do not fit are read from the event history
+ * later.
+ */
 const MAX_BUFFERED_EVENTS = 1000
 const MAX_SEEN_KEYS = 2000
 
 /**
- * Yields new events, or those after a given ID, in order and without duplicates. Events are read back from the history,
- * which assigns their IDs. If an event could not be stored, it is yielded without an ID.
+ * Yields events in order and without duplicates, starting after the given event ID or, if there is none, with the next
+ * new event. Events are read back from the event history, because they get their IDs when they are stored. An event
+ * that could not be stored is yielded without an ID.
  */
 class EventTail implements AsyncIterable<StreamedEvent> {
   readonly #daemon: Daemon

@@ -31,8 +31,8 @@ export type ElectionView = {
  */
 export class PendingPowerOns {
   /**
-   * The power operations whose power-off command may still take effect, because etcd did not confirm the command's
-   * completion while this instance was the leader.
+   * The IDs of the power operations whose OFF command may still take effect. An ID is added when the command is
+   * permitted, and removed once the command has finished and etcd has confirmed that this instance is still the leader.
    */
   readonly offMayBeInFlight = new Set<string>()
   readonly #deps: PairDeps
@@ -40,8 +40,8 @@ export class PendingPowerOns {
   #pending = new Set<PendingPowerOn>()
   #isStopping = false
   /**
-   * Records whether the power-off command may have been sent, for each power operation of this leadership term that has
-   * a recovery file (breadcrumb).
+   * Maps the ID of each power operation that has a breadcrumb file to whether its OFF command may have been sent. It
+   * covers only the current leadership term.
    */
   readonly #powerOffSent = new Map<string, boolean>()
 
@@ -57,25 +57,31 @@ export class PendingPowerOns {
     if (!this.#powerOffSent.has(operation)) this.#powerOffSent.set(operation, false)
   }
 
-  /** Records that etcd has confirmed the leadership, so the power-off command may be sent. */
+  /**
+   * Records that an operation's OFF command may now be sent, because etcd has confirmed that this instance is still the
+   * leader.
+   */
   recordPowerOffPermitted(operation: string): void {
     this.#powerOffSent.set(operation, true)
     this.offMayBeInFlight.add(operation)
   }
 
   /**
-   * Loads the recovery files (breadcrumbs) that record which outlets were switched off, so that those outlets are
-   * switched on again while this instance is not the leader.
+   * Loads the breadcrumb files, which record the outlets that this instance has switched off, so that it can switch
+   * those outlets on again while it is not the leader.
    */
   load(): void {
-    // Forget power-off commands that were never sent. The next leader may not know about them, so switching such an
-    // outlet on could interrupt a power cycle that the next leader has started.
+    // Remove the breadcrumb files of OFF commands that were never sent. The next leader may not know about these
+    // commands and may start its own power cycle, which this instance would interrupt by switching the outlet on.
     for (const [operation, wasSent] of this.#powerOffSent) if (!wasSent) this.#deps.breadcrumbs.remove(operation)
     this.#powerOffSent.clear()
     this.#pending = new Set(this.#readBreadcrumbs().map((breadcrumb) => ({ breadcrumb, failures: 0, notBeforeMs: 0 })))
   }
 
-  /** Hands the outlets that must still be switched on over to the engine when this instance becomes the leader. */
+  /**
+   * Clears the pending power-ons and returns their breadcrumbs. It is called when this instance becomes the leader, at
+   * which point the engine takes over switching the outlets on.
+   */
   release(): FoundBreadcrumb[] {
     const breadcrumbs = [...this.#pending].map(({ breadcrumb }) => breadcrumb)
     this.#pending = new Set()
@@ -84,8 +90,8 @@ export class PendingPowerOns {
   }
 
   /**
-   * Writes a recovery file (breadcrumb) for each power operation of the previous leader, so that this instance restores
-   * power even if it loses access to etcd or to its own state.
+   * Writes a breadcrumb file for each outlet that the previous leader may have switched off, so that this instance can
+   * restore power even if it loses access to etcd or to its own state.
    */
   adoptInheritedOperations(): void {
     const { state, breadcrumbs, clock } = this.#deps
@@ -108,7 +114,7 @@ export class PendingPowerOns {
     }
   }
 
-  /** Starts switching on the outlets that are due. */
+  /** Starts each pending power-on that is due, and drops those that are no longer needed. */
   step(): void {
     for (const powerOn of this.#pending) {
       if (powerOn.powerOnInFlight !== undefined || this.#deps.clock.now().monoMs < powerOn.notBeforeMs) continue
@@ -122,8 +128,8 @@ export class PendingPowerOns {
   }
 
   /**
-   * Makes all pending power-ons due at once during shutdown, except those that a leader is known to handle. Returns
-   * true if any are left.
+   * Skips the remaining off time of the pending power-ons, because this process is about to exit. Returns true if this
+   * instance still has to switch an outlet on itself rather than leave it to the leader.
    */
   expedite(): boolean {
     this.#isStopping = true
@@ -150,8 +156,8 @@ export class PendingPowerOns {
       return this.#recordFailure(powerOn, `${device} does not match the device identity recorded on first use.`)
     }
     if (identifyResult.reading?.state === 'on') return this.#completeUnlessPowerOffInFlight(powerOn)
-    // Read etcd again before switching the outlet on. If another leader is switching the outlet off, it has recorded
-    // that in etcd first.
+    // Read etcd again before switching the outlet on, in case the new leader has started its own power operation. A
+    // leader always records an operation in etcd before it switches the outlet off.
     await this.#election.refresh()
     if (this.#decideNextAction(powerOn) !== 'pay') return
     const onResult = await this.#send(powerOn, 'on')

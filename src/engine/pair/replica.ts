@@ -25,7 +25,10 @@ export type InheritedState = ReplicationPosition & {
   readonly uncertaintyReason?: string
 }
 
-/** Tracks this instance's copy of the leader's rows: its replication position and its offset to the leader's clock. */
+/**
+ * Tracks this instance's copy of the leader's state: the last transaction that the copy includes, and the offset
+ * between the local clock and the leader's clock.
+ */
 export class Replica {
   readonly #deps: PairDeps
   #transactionCount: number
@@ -58,7 +61,8 @@ export class Replica {
   }
 
   /**
-   * Estimates the offset to the leader's clock from a timestamp in etcd, which this follower requested at `requestedAt`.
+   * Estimates the offset to the leader's clock from the timestamp in the `head` record. `requestedAt` is the time at
+   * which this follower sent the request that read the record from etcd.
    */
   syncClock(head: HeadRecord | undefined, requestedAt: Instant): void {
     const now = this.#deps.clock.now()
@@ -108,8 +112,8 @@ export class Replica {
   }
 
   /**
-   * Computes the starting state of a new leader. `stateLossReason` gives the reason why the local state is incomplete, which
-   * only matters if etcd has no usable copy.
+   * Computes the starting state of a new leader. `stateLossReason` explains why the local state is incomplete, and is
+   * ignored if etcd has a usable copy of the state.
    */
   inherit(entries: EtcdEntries, stateLossReason: string | undefined): InheritedState {
     const now = this.#deps.clock.now()
@@ -143,7 +147,7 @@ export class Replica {
     }
   }
 
-  /** Records that the local rows include this transaction. */
+  /** Records that the local rows are up to date as of transaction number `count`. */
   advanceTo(count: number): void {
     this.#transactionCount = Math.max(this.#transactionCount, count)
     if (this.#transactionCount === this.#savedCount || this.#timeAnchor === undefined) return

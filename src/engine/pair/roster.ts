@@ -32,9 +32,12 @@ type OtherInstance = {
   readonly hostVerdicts: SharedVerdicts
 }
 
-/** Tracks the other instances and their observations, and publishes this instance's own records. */
+/**
+ * Tracks the other watchdog instances and their probe results, and publishes this instance's status and probe results
+ * to etcd.
+ */
 export class InstanceRoster {
-  /** The highest transaction count that this instance has seen. It is only set if the count in etcd is lower. */
+  /** The highest transaction count that this instance has seen, or undefined unless the count in etcd is lower. */
   countAheadOfEtcd: number | undefined
   readonly #deps: PairDeps
   /** The running instances, keyed by lease. A restarted instance appears twice until its old lease expires. */
@@ -102,7 +105,8 @@ export class InstanceRoster {
   }
 
   /**
-   * Writes this instance's records to etcd if they differ from `entries`, which usually happens once per probe round.
+   * Writes this instance's member record and probe report to etcd if they differ from the values in `entries`. The
+   * probe report usually changes once per probe round.
    */
   async publish(entries: EtcdEntries, lease: string): Promise<SharedStoreResult> {
     const records = [
@@ -114,8 +118,8 @@ export class InstanceRoster {
   }
 
   /**
-   * Returns the recent probe results of the other instances. A report is valid for two probe intervals of the instance
-   * that sent it, measured on the local clock.
+   * Returns the recent probe results of the other instances. A report expires after twice the sum of the sender's probe
+   * interval and the etcd poll interval, measured on the local clock.
    */
   getPeerVerdicts(): MultiInstanceStatus['vantages'] {
     const { clock, settings } = this.#deps
@@ -145,8 +149,8 @@ export class InstanceRoster {
   }
 
   /**
-   * Returns the status of all instances. `isCurrent` means that etcd is readable, so the data about the others is up to
-   * date.
+   * Returns the status of all instances. If `isCurrent` is false, etcd cannot be read, and the roles of the other
+   * instances are reported as unknown.
    */
   instances(role: InstanceRole, leader: string | undefined, isCurrent: boolean): InstanceStatus[] {
     const self = this.localMember()

@@ -16,9 +16,11 @@ export type LeadershipTermOptions = {
   /** The contents of etcd right after the election was won. */
   readonly entries: EtcdEntries
   readonly anchor: SharedClockMapping
-  /** The transaction count from which the term continues. */
+  /** The transaction count at the start of the leadership term. */
   readonly count: number
-  /** False if etcd must be filled from this instance's rows. */
+  /**
+   * Whether etcd already has a complete copy of the state. If false, this instance must write all of its rows to etcd.
+   */
   readonly isFullyReplicated: boolean
   readonly onLeadershipLost: (sentence: string) => void
   /** Called when writes to etcd start to fail, fail for a different reason, or succeed again. */
@@ -26,9 +28,9 @@ export type LeadershipTermOptions = {
 }
 
 /**
- * One uninterrupted term as leader. It replicates rows to etcd, one transaction at a time. Each transaction requires
- * that the leader key still belongs to this term and that no other write came first, so an abandoned transaction cannot
- * be applied after a later one.
+ * One uninterrupted term as leader, during which rows are replicated to etcd one transaction at a time. A transaction
+ * succeeds only if the leader key still belongs to this term and the head record is unchanged. This prevents a delayed
+ * transaction from overwriting a later one.
  */
 export class LeadershipTerm {
   readonly clockMapping: SharedClockMapping
@@ -74,7 +76,7 @@ export class LeadershipTerm {
     return this.#queuedRows.size
   }
 
-  /** Queues a row for replication. An undefined row is deleted. */
+  /** Queues a row for replication. If `row` is undefined, `path` is deleted from etcd. */
   put(path: string, row: unknown): void {
     this.#queuedRows.set(
       path,
@@ -83,8 +85,8 @@ export class LeadershipTerm {
   }
 
   /**
-   * Advances the transaction count beyond the count that another instance has seen, so that the other instance accepts
-   * this leader's state again.
+   * Makes the next transaction count greater than `count`, which another instance has already seen. That instance
+   * rejects this leader's state as outdated until the count in etcd has caught up.
    */
   advanceTransactionCount(count: number): void {
     this.#lastAttemptedCount = Math.max(this.#lastAttemptedCount, count)
@@ -102,8 +104,8 @@ export class LeadershipTerm {
   }
 
   /**
-   * Confirms the leadership. Resolves once a new etcd transaction has replicated everything that was queued before this
-   * call.
+   * Checks that this instance is still the leader by writing to etcd. Resolves successfully once a new transaction has
+   * replicated everything that was queued before this call.
    */
   permit(): Promise<LeaderPermit> {
     if (this.#endFailure !== undefined) return Promise.resolve(this.#endFailure)

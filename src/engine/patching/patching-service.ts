@@ -28,7 +28,10 @@ export type PatchingDeps = PatchRunLogDeps & {
   readonly ownAddresses: () => readonly string[]
 }
 
-/** A guest with its cluster. `patchingSnapshots` lists the snapshots that patching has left on it, oldest first. */
+/**
+ * The result of looking up a guest. `patchingSnapshots` lists the guest's snapshots from earlier patch runs, oldest
+ * first.
+ */
 type FoundGuest = {
   readonly cluster: string
   readonly guest: GuestModel
@@ -52,7 +55,10 @@ export class PatchingService implements Patching {
     this.log = new PatchRunLog(deps)
   }
 
-  /** Returns the inventory from a fresh poll, because a guest may just have been tagged or started after a rollback. */
+  /**
+   * Polls the clusters and returns the Ansible inventory. Cached data is not used, because a guest may just have been
+   * tagged, or started after a rollback.
+   */
   async inventory(): ReturnType<Patching['inventory']> {
     await Promise.all(this.#deps.watches().map((watch) => watch.refresh(['resources'])))
     const models = this.#deps.watches().map((watch) => this.#buildModel(watch))
@@ -95,7 +101,10 @@ export class PatchingService implements Patching {
     return buildClusterModel(watch.views(), this.#deps.clock.now(), watch.pollMs)
   }
 
-  /** Finds a guest with a fresh poll, because it may have been migrated or locked since the inventory was read. */
+  /**
+   * Polls the cluster and looks up a guest. Cached data is not used, because the guest may have been migrated or locked
+   * since the inventory was read.
+   */
   async #findGuest({ cluster, vmid }: PatchGuestRequest): Promise<Result<FoundGuest>> {
     const matches = []
     for (const watch of this.#deps.watches()) {

@@ -9,7 +9,10 @@ import type { PatchRuns } from '../../ports/patching.ts'
 
 export const MAX_PATCH_RUNS = 10
 export const MAX_PATCHED_GUESTS = 1_000
-/** A run times out after this long without a report, which is longer than any single playbook task may take. */
+/**
+ * A patch run times out if Ansible sends no report for this long. The value exceeds the time that any single playbook
+ * task may take.
+ */
 export const REPORT_TIMEOUT_MS = 3 * 3_600_000
 
 export type PatchRunLogDeps = {
@@ -18,7 +21,10 @@ export type PatchRunLogDeps = {
   readonly dispatch: (input: Input) => void
 }
 
-/** Records the recent Ansible runs. Each run ends with exactly one summary, even if Ansible never reports its end. */
+/**
+ * Records the recent Ansible runs. Exactly one summary event is emitted per run, even if Ansible never reports that the
+ * run has finished.
+ */
 export class PatchRunLog {
   readonly #deps: PatchRunLogDeps
   #runs: PatchRuns

@@ -10,7 +10,10 @@ import type { JournalTails, NodeKey } from '../../ports/journal-tails.ts'
 /** A cluster whose node reboots are analyzed. */
 export type RebootWatchCluster = {
   readonly watch: ClusterWatch
-  /** Whether journals may be read and stored. The token needs Sys.Syslog for that. */
+  /**
+   * Whether the nodes' journals may be read and stored. Reading them requires an API token with the Sys.Syslog
+   * privilege.
+   */
   readonly canReadJournals: boolean
   /** Returns the configured host name of a node, if it has one. */
   readonly findHostName: (node: string) => string | undefined
@@ -21,7 +24,7 @@ export type RebootWatchDeps = {
   readonly clusters: readonly RebootWatchCluster[]
   readonly tails: JournalTails
   readonly rebootCallbacks: RebootReporting
-  /** Returns all events in a window of the watchdog's wall clock, oldest first. */
+  /** Returns all events in the given time range, oldest first. The range is in the watchdog's wall clock time. */
   readonly listEvents: (window: RebootWindow) => readonly Event[]
   /** Returns what a host's UPS and management controller recorded in the window, if they are configured. */
   readonly getExternalEvidence?: (
@@ -33,7 +36,7 @@ export type RebootWatchDeps = {
    * restarts.
    */
   readonly onNewLines?: (node: NodeKey, lines: readonly string[]) => void
-  /** Called with the last hour of a journal that is read for the first time. */
+  /** Called when a node's journal is read for the first time, with the lines from the last hour. */
   readonly onRecentLines?: (node: NodeKey, lines: readonly string[]) => void
   readonly log?: (level: 'info' | 'warn', sentence: string) => void
   /** The poll interval for each journal. */
@@ -56,8 +59,8 @@ export type RebootReporting = {
   /** Called once at startup with the last reboot that a previous process recorded. */
   readonly onLastRebootLoaded?: (reboot: NodeKey & Pick<RebootReport, 'verdict' | 'atMs'>) => void
   /**
-   * Called when a node's watchdog is about to reset the node, when that danger has passed, and once when monitoring of
-   * the node starts.
+   * Called with `isFiring` true when a node's HA watchdog is about to reset the node. It is called with `isFiring`
+   * false when the warning is cleared, and once when monitoring of the node starts.
    */
   readonly onFenceWarning: (node: NodeKey, host: string | undefined, isFiring: boolean, sentence: string) => void
   /**
@@ -72,9 +75,9 @@ export type RebootReporting = {
     isGuess?: true,
   ) => void
   /**
-   * Called when a node rejoins the cluster without having rebooted. If this callback is not set, a shutdown is not
-   * inferred from other nodes seeing the node leave cleanly, because temporarily stopping corosync looks the same to
-   * them.
+   * Called when a node rejoins the cluster without having rebooted. Only if this callback is set is a node that leaves
+   * the cluster cleanly assumed to be shutting down. That assumption may need to be withdrawn, because temporarily
+   * stopping corosync looks the same to the other nodes.
    */
   readonly onShutdownEnded?: (node: NodeKey, host: string | undefined) => void
 }

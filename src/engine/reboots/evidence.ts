@@ -34,8 +34,9 @@ const NETCONSOLE_BEFORE_MS = 60_000
 const NETCONSOLE_AFTER_MS = 2_000
 
 /**
- * Collects the evidence for each reboot since the node was last seen, oldest first. Journal timestamps use the node's
- * clock, so they are measured relative to the first line of the current boot, whose time follows from the uptime.
+ * Collects the evidence for each reboot since the node was last seen, oldest first. Journal timestamps come from the
+ * node's clock. To convert them to the watchdog's clock, they are taken as offsets from the first line of the current
+ * boot, whose time is calculated from the node's uptime.
  */
 export function collectRebootEvidence(
   deps: RebootWatchDeps,
@@ -100,8 +101,8 @@ function buildEvidenceBundle(
 ): RebootEvidenceBundle {
   const { node, previousObservation, kernel, bootId } = detectedBoot
   const seenMs = isFirst ? previousObservation?.seenMs : undefined
-  // If the log ends long before the node was last seen, it belongs to an older boot, and the boot in which the node was
-  // seen is missing from the journal.
+  // If these journal lines end long before the node was last seen, they belong to an older boot. The boot during which
+  // the node was last seen is then missing from the journal.
   const isOlderBoot = endMs !== undefined && seenMs !== undefined && endMs < seenMs - MAX_JOURNAL_IDLE_MS
   const previous: BootRecord | undefined = isOlderBoot || lines.length === 0 ? undefined : { lines, endMissing: false }
   const aliveTimes = [seenMs, isOlderBoot ? undefined : endMs].filter((ms) => ms !== undefined)
@@ -161,13 +162,13 @@ function parseKernelReleases(before: string | undefined, after: string | undefin
 }
 
 /**
- * How long after a reboot the other nodes' journals are searched. The HA manager only acts a minute or two after a node
- * disappears.
+ * How far past the time of a reboot to search the other nodes' journals. The HA manager does not react until a minute
+ * or two after a node disappears.
  */
 const PEER_LOG_WINDOW_MS = 600_000
 /**
- * The tolerance for timestamps in another node's journal, whose last line may be older than assumed if that node is
- * idle.
+ * The tolerance for timestamps in another node's journal. They are converted on the assumption that the newest line was
+ * just logged, which may not be true if that node is idle.
  */
 const PEER_LOG_TOLERANCE_MS = 600_000
 const MAX_PEER_LINES = 20

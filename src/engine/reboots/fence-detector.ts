@@ -4,7 +4,10 @@ import type { Clock } from '../../ports/clock.ts'
 import type { NodeKey } from '../../ports/journal-tails.ts'
 import type { RebootReporting } from './deps.ts'
 
-/** The longest time from a fencing warning to the reset. A node that loses its HA lock is reset within about 80 s. */
+/**
+ * A fencing warning is cleared if the node has not been reset after this long. A node that loses its HA lock is reset
+ * within about 80 s.
+ */
 const WARNING_TIMEOUT_MS = 150_000
 
 /**
@@ -33,8 +36,8 @@ export class FenceDetector {
   }
 
   /**
-   * Processes the signs of fencing or shutdown found in new journal lines. `isLrmActive` says whether the node's local
-   * resource manager has its watchdog open, if that is known.
+   * Processes the signs of fencing or shutdown found in new journal lines. `isLrmActive` is true if the node's HA local
+   * resource manager (LRM) has armed its watchdog, and undefined if that is unknown.
    */
   processWarnings({ fence, isFenceAverted, muxRestarted, stop }: LiveJournalWarnings, isLrmActive?: boolean): void {
     if (muxRestarted === true) this.#isCertain = false
@@ -70,7 +73,7 @@ export class FenceDetector {
     this.#clearWarning(`${this.#node.node}: its watchdog did not reset it.`)
   }
 
-  /** Records that the node has rebooted, which ends any pending warning. */
+  /** Records that the node has rebooted, and clears any active fencing warning. */
   recordReboot(): void {
     this.#shutdownKind = undefined
     this.#clearWarning(`${this.#node.node} was reset.`)

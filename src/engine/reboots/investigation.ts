@@ -7,7 +7,7 @@ import { collectRebootEvidence, type DetectedBoot } from './evidence.ts'
 import { type BootLogs, readBootLogs } from './read-boots.ts'
 
 /**
- * The delay before retrying to read the journal. A node that has just booted may accept API requests before it can
+ * The delay between attempts to read the journal. A node that has just booted may accept API requests before it can
  * serve them all.
  */
 const RETRY_MS = 15_000

@@ -19,8 +19,8 @@ export type JournalFollowerDeps = {
   /** Called with the new journal cursor and the ID of the boot that the cursor points into. */
   readonly onCursorAdvanced: (cursor: string, bootId: string | undefined) => void
   /**
-   * Called after each poll with any journal lines from the last minute, which are used to detect imminent fencing or a
-   * shutdown.
+   * Called with the new journal lines, so that they can be checked for imminent fencing or a shutdown. It is called
+   * only if the previous successful poll was at most a minute ago, because the lines may otherwise be outdated.
    */
   readonly onLiveLines: (lines: readonly string[]) => void
   /**
@@ -37,9 +37,14 @@ export type JournalFollowerDeps = {
 const INITIAL_LINE_COUNT = 300
 const RECENT_MS = 3_600_000
 const MAX_BYTES = 512 * 1024
-/** The retry delay if the privilege is missing, since it may be granted later. */
+/**
+ * The retry delay if reading the journal is forbidden or not supported. Polling continues, because a missing privilege
+ * may be granted later.
+ */
 const FORBIDDEN_RETRY_MS = 600_000
-/** Lines older than this are not treated as current. */
+/**
+ * If more time than this has passed since the previous successful poll, the new lines are not passed to `onLiveLines`.
+ */
 const MAX_LIVE_LINE_AGE_MS = 60_000
 /** After this many failed requests, the journal cursor is assumed to be invalid. */
 const MAX_FAILURES = 3

@@ -11,12 +11,12 @@ import { FenceDetector } from './fence-detector.ts'
 import { investigateReboots } from './investigation.ts'
 import { JournalFollower } from './journal-follower.ts'
 
-/** A node that has not responded for this long counts as unreachable, and its journal is not polled. */
+/** A node that has not responded for this long is treated as unreachable, and its journal is not polled. */
 const UNREACHABLE_AFTER_MS = 60_000
 /** How long to keep trying to read the journal of a node after it has rebooted. */
 const JOURNAL_WAIT_MS = 600_000
 
-/** A newly detected boot whose cause has not been recorded yet. */
+/** A newly detected reboot whose cause has not been recorded yet. */
 type UnexplainedBoot = { readonly observation: NodeObservation; readonly peers: readonly string[] }
 
 /** Receives the corosync node IDs of the members that left and joined. */
@@ -33,7 +33,10 @@ export class NodeRebootTracker {
   /** Called with the IDs of the members that this node's corosync saw leave and join. */
   readonly #onMembershipChange: MembershipListener
   #leavingNodeIds: readonly number[] = []
-  /** The node's last known status. It is not updated after a reboot until the cause has been recorded. */
+  /**
+   * The node's last known status. After a reboot, it keeps the status from the previous boot until the cause of the
+   * reboot has been recorded.
+   */
   #lastObservation: NodeObservation | undefined
   #lastSeenAt: Instant | undefined
   #clockSkewS = 0
@@ -132,7 +135,7 @@ export class NodeRebootTracker {
     this.#fenceDetector.recordRejoin()
   }
 
-  /** Expires warnings that have timed out. */
+  /** Clears the node's fencing warning if it has timed out. */
   tick(): void {
     this.#fenceDetector.tick()
   }
@@ -278,8 +281,10 @@ function toNodeObservation(key: NodeKey, view: NodeView | undefined): NodeObserv
 }
 
 /**
- * Reports whether a node's local resource manager (LRM) has its watchdog open. An idle LRM has closed it and does not
- * fence itself. An LRM in maintenance keeps it open until its services have moved, which only some versions report.
+ * Reports whether a node's HA local resource manager (LRM) has armed its watchdog. An idle LRM has disarmed the
+ * watchdog and does not fence the node. An LRM in maintenance mode keeps the watchdog armed until its services have
+ * been migrated. Only some versions report the watchdog's state, so in maintenance mode an unknown state is treated as
+ * armed.
  */
 function isLrmWatchdogActive({ state, watchdog }: LrmStatus): boolean {
   if (watchdog === 'unknown' && state.startsWith('maintenance')) return true
@@ -289,7 +294,7 @@ function isLrmWatchdogActive({ state, watchdog }: LrmStatus): boolean {
 /** The tolerance for comparing boot times. Uptime is reported in whole seconds, and requests take time. */
 const BOOT_TIME_TOLERANCE_MS = 60_000
 
-/** Reports whether the given reboot started the boot in which the node was observed. */
+/** Reports whether `observation` was made during the boot that began with `reboot`. */
 function matchesObservedBoot(reboot: RebootRecord, observation: NodeObservation): boolean {
   if (reboot.bootId !== undefined && observation.bootId !== undefined) return reboot.bootId === observation.bootId
   return Math.abs(reboot.atMs - observation.bootedMs) <= BOOT_TIME_TOLERANCE_MS

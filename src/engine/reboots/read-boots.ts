@@ -22,7 +22,7 @@ export type BootLogsQuery = {
 const MINUTE_S = 60
 const DAY_S = 86_400
 /**
- * The number of seconds to read from the start of the current boot, because those lines show whether the disks needed
+ * How many seconds of journal to read from the start of the current boot. These lines show whether the disks needed
  * recovery.
  */
 const READ_AFTER_BOOT_S = 45

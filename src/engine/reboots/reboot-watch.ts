@@ -4,13 +4,13 @@ import { NodeRebootTracker } from './node-reboot-tracker.ts'
 
 const FLUSH_INTERVAL_MS = 10_000
 const TICK_INTERVAL_MS = 10_000
-/** The longest time that a user's request waits for the analysis. */
+/** How long a user's request waits for the latest reboot to be analyzed. */
 const ANALYSIS_TIMEOUT_MS = 12_000
 const MAX_REBOOTS = 50
 
 /**
- * Detects node reboots, determines their causes, and keeps the logs that a node would lose in a crash. It only reads
- * cluster status, and the journals if that is allowed.
+ * Detects node reboots, determines their causes, and keeps a copy of the logs that a node would lose in a crash. It
+ * changes nothing on the nodes: it only reads the cluster status and, if permitted, the journals.
  */
 export class RebootWatch {
   readonly #deps: RebootWatchDeps
@@ -41,8 +41,9 @@ export class RebootWatch {
   }
 
   /**
-   * Explains why a node rebooted. `node` is a node name, `CLUSTER/NODE` or a host name. `boot` counts back from the
-   * newest, which is -1, and defaults to all known reboots. The newest reboot is analyzed first if necessary.
+   * Returns a node's reboots and their causes. `node` is a node name, `CLUSTER/NODE` or a host name. `boot` selects a
+   * single reboot: -1 is the latest, -2 the one before, and so on. If it is omitted, all known reboots are returned.
+   * The latest reboot is analyzed first if necessary.
    */
   async reboots(node: string, boot?: number): Promise<RebootListResult> {
     const found = this.#findTracker(node)
@@ -58,7 +59,7 @@ export class RebootWatch {
     return { ok: true, cluster: key.cluster, node: key.node, host, reboots }
   }
 
-  /** Returns the error for each node of a cluster whose journal cannot be followed, keyed by node name. */
+  /** Returns the errors from polling the journals of a cluster's nodes, keyed by node name. */
   journalErrors(cluster: string) {
     const trackers = [...this.#trackers.values()].filter(({ key }) => key.cluster === cluster)
     return Object.fromEntries(

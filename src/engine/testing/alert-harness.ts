@@ -26,13 +26,16 @@ export class SkewableClock extends ManualClock {
     return { ...now, wallMs: now.wallMs + this.wallClockOffsetMs }
   }
 
-  /** Lets work that takes many event loop turns finish before time advances. */
+  /**
+   * Waits for additional event loop iterations, so that long chains of asynchronous work finish before the clock
+   * advances.
+   */
   override async settle(): Promise<void> {
     for (let turn = 0; turn < EVENT_LOOP_ITERATIONS; turn += 1) await setImmediate()
   }
 }
 
-/** Runs the whole alert path in virtual time, with a fake for each channel of the policy. */
+/** Runs the whole alert pipeline in virtual time, with a fake for each notification channel in the alert policy. */
 export class AlertHarness {
   readonly clock: SkewableClock
   readonly store: MemoryAlertStore
@@ -74,7 +77,7 @@ export class AlertHarness {
     return found
   }
 
-  /** Submits alerts and lets their immediate effects run. */
+  /** Submits alerts and waits for the pipeline to process them. */
   async submitAlerts(...incoming: InboxItem[]): Promise<void> {
     await this.path.accept(incoming)
     await this.clock.advance(1)

@@ -341,8 +341,8 @@ export class MemoryAlertRows implements AlertRows {
   }
 
   /**
-   * Shifts the timestamps of all rows. Rows from an earlier process would need different treatment, but no test keeps
-   * such rows in memory.
+   * Shifts all timestamps at or after `sinceMs` by `byMs`. This fake does not exempt rows written by an earlier
+   * process, because no test keeps such rows in memory.
    */
   shiftTimes(sinceMs: number, byMs: number) {
     const shift = <Row extends { readonly id: number }>(table: MemoryTable<Row>) => {

@@ -6,7 +6,7 @@ import type { AlertPolicy, ChannelPolicy, ReceiverPolicy } from '../../core/aler
 export const MINUTE = 60_000
 export const HOUR = 60 * MINUTE
 
-/** Builds an incoming alert. By default it is one of the watchdog's own, firing and critical. */
+/** Builds an incoming alert. The default is a firing, critical alert raised by the watchdog itself. */
 export function alertUpdate(
   name: string,
   overrides: Partial<AlertUpdate> & { readonly labels?: Labels } = {},

@@ -58,7 +58,7 @@ export class MemoryTable<Row extends { readonly id: number }> {
     if (before === undefined) return
     this.#rows.delete(id)
     this.#log.record(() => {
-      // The rows are sorted again, because all lists are in ID order.
+      // Put the restored row back in its original position, because queries must return rows in ID order.
       const rows = [...this.#rows, [id, before] as const].sort(([a], [b]) => a - b)
       this.#rows.clear()
       for (const [rowId, row] of rows) this.#rows.set(rowId, row)

@@ -9,7 +9,7 @@ import type { DeviceIdentity, DeviceOutcome, OutletReading, PowerDevice } from '
 import type { HostProber } from '../../ports/probe.ts'
 import type { ManualClock } from './manual-clock.ts'
 
-/** An ordered log of the calls to all fakes of a test. */
+/** The calls made to all fakes during a test, in order. */
 export type CallLog = string[]
 
 const DISK_FULL: CommitOutcome = { ok: false, code: 'full', sentence: 'the disk is full' }
@@ -77,7 +77,9 @@ export class FakeBreadcrumbs implements Breadcrumbs {
   }
 }
 
-/** A fake power device with one outlet. It obeys every command unless a test overrides that. */
+/**
+ * A fake power device with one outlet. Every command succeeds unless the test overrides the result with `beforeCall`.
+ */
 export class FakeDevice implements PowerDevice {
   readonly name = 'strip'
   readonly driver = 'fake'
@@ -85,7 +87,10 @@ export class FakeDevice implements PowerDevice {
   state: 'on' | 'off' = 'on'
   /** The send deadline that was passed with the last power-off command. */
   lastPowerOffDeadlineMs: number | undefined
-  /** A hook that runs before each call. It may wait, throw, or return a result in place of the device. */
+  /**
+   * A hook that runs before each call to the device. It may delay the call, throw, or return a result that replaces the
+   * normal one.
+   */
   beforeCall: (call: string, signal: AbortSignal) => Promise<DeviceOutcome<never> | undefined> = async () => undefined
 
   constructor(callLog: CallLog) {

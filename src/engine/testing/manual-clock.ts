@@ -27,7 +27,7 @@ export class ManualClock implements Clock {
     })
   }
 
-  /** Advances the clock by `ms` and wakes each sleeper at its due time. */
+  /** Advances the clock by `ms`, resolving each pending `sleep` call at its due time. */
   async advance(ms: number): Promise<void> {
     const endMs = this.#monoMs + ms
     await this.settle()
@@ -46,7 +46,10 @@ export class ManualClock implements Clock {
     await this.settle()
   }
 
-  /** Simulates a stall of the machine: the clock jumps by `ms`, and no sleeper wakes before the end. */
+  /**
+   * Simulates a stall of the machine. The clock jumps forward by `ms`, and only then are the overdue `sleep` calls
+   * resolved.
+   */
   async simulateStall(ms: number): Promise<void> {
     this.#monoMs += ms
     await this.advance(0)

@@ -3,8 +3,8 @@ import { ActionRunner, type ActionRunnerDeps } from '../actions/runner.ts'
 import { POLICY } from './fakes.ts'
 
 /**
- * Returns a real `ActionRunner` that uses the given clients. Unless the test provides a state, nothing blocks its
- * actions.
+ * Returns a real `ActionRunner` with the given dependencies. The default state is empty and in `act` mode, so it does
+ * not block any action.
  */
 export function createTestRunner(deps: Pick<ActionRunnerDeps, 'clock' | 'watches'> & Partial<ActionRunnerDeps>) {
   const defaultState = initialState(EMPTY_SNAPSHOT, { ...POLICY, mode: 'act' }, deps.clock.now())

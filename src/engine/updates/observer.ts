@@ -33,8 +33,8 @@ type GuestLists = Map<string, Promise<ReadonlyMap<string | undefined, readonly G
 
 const MAX_CONCURRENT_HOSTS = 8
 /**
- * The cache lifetime of migration checks. Without the cache, draining a host would recheck every guest after each
- * migration.
+ * How long the result of checking whether a guest can be migrated is cached. Without the cache, draining a host would
+ * recheck every guest after each migration.
  */
 const MIGRATION_CHECK_CACHE_MS = 2 * 60_000
 const MAX_LOGS_PER_POLL = 5
@@ -46,14 +46,16 @@ const MAX_LOGS_PER_POLL = 5
 export class UpdateObserver {
   readonly #deps: UpdateObserverDeps
   readonly #migrationChecks = new Map<string, { readonly checkedAt: Instant; readonly result: MigrationCheckResult }>()
-  /** The failure reasons by cluster and task ID, so that the log of a failed task is read only once. */
+  /**
+   * Caches the reason why each HA task failed, keyed by cluster and task ID, so that the task's log is read only once.
+   */
   readonly #failureReasons = new Map<string, ReadonlyMap<string, string>>()
 
   constructor(deps: UpdateObserverDeps) {
     this.#deps = deps
   }
 
-  /** Clears the cache, because an operator may have changed a guest. */
+  /** Clears the cached migration checks, which are outdated if an operator has changed a guest. */
   clearCache(): void {
     this.#migrationChecks.clear()
   }
@@ -170,7 +172,8 @@ export class UpdateObserver {
 }
 
 /**
- * Fetches the storages of every online member. Polled data may predate a reboot, and some nodes are not polled at all.
+ * Fetches the storage status of every online node. The poller's data is not used, because it may predate a reboot and
+ * some nodes are not polled at all.
  */
 async function readNodeStorages(
   watch: ClusterWatch,

@@ -71,7 +71,7 @@ export class UpdateLoop implements UpdatesModule, UpdatesControl {
     return msUntilNextWindow(this.#deps.state().policy.updates?.windows ?? [], this.#deps.minuteOfWeek())
   }
 
-  /** Computes an update plan. Only one plan runs at a time, because apt locks its package lists. */
+  /** Computes an update plan. Only one plan is computed at a time, because apt locks its package lists. */
   async plan(options: RunOptions): Promise<UpdatePlanResult> {
     if (this.#planInProgress !== undefined) {
       return failure('update-in-progress', 'Another update plan is being computed. Try again in a minute.')
@@ -160,7 +160,8 @@ export class UpdateLoop implements UpdatesModule, UpdatesControl {
     // the cluster's state.
     if (policy?.automatic !== true || processUptimeMs(state, clock.now()) < FIRST_RUN_DELAY_MS) return
     const { wallMs } = clock.now()
-    // Finished tests are ignored, so that a test in this window does not count as the window's scheduled update.
+    // Ignore finished test runs (`isProof`), which install nothing. Otherwise a test run would be mistaken for the
+    // scheduled update of the current update window.
     const runs = Object.values(state.updateRuns).filter(({ isProof, ended }) => !isProof || ended === undefined)
     const endTimes = runs.map(({ ended }) => ended?.at.wallMs ?? wallMs)
     if (!isRunDue(policy.windows, minuteOfWeek(), wallMs - Math.max(this.#scheduledWallMs, ...endTimes))) return

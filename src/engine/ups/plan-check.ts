@@ -18,7 +18,7 @@ export type UpsPlanCheckDeps = {
   readonly ups: () => UpsWatch | undefined
   readonly watches: () => readonly ClusterWatch[]
   readonly shells: () => readonly NodeShell[]
-  /** Rereads the cluster and its privileges, and feeds both to the core. */
+  /** Reads the cluster's state and the API token's privileges again, and passes both to the core. */
   readonly refresh: (watch: ClusterWatch) => Promise<void>
 }
 

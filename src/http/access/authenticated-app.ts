@@ -37,8 +37,8 @@ export async function createAuthenticatedApp(deps: AuthenticatedAppOptions, read
     if (visitor.mayRead) return readOnlyApp.fetch(context.req.raw, context.env)
     const { path } = context.req
     if (path !== '/healthz' && path !== '/readyz') return loginRequiredResponse(context, visitor)
-    // Health checks are answered without a login, because a kubelet or a load balancer has none and would treat a 401
-    // response as a failure of the watchdog.
+    // Serve health checks without authentication, because a kubelet or a load balancer has no credentials and would
+    // treat a 401 response as a failure of the watchdog.
     const { live, ready } = daemon.health()
     return context.json({ live, ready }, live && (ready || path === '/healthz') ? 200 : 503)
   })
@@ -54,7 +54,8 @@ export async function createAuthenticatedApp(deps: AuthenticatedAppOptions, read
       ? pageApi(context.req.raw, { ...context.env, visitor })
       : loginRequiredResponse(context, visitor)
   })
-  // The page's static files need no login, because they contain no data and include the login screen.
+  // The web UI's static files are served without authentication, because they contain no data and include the login
+  // screen.
   const assets = lazyApp(async () => {
     const files = createBaseApp(onInternalError)
     const { addPageAssets } = await import('../page/assets.ts')

@@ -3,14 +3,17 @@ import type { Context } from 'hono'
 import { getCookie, setCookie } from 'hono/cookie'
 import type { Access } from '../../ports/access.ts'
 
-/** The `attempt` cookie is `Lax`, because the browser must send it when the identity provider redirects back. */
+/**
+ * The SameSite attribute of each cookie. The `attempt` cookie, which tracks an OpenID login in progress, is `Lax`
+ * because the browser must send it when the identity provider redirects back.
+ */
 const SAME_SITE = { session: 'Strict', attempt: 'Lax', problem: 'Strict' } as const
 type CookieKind = keyof typeof SAME_SITE
 
 /**
- * Reads the watchdog's cookies from a request and sets them on the response. Cookies set over HTTPS have different
- * names, because a browser does not let a plain HTTP response replace them, and users fall back to plain HTTP when the
- * proxy is down.
+ * Reads the watchdog's cookies from a request and sets them on the response. HTTPS and plain HTTP use different cookie
+ * names, because a browser does not let a plain HTTP response replace a secure cookie. With a shared name, users could
+ * not log in over plain HTTP while the HTTPS proxy is down.
  */
 export class Cookies {
   readonly #context: Context
@@ -18,7 +21,8 @@ export class Cookies {
   readonly #isSecure: boolean
 
   /**
-   * `pageUrl` is the page's URL as the browser sees it. Pass it when it is more reliable than the request's headers.
+   * `pageUrl` is the URL of the web UI as the browser sees it, and determines whether cookies are marked as secure.
+   * Pass it if it is more reliable than the request's headers.
    */
   constructor(context: Context, access: Access, pageUrl = context.req.header('origin')) {
     const { url, port } = access.settings()

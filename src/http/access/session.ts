@@ -88,9 +88,9 @@ function addOpenIdRoutes(app: Hono, { access, logins }: AuthContext): void {
     const to = sanitizeFragment(context.req.query('to'))
     const started = await logins.startOpenId(url + OPENID_CALLBACK_PATH)
     if (!started.ok) return redirectToLogin(context, started.code)
-    // The login cookie must be set for the host name to which the identity provider sends the browser back, so the
-    // browser is first redirected to that host. This happens only once, because a proxy that rewrites the Host header
-    // would cause a loop.
+    // The `attempt` cookie must be set for the host in `http.url`, because the identity provider redirects back to that
+    // host. If the browser used another host name, redirect it there first. The `moved` parameter prevents a redirect
+    // loop behind a proxy that rewrites the Host header.
     if (context.req.header('host') !== new URL(url).host && context.req.query('moved') === undefined) {
       return context.redirect(`${url}${OPENID_START_PATH}?${new URLSearchParams({ to, moved: '1' })}`)
     }
@@ -111,7 +111,10 @@ function addOpenIdRoutes(app: Hono, { access, logins }: AuthContext): void {
   })
 }
 
-/** Returns a URL fragment and nothing else, so that a login link cannot redirect to another site. */
+/**
+ * Returns `to` if it is a valid URL fragment of the form `#/...`, and `#/` otherwise, so that a login link cannot
+ * redirect to another site.
+ */
 function sanitizeFragment(to = ''): string {
   return /^#\/[!-~]{0,500}$/.test(to) ? to : '#/'
 }

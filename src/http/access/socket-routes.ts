@@ -8,7 +8,7 @@ import { type AuthContext, checkCsrfToken, identifyVisitor, loginRequiredRespons
 
 /**
  * Exposes the Unix socket's routes on the HTTP port to authorized callers. Requests are forwarded to the socket's app,
- * so the two cannot diverge.
+ * so that a route behaves the same on the port and on the socket.
  */
 export function addSocketRoutes(app: Hono, socketApp: Hono, auth: AuthContext): void {
   const forwardRead = (context: Context) => {
@@ -18,8 +18,8 @@ export function addSocketRoutes(app: Hono, socketApp: Hono, auth: AuthContext): 
       : loginRequiredResponse(context, visitor)
   }
   const forwardWrite = async (context: Context, route: Route, asks: string | undefined) => {
-    // Read the body before checking the login, so that a session that ends during a slow upload is rejected. A
-    // truncated body is rejected too.
+    // Read the body before authenticating, so that the request is rejected if its session expires or is revoked during
+    // a slow upload. A request with a truncated body is rejected too.
     const text = await context.req.text().catch(() => undefined)
     const visitor = identifyVisitor(context, auth)
     const { identity, callerName } = visitor

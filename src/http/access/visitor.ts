@@ -8,10 +8,10 @@ import { Cookies } from './cookies.ts'
 
 /** The identity and permissions of the client that sent an HTTP request. */
 export type Visitor = AuthenticationResult & {
-  /** The name that events use for the client, such as `web:anna`. It is missing without a login. */
+  /** The name under which events record the client, such as `web:anna`. Undefined if the client is not logged in. */
   readonly callerName?: string
   readonly mayRead: boolean
-  /** True if the client may also read restricted data, such as the audit. */
+  /** True if the client may also read restricted data, such as the results of the audit. */
   readonly canReadRestricted: boolean
   readonly mayAct: boolean
   /**
@@ -24,8 +24,8 @@ export type Visitor = AuthenticationResult & {
 export type AuthContext = { readonly access: Access; readonly logins: LoginManager }
 
 /**
- * Returns the client that the authentication middleware attached to a request for the page's API. The client is known
- * to have read access.
+ * Returns the client of a request to the web UI's API, as identified by the authentication middleware. The middleware
+ * has already checked that the client has read access.
  */
 export function getVisitor(context: Context): Visitor {
   return context.env.visitor
@@ -59,8 +59,8 @@ export function identifyVisitor(
 }
 
 /**
- * Returns the caller name that events record for an identity, sanitized to fit its schema. The prefix distinguishes
- * external accounts from local ones.
+ * Returns the caller name that events record for an identity, such as `web:anna`, sanitized to match the schema for
+ * caller names. The prefix distinguishes external accounts from local ones.
  */
 function formatCallerName({ name, via }: Identity): string {
   const sanitizedName = name.replace(/[^\w.@-]/gu, '_').slice(0, 48)
@@ -76,8 +76,8 @@ const PROXY_HEADER = /^(?:forwarded$|via$|x-forwarded-|x-original-|x-real-ip$|x-
 
 /**
  * Reports whether a request comes directly from this machine. The Host header is checked too, because any site can
- * point its name at 127.0.0.1 (DNS rebinding). HTTP/1.0 counts as forwarded, because no browser uses it but proxies
- * that add no header often do.
+ * point its name at 127.0.0.1 (DNS rebinding). An HTTP/1.0 request is treated as proxied, because browsers never use
+ * HTTP/1.0, whereas proxies that add no forwarding header often do.
  */
 export function isFromThisMachine({ socket, headers, httpVersion }: IncomingMessage): boolean {
   const isForwarded = httpVersion === '1.0' || Object.keys(headers).some((name) => PROXY_HEADER.test(name))
@@ -85,24 +85,25 @@ export function isFromThisMachine({ socket, headers, httpVersion }: IncomingMess
 }
 
 /**
- * Reports whether `http.url` suggests a proxy in front of the port. A proxy on this machine may leave no trace in a
- * request: with a bare `proxy_pass`, nginx 1.29.7 and later uses HTTP/1.1, rewrites Host and adds no header.
+ * Reports whether `http.url` names a non-loopback host, which suggests that the watchdog is behind a reverse proxy. A
+ * proxy on this machine cannot always be detected from the request: with a bare `proxy_pass`, nginx 1.29.7 and later
+ * uses HTTP/1.1, rewrites Host and adds no header.
  */
 function isNonLocalUrl(url: string | undefined): boolean {
   return url !== undefined && !LOOPBACK_HOST.test(new URL(url).host)
 }
 
 /**
- * Reports whether another site triggered the request. `same-site` counts too, because browsers send our cookies with
- * requests from another port or subdomain.
+ * Reports whether another site triggered the request. `Sec-Fetch-Site: same-site` is also treated as another site,
+ * because browsers send the watchdog's cookies with requests from another port or subdomain.
  */
 export function isFromOtherSite(context: Context): boolean {
   return ['cross-site', 'same-site'].includes(context.req.header('sec-fetch-site') ?? '')
 }
 
 /**
- * Returns the client's address. X-Forwarded-For is trusted only from a proxy that is local or has the secret, and only
- * its last entry is used.
+ * Returns the client's address. The last entry of X-Forwarded-For is used if the request comes from a loopback address
+ * or from a proxy that sent the proxy secret. Otherwise the header is ignored.
  */
 export function getClientAddress({ socket, headers }: IncomingMessage, isTrustedProxy: boolean): string {
   const peer = socket.remoteAddress ?? 'an unknown address'
@@ -121,7 +122,7 @@ export function loginRequiredResponse(context: Context, { problem }: Visitor): R
 /** Checks the CSRF token. Returns an error response if the request may be forged, and undefined otherwise. */
 export function checkCsrfToken(context: Context, { csrf }: Visitor): Response | undefined {
   const headerToken = context.req.header('x-csrf-token') ?? ''
-  // Comparing digests keeps the timing from revealing anything about the token.
+  // Compare hashes rather than the tokens themselves to prevent timing attacks.
   if (csrf === undefined || hash('sha256', headerToken) === hash('sha256', csrf)) return undefined
   return errorResponse(context, 'forbidden', 'The X-CSRF-Token header is missing or out of date: reload the page.')
 }

@@ -23,7 +23,10 @@ import {
 type AlertHookName = UnreadableRequest['hook']
 
 const MAX_REASONS = 6
-/** The maximum number of unreadable alerts kept from one payload. This is more than a notification shows. */
+/**
+ * The maximum number of rejected alerts kept from one payload. Keeping more would be pointless, because a notification
+ * shows fewer than this.
+ */
 const MAX_UNPARSED_ALERTS = 100
 
 /**
@@ -45,8 +48,8 @@ export function createAlertHook(
       // A truncated request is not reported if its sender will retry it.
       if (!isComplete && senderRetries) return
       const { text } = parseBody(bytes, call.form)
-      // A request that was rejected before its body was read may be repeated often, so notifications about it are
-      // rate-limited in the same way as for senders that retry.
+      // If the request was rejected before its body was read, treat it as coming from a sender that retries. Such
+      // requests may be repeated often, and this applies the same rate limit to the notifications about them.
       const unreadableRequest = { hook: source, reason, text, senderRetries: senderRetries || bytes.length === 0 }
       await alerting.accept([unreadableRequestAlert(unreadableRequest, call, nowMs)])
     },
@@ -56,7 +59,7 @@ export function createAlertHook(
 /** The running totals for one request body. */
 type BodyTotals = { accepted: number; rejected: number; readonly reasons: string[]; readonly rejectedAlerts: unknown[] }
 
-/** Converts and stores the alerts of a request. It responds only after they are on disk. */
+/** Converts and stores the alerts of a request. Success is reported to the sender only after the alerts are on disk. */
 async function receiveAlerts(
   hook: AlertHookName,
   convert: PayloadConverter,

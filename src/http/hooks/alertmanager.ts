@@ -36,7 +36,10 @@ const PAYLOAD_FIELDS = new Set([
 const ALERT_FIELDS = new Set(['status', 'labels', 'annotations', 'startsAt', 'endsAt', 'generatorURL', 'fingerprint'])
 const FINGERPRINT = /^[0-9a-f]{16}$/
 const MAX_REASONS = 5
-/** The total size limit for the payload-wide fields, which are copied into each of its alerts. */
+/**
+ * Unknown top-level fields of a payload are copied into each of its alerts. This limits the combined size of all
+ * copies, in characters.
+ */
 const MAX_SHARED_FIELDS_LENGTH = 1024 * 1024
 
 /** The result of converting one alert. `notes` lists the defects that did not cause it to be rejected. */
@@ -112,7 +115,8 @@ function convertAlert(
       source: labels.drill_id === undefined ? 'alertmanager' : 'drill',
       // An alert without a valid status is treated as firing.
       status: status ?? 'firing',
-      // The fingerprint covers the original labels, so that truncating them below cannot merge two alerts.
+      // Compute the fingerprint from the untruncated labels, so that two alerts whose labels differ only in the
+      // truncated part stay distinct.
       fingerprint:
         typeof fingerprint === 'string' && FINGERPRINT.test(fingerprint) ? fingerprint : computeFingerprint(labels),
       ...truncateAlert(withDefaultName(labels), annotations ?? {}),
@@ -159,9 +163,9 @@ function pickUnknownFields(fields: Fields, knownNames: ReadonlySet<string>): Fie
 }
 
 /**
- * Returns a notification that Alertmanager truncated the payload because of its `max_alerts` setting. The notification
- * uses the time of the newest remaining alert, so that a repeated payload produces an identical notification on this
- * alert relay and on its peer.
+ * Builds an informational alert reporting that Alertmanager dropped alerts because of its `max_alerts` setting. Its
+ * start time is that of the newest alert in the payload rather than the current time, so that the same payload produces
+ * an identical alert on this alert relay and on its peer.
  */
 function buildTruncationNotice(
   payload: Fields,

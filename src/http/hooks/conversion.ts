@@ -38,7 +38,8 @@ export function coerceToString(value: unknown): string {
 export function toStringMap(value: unknown): Labels | undefined {
   if (value === undefined || value === null) return {}
   if (!isRecord(value)) return undefined
-  // The common case avoids a copy, because Alertmanager can send thousands of requests per second in a burst.
+  // Copy the object only if it has a non-string value, because Alertmanager can send thousands of requests per second
+  // in a burst.
   for (const name of Object.keys(value)) if (typeof value[name] !== 'string') return stringifyValues(value)
   return value as Labels
 }
@@ -124,8 +125,8 @@ const ANNOTATION_LIMITS: MapSizeLimits = { max: 32, maxNameLength: 128, maxValue
 const MAX_EXTRA_LENGTH = 16 * 1024
 
 /**
- * The labels and annotations that are kept first when others must be dropped, because they route, inhibit or name an
- * alert.
+ * The labels and annotations that have priority when an alert has too many, because they are used to route, inhibit or
+ * describe the alert.
  */
 const PRIORITY_KEYS = [
   'alertname',
@@ -142,7 +143,10 @@ const PRIORITY_KEYS = [
 /** The name of the annotation that records what was truncated, so that nothing is dropped silently. */
 export const TRUNCATION_ANNOTATION = 'watchdog_cut'
 
-/** Truncates the labels and annotations of an alert to a size that suits the database, notifications and the page. */
+/**
+ * Limits the number and length of an alert's labels and annotations, so that they fit in the database, in notifications
+ * and in the web UI.
+ */
 export function truncateAlert(
   labels: Labels,
   annotations: Labels,

@@ -25,7 +25,8 @@ export function fromGeneric(
   nowMs: number,
   { startIndex }: Pick<BatchPosition, 'startIndex'> = { startIndex: 0 },
 ): ConvertedPayload {
-  // Grafana and other programs send Alertmanager's format to whatever URL they are given.
+  // Accept Alertmanager's format on this hook too, because Grafana and other programs send that format to any webhook
+  // URL.
   if (isRecord(payload) && payload.title === undefined && Array.isArray(payload.alerts)) {
     return fromAlertmanager(payload, nowMs)
   }
@@ -43,8 +44,8 @@ export function fromGeneric(
 }
 
 /**
- * Converts one alert in the watchdog's own format. Invalid fields are reported, because a misspelled one could go
- * unnoticed for years, but the alert is still accepted.
+ * Converts one alert in the watchdog's own format. An alert with invalid fields is still accepted if it has a name. The
+ * invalid fields are reported to the sender, because a misspelled field could otherwise go unnoticed for years.
  */
 function convertAlert(payload: unknown, nowMs: number): ConvertedPayload {
   const validation = validateInput(genericAlertSchema, payload)
