@@ -75,7 +75,10 @@ function encodeDer(tag: number, ...contents: readonly Buffer[]): Buffer {
 
 const derSequence = (...contents: readonly Buffer[]) => encodeDer(0x30, ...contents)
 
-/** Encodes a positive integer whose first non-zero byte is below 0x80. */
+/**
+ * Encodes a positive integer in DER. Its first non-zero byte must be below 0x80, or the result is read as a negative
+ * number.
+ */
 function derInteger(value: number): Buffer {
   const bytes = Buffer.alloc(4)
   bytes.writeUInt32BE(value)

@@ -2,8 +2,8 @@ import { once } from 'node:events'
 import { createServer } from 'node:net'
 
 /**
- * A process reserves a /24 subnet by listening on this port at the subnet's address with this last octet. No lab server
- * or daemon uses that address.
+ * The last address octet and the port on which a process listens to reserve a /24 subnet. No lab server or daemon uses
+ * this address.
  */
 const RESERVATION_ENDPOINT = { host: 254, port: 8001 }
 
@@ -31,5 +31,5 @@ async function tryReserveSubnet(network: string): Promise<boolean> {
   }
 }
 
-/** These options make a lab listen on any free ports. */
+/** Port options that make every lab server listen on a free port chosen by the operating system. */
 export const FREE_PORTS = { https: 0, banner: 0, gateway: 0, klap: 0, legacy: 0, klapDiscovery: 0, upsd: 0 }

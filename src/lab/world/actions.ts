@@ -22,7 +22,7 @@ type HostActionVariants =
   /** Makes the host hang during each of its next `bootCount` boots. */
   | { readonly kind: 'break-boot'; readonly host: string; readonly bootCount: number }
   | { readonly kind: 'set-boot-time'; readonly host: string; readonly bootMs: number }
-  /** Sets the watts that the running host draws in addition to its idle power. */
+  /** Sets the power, in watts, that the running host draws in addition to its idle power. */
   | { readonly kind: 'set-load'; readonly host: string; readonly watts: number; readonly forMs?: number }
   /** Toggles the firmware setting that decides whether the host starts or stays off when power returns. */
   | { readonly kind: 'stay-off'; readonly host: string }
@@ -41,8 +41,8 @@ type StripActionVariants =
   /** Sets whether the firmware supports countdown timers. Removing support also cancels all running timers. */
   | { readonly kind: 'set-timers'; readonly strip: string; readonly supported: boolean }
   /**
-   * Simulates a different device taking over the power strip's address. As the worst case, the new device's relays
-   * still power the same hosts.
+   * Simulates a different device taking over the power strip's address. To model the worst case, the new device's
+   * relays still power the same hosts.
    */
   | { readonly kind: 'swap-identity'; readonly strip: string; readonly deviceId: string }
 

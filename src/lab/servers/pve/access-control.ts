@@ -55,7 +55,10 @@ export class AccessControl implements AccountDirectory {
     return user && { password: user.password, grants: this.#computeGrants([name]) }
   }
 
-  /** Looks up a token. With privilege separation, it has only the privileges granted to both the token and its user. */
+  /**
+   * Looks up an API token. A token with privilege separation has only the privileges that are granted to both the token
+   * and its user.
+   */
   token(id: string): ApiToken | undefined {
     const [user = '', name = ''] = id.split('!')
     const token = this.users.get(user)?.tokens.get(name)
@@ -74,7 +77,7 @@ export class AccessControl implements AccountDirectory {
     return isRecovery
   }
 
-  /** Serves a call below `/access/` and returns its data, or throws an error response. */
+  /** Handles a request to a path under `/access/`. Returns the response data, or throws to send an error response. */
   serve(verb: string, path: string, params: ApiParameters, caller: Caller, version: ProxmoxVersion): unknown {
     const [kind, id, subresource, name] = path.split('/').slice(2).map(decodeURIComponent)
     const key = [verb, kind, id && '{id}', subresource, name && '{name}'].filter(Boolean).join(' ')

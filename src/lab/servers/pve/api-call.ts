@@ -36,7 +36,7 @@ export class ResultWithFields {
 }
 
 /**
- * A handler result with an effect that runs after the response is sent, so that a node can reply before it shuts down.
+ * A handler result with a callback that runs after the response is sent. This lets a node respond before it shuts down.
  */
 export class ResultWithEffect {
   readonly data: unknown

@@ -17,7 +17,7 @@ export type AccountDirectory = {
   token(id: string): ApiToken | undefined
   /** Returns a user's second factors in the format of a Proxmox challenge, or undefined if the user has none. */
   getSecondFactorChallenge(user: string): object | undefined
-  /** Checks a response such as `totp:123456`. */
+  /** Reports whether `response`, such as `totp:123456`, is a valid second factor for the user. */
   acceptsSecondFactor(user: string, response: string): boolean
 }
 
@@ -138,7 +138,8 @@ export function hasPrivilege(caller: Caller, path: string, ...anyOf: readonly st
 }
 
 /**
- * Enforces a permission such as `["perm", "/nodes/{node}", ["Sys.Audit"], "any", 1]`. The permissions `all` and `world`
+ * Throws HTTP 403 unless the caller satisfies a permission from the Proxmox API schema, such as `["perm",
+ * "/nodes/{node}", ["Sys.Audit"], "any", 1]`. Only `perm` checks are enforced, so the permissions `all` and `world`
  * allow any caller.
  */
 export function checkPermission(

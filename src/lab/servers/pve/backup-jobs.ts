@@ -25,9 +25,10 @@ export function nextBackupRunMs(schedule: string, wallMs: number): number {
 const schedulers = new WeakMap<Cluster, { lastCheckedMs: number; readonly archive: readonly Task[] }>()
 
 /**
- * Runs the jobs that have become due since the last request, as pvescheduler does (pve-manager, PVE/Jobs.pm). This
- * happens here because schedules follow the wall clock, which is not available in the simulated world. Returns the runs
- * from before the lab started, oldest first. Those runs appear only in the nodes' task archives.
+ * Runs the backup jobs that have become due since the last call, as pvescheduler does (pve-manager, PVE/Jobs.pm). The
+ * API layer does this because schedules follow the wall clock, which is not available in the simulated world. Returns
+ * generated backup tasks from before the lab started, oldest first. Those tasks appear only in the nodes' task
+ * archives.
  */
 export function runBackupJobs(context: SchedulerContext): readonly Task[] {
   const { world, cluster, wallClock } = context

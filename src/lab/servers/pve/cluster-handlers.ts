@@ -18,8 +18,8 @@ export function managerVersion({ version: release }: ApiCall): string {
 }
 
 /**
- * Handles `GET /cluster/status`. As in Proxmox, the response contains no vote counts, and still has `quorate: 1` after
- * the QDevice is lost.
+ * Handles `GET /cluster/status`. As in Proxmox, the response contains no vote counts, so the loss of the QDevice is not
+ * visible as long as the cluster keeps quorum.
  */
 export const getClusterStatus: RouteHandler = ({ world, cluster, node, faults }) => {
   const { members, quorate } = buildNodeView(world, cluster, node)

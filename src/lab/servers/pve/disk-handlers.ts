@@ -11,7 +11,7 @@ const MAX_RECORDED_WAKE_UPS = 100
 
 const isFlagSet = (flag: string | undefined) => /^(1|on|yes|true)$/i.test(flag ?? '')
 
-/** Lists the disks. Without `skipsmart`, it runs smartctl on each of them. */
+/** Lists the node's disks. Runs the emulated smartctl on each disk unless the `skipsmart` parameter is set. */
 export const listDisks: RouteHandler = ({ node, parameters }) =>
   node.health.disks.map((disk) => {
     const isSsd = disk.type === 'nvme'
@@ -43,8 +43,8 @@ export const getSmart: RouteHandler = ({ node, parameters }) => {
 }
 
 /**
- * Emulates smartctl, which wakes a disk because it does not check for standby. The lab's spinning disks are always
- * asleep, so every call for one of them is recorded as a wake-up.
+ * Emulates smartctl, which wakes a sleeping disk because it does not check for standby first. The lab's spinning disks
+ * are always asleep, so every call for a spinning disk is recorded as a wake-up.
  */
 function runSmartctl({ health: { wokenDisks } }: Node, { name, type, condition }: Disk) {
   const health = condition === 'failed' ? 'FAILED!' : 'PASSED'
@@ -100,7 +100,7 @@ export const getZfsPool: RouteHandler = (call) => {
     state: 'ONLINE',
     ...counters,
     ...(disk.condition === 'errors' ? { read: 3 } : {}),
-    // ZFS prints this count as "1.2K", and Proxmox drops the suffix.
+    // ZFS abbreviates a large read error count as "1.2K". Proxmox drops the suffix and reports 1.2.
     ...(disk.condition === 'failed' ? { state: 'FAULTED', read: 1.2, msg: 'too many errors' } : {}),
     leaf: 1,
   }))

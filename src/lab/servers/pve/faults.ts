@@ -1,8 +1,8 @@
 import type { ProxmoxVersion } from '../../world/index.ts'
 
 /**
- * Faults of a node's API that are independent of the simulated world. `responseDelayMs` delays each response, and `responseMode`
- * changes it:
+ * Faults injected into a node's API, independently of the simulated world. `responseDelayMs` delays each response, and
+ * `responseMode` selects how the API misbehaves:
  * - `html`: a proxy's HTML page is sent instead of JSON.
  * - `cut-off`: the body is truncated.
  * - `not-json`: the content type is JSON but the body is not.

@@ -36,7 +36,10 @@ export function buildGuestRow(
   return { ...row, name: guest.name, template: toFlag(guest.template), ...usageFields(call, view), maxcpu: guest.cores }
 }
 
-/** pvestatd reports QEMU's run state in place of `running`, unless QEMU does not respond. */
+/**
+ * Returns a guest's status as pvestatd reports it. For a halted VM this is QEMU's run state, such as `paused`. If QEMU
+ * does not respond, the status remains `running`.
+ */
 function getRunState({ guest, status }: GuestView): string {
   const halted = status === 'running' ? getGuestSystem(guest).halted : undefined
   return halted === undefined || halted === 'blocked' ? status : halted
@@ -139,8 +142,8 @@ export const guestStatusHandler = (type: 'qemu' | 'lxc'): RouteHandler => {
 }
 
 /**
- * Returns the fields that `vmstatus` gets from QEMU. If QEMU does not respond, `qmpstatus` repeats `status`
- * (PVE/QemuServer.pm).
+ * Returns the status fields that Proxmox reads from the QEMU monitor (`vmstatus` in PVE/QemuServer.pm). If QEMU does
+ * not respond, `qmpstatus` has the same value as `status`.
  */
 function qemuMonitorFields({ world }: ApiCall, { guest, status }: GuestView) {
   const { halted, frozen, bootedMs } = getGuestSystem(guest)

@@ -5,7 +5,10 @@ import { type ApiCall, isVersion9, type RouteHandler } from './api-call.ts'
 import { toFlag } from './cluster-handlers.ts'
 import { noQuorumError, PveHttpError } from './http-error.ts'
 
-/** An LRM or master timestamp older than this is reported as `old timestamp - dead?` (PVE/API2/HA/Status.pm). */
+/**
+ * If the timestamp of the HA manager or of a local resource manager (LRM) is older than this, its status is reported as
+ * `old timestamp - dead?` (PVE/API2/HA/Status.pm).
+ */
 const STALE_AFTER_SECONDS = 30
 /** A timestamp that is more than this far in the future is reported as time drift. */
 const MAX_DRIFT_SECONDS = 2
@@ -203,7 +206,7 @@ const REQUESTED_STATE_ALIASES = {
   ignored: 'ignored',
 } as const
 
-/** Returns the cluster's HA rules in a common form, from which both rule and group responses are built. */
+/** Returns the cluster's HA rules in the intermediate form that `listHaRules` and `listHaGroups` both use. */
 function normalizeHaRules({ cluster }: ApiCall) {
   return cluster.haRules.map(({ vmids, nodes, strict, affinity }, index) => ({
     name: `rule${index + 1}`,
@@ -218,7 +221,7 @@ function normalizeHaRules({ cluster }: ApiCall) {
   }))
 }
 
-/** Proxmox VE 9 replaced HA groups with rules, so each version supports only one of the two routes. */
+/** Lists the HA rules. Proxmox VE 9 replaced HA groups with rules, so this route fails on earlier versions. */
 export const listHaRules: RouteHandler = (call) => {
   if (!isVersion9(call)) throw new PveHttpError(501, "Method 'GET /cluster/ha/rules' not implemented")
   return normalizeHaRules(call).map(({ name, sids, nodes, strict, affinity }) => ({

@@ -6,7 +6,7 @@ import { requireLocalGuest } from './guest-handlers.ts'
 import { PveHttpError } from './http-error.ts'
 
 const MINUTE_SECONDS = 60
-/** For each timeframe, the seconds between data points and the number of points. */
+/** Maps each RRD timeframe to the interval between data points, in seconds, and the number of points. */
 const RRD_TIMEFRAMES_PVE9: Readonly<Record<string, readonly [number, number]>> = {
   hour: [MINUTE_SECONDS, 60],
   day: [MINUTE_SECONDS, 1_440],
@@ -24,7 +24,8 @@ const RRD_TIMEFRAMES_BEFORE_PVE9: Readonly<Record<string, readonly [number, numb
 }
 
 /**
- * Generates RRD data points. Points from before `sinceMs` have only a timestamp, as they do for downtime in Proxmox.
+ * Generates RRD data points. Points before `sinceMs` have a timestamp but no values, which is how Proxmox represents
+ * downtime.
  */
 function generateRrdPoints(
   call: ApiCall,

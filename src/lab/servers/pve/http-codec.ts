@@ -6,7 +6,7 @@ import { PveHttpError } from './http-error.ts'
 import type { ApiParameters } from './parameters.ts'
 
 const MAX_BODY_BYTES = 512 * 1024
-/** Longer bodies are compressed if the client accepts gzip. */
+/** Response bodies larger than this are compressed if the client accepts gzip. */
 const GZIP_THRESHOLD_BYTES = 1024
 
 /** Reads the parameters from the query string and from a form or JSON body. */
@@ -54,7 +54,10 @@ export function toSuccessReply(data: unknown, isJournal: boolean): Reply {
   return { status: 200, reasonPhrase: 'OK', body: JSON.stringify(body), type }
 }
 
-/** Builds an error response. The error text is the reason phrase and, with a newline appended, the message. */
+/**
+ * Builds an error response. The error message is sent as the HTTP reason phrase, and again in the body's `message`
+ * field with a trailing newline.
+ */
 export function toErrorReply({ status, message, errors }: PveHttpError): Reply {
   const type = 'application/json;charset=UTF-8'
   // As in Proxmox, the response has no body if the target node is unreachable, and no message if the login failed.

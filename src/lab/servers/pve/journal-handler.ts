@@ -6,8 +6,9 @@ import { PveHttpError } from './http-error.ts'
 type JournalLine = { readonly entry: JournalEntry; readonly boot: Boot }
 
 /**
- * Returns the journal lines between a start cursor and an end cursor, with `-- Reboot --` between boots. If there are
- * no new lines, it returns only a cursor. `since` and `startcursor` are mutually exclusive.
+ * Returns the requested journal lines, with `-- Reboot --` between boots. The first and last elements of the result are
+ * cursors. If no lines match, the result contains only a cursor. The `since` and `startcursor` parameters are mutually
+ * exclusive.
  */
 export const getJournal: RouteHandler = (call) => {
   const { since, until, lastentries, startcursor, endcursor } = call.parameters

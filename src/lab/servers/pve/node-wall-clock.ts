@@ -1,8 +1,8 @@
 import type { ClusterNode } from '../../world/index.ts'
 
 /**
- * Converts simulated time to the nodes' wall-clock time. By default the nodes show real time even in an accelerated
- * lab, so simulated durations appear shorter.
+ * Converts simulated time to the nodes' wall-clock time. By default the nodes' clocks run at real speed even if the
+ * simulation is accelerated, so a simulated duration is shorter when measured on a node's clock.
  */
 export class NodeWallClock {
   readonly #startMs: number

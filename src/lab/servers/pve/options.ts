@@ -37,7 +37,7 @@ export type PveOptions = {
   readonly delays?: Partial<PveDelays>
   /**
    * Gives each node its own certificate, signed by `LAB_CERTIFICATE` as the cluster's CA. By default all nodes present
-   * `LAB_CERTIFICATE` itself, so that one fingerprint pins them all.
+   * `LAB_CERTIFICATE` itself, so a client can pin the same fingerprint for every node.
    */
   readonly nodeCertificates?: boolean
   /**
@@ -48,8 +48,8 @@ export type PveOptions = {
   /** Returns the wall-clock time at which the lab starts, in Unix milliseconds. The default is `Date.now`. */
   readonly wallStartMs?: () => number
   /**
-   * The simulated milliseconds that pass per millisecond on the nodes' clocks. The default is the lab's time scale, so
-   * that the nodes show real time.
+   * The number of simulated milliseconds per millisecond on the nodes' clocks. The default is the lab's time scale, so
+   * that the nodes' clocks run at real speed.
    */
   readonly wallScale?: number
 }
@@ -60,7 +60,7 @@ export type PveDelays = {
   readonly loginFailureDelayMs: number
   /** The delay before a request that is proxied to an unreachable node fails with HTTP 595. */
   readonly unreachableNodeDelayMs: number
-  /** The timeout for locking the cluster file system without quorum. */
+  /** The delay before a write without quorum fails because the cluster file system cannot be locked. */
   readonly lockMs: number
 }
 export const DEFAULT_PVE_DELAYS: PveDelays = {

@@ -16,13 +16,19 @@ export function startTask(call: ApiCall, type: string, id: string, forMs: number
   return formatUpid(call, task)
 }
 
-/** Reboots or shuts down the node. It returns null rather than a UPID, so the caller never learns the outcome. */
+/**
+ * Reboots or shuts down the node. The response is null rather than a task ID (UPID), so the caller cannot check the
+ * outcome.
+ */
 export const rebootOrShutDownNode: RouteHandler = ({ world, node, parameters }) => {
   const kind = parameters.command === 'reboot' ? 'reboot' : 'shutdown'
   return new ResultWithEffect(null, () => applyLabAction(world, { kind, host: node.name }))
 }
 
-/** Starts a task and returns its UPID immediately. Only the task's status shows whether the guest started. */
+/**
+ * Starts a guest and immediately returns the task ID (UPID). The caller must read the task's status to find out whether
+ * the guest started.
+ */
 export const startGuest = (type: 'qemu' | 'lxc'): RouteHandler => {
   return (call) => {
     const { world, cluster, node, delays } = call
@@ -89,7 +95,10 @@ export const bulkGuestActionHandler = (action: 'startall' | 'stopall'): RouteHan
 export const getNodeConfig: RouteHandler = ({ node: { wakeAddress } }) =>
   wakeAddress === undefined ? {} : { wakeonlan: wakeAddress }
 
-/** The node that receives the request sends the magic packet to the target (PVE/API2/Nodes.pm of pve-manager 9.2). */
+/**
+ * Sends a Wake-on-LAN packet to the target node from the node that received the request (PVE/API2/Nodes.pm of
+ * pve-manager 9.2).
+ */
 export const wakeOnLan: RouteHandler = ({ world, cluster, node, parameters }) => {
   const name = parameters.node ?? ''
   if (name === node.name) throw new PveHttpError(500, `'${name}' is local node, cannot wake my self!`)

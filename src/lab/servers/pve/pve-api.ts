@@ -65,7 +65,7 @@ export class PveApi {
     return custom ?? builtIn
   }
 
-  /** Replaces the faults of a node's API. Pass `{}` to clear them. */
+  /** Sets the faults to inject into a node's API, replacing any previous ones. Pass `{}` to clear all faults. */
   setFaults(node: string, faults: Partial<PveFaults>): void {
     this.#faults.set(node, { ...NO_PVE_FAULTS, ...faults })
   }
@@ -187,7 +187,10 @@ export class PveApi {
     this.#applyWrites()
   }
 
-  /** Applies the immediate effects of a write before the response is sent. */
+  /**
+   * Runs the simulation after a write request, so that the request's immediate effects are visible before the response
+   * is sent.
+   */
   #applyWrites(): void {
     scheduleClusterSteps(this.#environment.world)
     this.#environment.catchUp()

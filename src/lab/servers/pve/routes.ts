@@ -190,7 +190,8 @@ export type Route = {
 }
 
 /**
- * Returns the route that matches a request, with its path parameters. The `/access/...` routes are handled elsewhere.
+ * Returns the route that matches a request, with its path parameters. `PveApi` dispatches the `/access/...` routes
+ * separately.
  */
 export function findRoute(verb: string | undefined, path: string): Route | undefined {
   const handlers = { GET: GET_ROUTES, POST: POST_ROUTES, PUT: PUT_ROUTES, DELETE: DELETE_ROUTES }[verb ?? ''] ?? {}

@@ -14,7 +14,10 @@ import { startTask } from './power-handlers.ts'
 type GuestType = Guest['type']
 
 const SNAPSHOT_STORAGE_TYPES = ['zfspool', 'lvmthin', 'rbd', 'btrfs']
-/** On these storage types, VMs have qcow2 images. Containers have raw images, which cannot be snapshotted. */
+/**
+ * File-based storage types. They support snapshots only for VMs, which use qcow2 images, and not for containers, which
+ * use raw images.
+ */
 const FILE_STORAGE_TYPES = ['dir', 'nfs', 'cifs']
 
 export const listSnapshots =
@@ -56,7 +59,9 @@ export const deleteSnapshot =
       return 'OK'
     })
 
-/** Rolls back to a snapshot. This stops the guest, and it stays stopped unless `start` is set. */
+/**
+ * Rolls a guest back to a snapshot. The guest is stopped, and is started again only if the `start` parameter is set.
+ */
 export const rollBackSnapshot =
   (type: GuestType): RouteHandler =>
   (call) => {

@@ -43,7 +43,10 @@ export class HomeAssistantServer extends HttpSwitchServer {
     return ''
   }
 
-  /** Simulates a restart, after which retained MQTT messages restore every state with a new timestamp. */
+  /**
+   * Simulates a restart of Home Assistant. Every entity gets its previous state back with a new timestamp, as happens
+   * when states are restored from retained MQTT messages.
+   */
   restart(): void {
     const retained = [...this.#entities.values()]
     this.#entities.clear()

@@ -2,7 +2,10 @@ import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import { applyLabAction, findHost, type World } from '../../world/index.ts'
 
-/** Emulates a host's network card. A magic packet for its MAC address starts the host, but only from standby. */
+/**
+ * Emulates Wake-on-LAN for a host's network card. A magic packet for the card's MAC address starts the host if the host
+ * is in standby.
+ */
 export async function openNetworkCard(world: World, host: string, mac: string, address: string): Promise<Socket> {
   const magicPacket = Buffer.from('ff'.repeat(6) + mac.replaceAll(':', '').repeat(16), 'hex')
   const socket = createSocket('udp4').bind(0, address)

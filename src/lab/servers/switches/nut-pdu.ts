@@ -10,7 +10,10 @@ type Session = { USERNAME?: string; PASSWORD?: string }
 
 /** Emulates upsd with one switched PDU, based on server/netinstcmd.c and server/netuser.c of NUT 2.8.5. */
 export class NutPduServer extends SwitchServer {
-  /** While the driver is between polls, upsd serves cached values and does not notice that the PDU is offline. */
+  /**
+   * Simulates the interval between two polls by the NUT driver. While this is true, upsd serves cached values and does
+   * not detect that the PDU is offline.
+   */
   isBetweenPolls = false
   protected override readonly isHub = true
   #variables: [string, string][] = []

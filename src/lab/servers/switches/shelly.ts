@@ -8,11 +8,17 @@ import { HttpSwitchServer, type Login, type SwitchRequest, type SwitchResponse }
 const NOT_FOUND = { status: 404, body: 'Not Found' }
 
 abstract class ShellyServer extends HttpSwitchServer {
-  /** The app's "auto off" setting. Every ON command starts a timer of this length. */
+  /**
+   * The "auto off" setting of the Shelly app. If set, every ON command starts a timer that switches the relay off after
+   * this many seconds.
+   */
   autoOffSeconds: number | undefined
   /** The configured relay state after a power loss. If it is undefined, the previous state is restored. */
   initialState: string | undefined
-  /** The safety cutoff that has tripped, using the error names of Shelly Gen 2 devices. */
+  /**
+   * The fault that has triggered the device's safety cutoff, if any. The values are the error names of Shelly Gen 2
+   * devices.
+   */
   error: 'overtemp' | 'overpower' | undefined
 
   settings(password: object): Record<string, unknown> {
@@ -24,7 +30,10 @@ abstract class ShellyServer extends HttpSwitchServer {
     return this.environment.strip.deviceId.slice(-12)
   }
 
-  /** Switches a relay and cancels its running timer. A new timer switches the relay back to the opposite state. */
+  /**
+   * Switches a relay and cancels its running timer. If `flipAfterSeconds` is set, starts a new timer that switches the
+   * relay to the opposite state after that delay.
+   */
   protected set(outlet: Outlet, on: boolean, flipAfterSeconds = on ? this.autoOffSeconds : undefined): void {
     if (!this.switchRelay(outlet, on)) return
     clearTimers(outlet)

@@ -22,13 +22,13 @@ export type SwitchFault = { readonly count: number } & (
   | { readonly kind: 'repeat-command'; readonly delayMs: number }
 )
 
-/** Serves a simulated strip on one TCP port. Each subclass implements the protocol of one kind of device. */
+/** Serves a simulated power strip on one TCP port. Each subclass implements the protocol of one kind of device. */
 export abstract class SwitchServer {
   /** The required credentials, or undefined if authentication is disabled. */
   login: Login | undefined
   /**
-   * Simulates an outage of the hub, such as Home Assistant, that controls the device. After changing this field, update
-   * the listening socket so that the change takes effect.
+   * Simulates an outage of the hub, such as Home Assistant, that controls the device. Call `follow` after changing this
+   * field, to apply the change to the listening socket.
    */
   isHubDown = false
   protected readonly environment: SwitchEnvironment

@@ -1,11 +1,14 @@
 import { armTimer, clearTimers, type Outlet } from '../../world/index.ts'
 import { HttpSwitchServer, type SwitchRequest, type SwitchResponse } from './switch-server.ts'
 
-/** Emulates Tasmota, based on the source of its command handlers. The Referer check is enabled. */
+/**
+ * Emulates a Tasmota device, based on the source code of Tasmota's command handlers. A request gets an empty response
+ * unless its Referer header contains the device's own address.
+ */
 export class TasmotaServer extends HttpSwitchServer {
   /**
-   * Whether to emulate old firmware, which has no `TimedPower`, reports its relays as a number, and rejects a login
-   * with HTTP 200.
+   * Whether to emulate old firmware, which has no `TimedPower` command, reports the relay states as a single number,
+   * and responds to a failed login with HTTP 200.
    */
   hasOldFirmware = false
   /** Whether all relays share one meter, as they do on most strips. */

@@ -8,8 +8,8 @@ const MAX_LINE_LENGTH = 1_024
 export type UpsdServerOptions = Omit<UpsdEnvironment, 'logins'>
 
 /**
- * Emulates upsd. It is written from the protocol specification rather than from our client, because shared code would
- * mean shared bugs.
+ * Emulates upsd. It is written from the protocol specification and shares no code with the watchdog's NUT client, so
+ * that a bug in the client is not hidden by the same bug in the emulator.
  */
 export class UpsdServer {
   readonly #listener: Listener
@@ -36,7 +36,10 @@ export class UpsdServer {
     return this.#listener.port
   }
 
-  /** Updates the listener. One upsd serves all UPSes, so it stops responding if any of them has the `silent` fault. */
+  /**
+   * Applies the current UPS faults to the listening socket. A single upsd serves all UPSes, so it stops responding if
+   * any UPS has the `silent` fault.
+   */
   follow(): Promise<void> {
     const isSilent = this.#environment.world.upses.some(({ fault }) => fault === 'silent')
     return this.#listener.set(isSilent ? 'silent' : 'answering')

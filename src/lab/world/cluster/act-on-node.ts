@@ -55,7 +55,7 @@ export function actOnNode(world: World, action: NodeAction): LabActionResult {
 }
 
 function setPartitioned(cluster: Cluster, node: Node, cut: boolean): LabActionResult {
-  // The node's link to the QDevice is cut or restored too. The empty string stands for the QDevice.
+  // Cut or restore the links to the other nodes and to the QDevice. The empty string represents the QDevice.
   for (const other of ['', ...cluster.nodes.map(({ name }) => name)]) {
     if (other === node.name) continue
     for (const link of [`${other}>${node.name}`, `${node.name}>${other}`]) setLinkCut(cluster, link, cut)

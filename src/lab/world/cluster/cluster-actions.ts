@@ -32,16 +32,19 @@ type GuestAction =
 
 type StorageAction =
   | { readonly kind: 'storage-full' | 'storage-freed'; readonly storage: string }
-  /** Sets Ceph's health, or mutes its failing check. Any of these actions enables Ceph if the cluster lacks it. */
+  /**
+   * Sets Ceph's health status, or mutes the failing health check. Setting the status also enables Ceph if the cluster
+   * does not have it yet.
+   */
   | ({ readonly kind: 'ceph-warn' | 'ceph-error' | 'ceph-mute' | 'ceph-ok' } & ClusterSelector)
-  /** Runs a backup of all guests that either fails or succeeds. Later backups have the same outcome. */
+  /** Backs up all guests. With `backup-fail`, this backup and later ones fail. With `backup-ok`, they succeed. */
   | ({ readonly kind: 'backup-fail' | 'backup-ok' } & ClusterSelector)
   /**
    * `backup-often` adds a job that runs every five minutes. `backup-miss` adds that job and makes the scheduler skip
    * all jobs. `backup-omit` adds that job and makes backups leave out one guest per node.
    */
   | ({ readonly kind: 'backup-often' | 'backup-miss' | 'backup-omit' | 'backup-hang' } & ClusterSelector)
-  /** Starts a backup of one guest, which locks it until the backup ends. */
+  /** Starts a backup of one guest. The guest is locked until the backup finishes. */
   | { readonly kind: 'backup-start'; readonly guest: string; readonly forMs?: number }
   | { readonly kind: 'replication-fail' | 'replication-ok'; readonly job: string }
 
@@ -58,8 +61,8 @@ type NodeAction =
   /** Stops watchdog-mux. If an HA daemon is connected to it, the watchdog device resets the machine. */
   | { readonly kind: 'stop-watchdog-mux'; readonly host: string }
   /**
-   * Stops or starts the node's corosync-qdevice. Without it, the node loses the QDevice's vote and the API returns
-   * `{}`.
+   * Stops or starts the node's corosync-qdevice daemon. While the daemon is stopped, the node loses the QDevice's vote
+   * and its API reports the QDevice status as `{}`.
    */
   | { readonly kind: 'qdevice-daemon-stop' | 'qdevice-daemon-start'; readonly host: string }
 

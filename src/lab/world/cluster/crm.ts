@@ -163,8 +163,8 @@ function beginMigration(world: World, cluster: Cluster, master: Node, service: S
 }
 
 /**
- * Applies a change of a service's requested state, including a change to or from `ignored`, in the HA manager's next
- * iteration. Returns whether the requested state has changed.
+ * Moves a service to its requested state in the HA manager's next iteration, including transitions to and from
+ * `ignored`. Returns true if a transition was made or scheduled.
  */
 function applyRequestedState(world: World, cluster: Cluster, master: Node, service: Service, guest: Guest): boolean {
   const { requestedState, state } = service

@@ -86,7 +86,8 @@ export function stepGuestSystems(world: World, cluster: Cluster): void {
 }
 
 /**
- * Runs the action of an expired watchdog. A hung guest ignores `shutdown`, and Proxmox records no task for any action.
+ * Runs the configured action when a VM's watchdog device expires. The `shutdown` action has no effect, because a hung
+ * guest ignores it. Proxmox does not record a task for any of the actions.
  */
 function runWatchdogAction(world: World, cluster: Cluster, guest: Guest): void {
   logQemuEvent(world, cluster, guest, 'WATCHDOG')

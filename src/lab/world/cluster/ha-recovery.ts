@@ -35,7 +35,8 @@ function findActiveServiceNode({ ha }: Cluster, guest: Guest): string | undefine
 function computeNodeScore(cluster: Cluster, { name }: Node): number {
   const isManaged = ({ id }: Guest) =>
     cluster.ha.services.some((candidate) => candidate.guest === id && candidate.state !== 'ignored')
-  // Since pve-ha-manager 5.1.2, running guests that HA does not manage also count towards the score.
+  // Since pve-ha-manager 5.1.2, a node's score also includes running guests that HA does not manage. `disarmsHa` is
+  // used here as the version check.
   const isCounted = (guest: Guest) =>
     isManaged(guest)
       ? findActiveServiceNode(cluster, guest) === name
@@ -144,7 +145,7 @@ export function handleFailedStart(world: World, cluster: Cluster, service: Servi
   service.node = target.name
 }
 
-/** The first three nodes are Ceph's monitors, and every node has an OSD. */
+/** Returns the nodes that run a Ceph monitor, which are the first three. Every node has an OSD. */
 export const getCephMonitorNodes = ({ nodes }: Cluster) => nodes.slice(0, 3)
 
 /** Reports whether Ceph has a quorum, and every placement group has enough copies. */

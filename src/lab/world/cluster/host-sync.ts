@@ -95,7 +95,7 @@ function stopResponding(world: World, node: Node, state: 'hung' | 'wedged'): voi
   node.stopping = undefined
   if (!node.running) return
   markNotRunning(world, node)
-  // The kernel is still running but the watchdog is no longer fed, so it will reset the node.
+  // The kernel is still running, but user space no longer feeds the HA watchdog, so the watchdog will reset the node.
   if (state === 'wedged' && node.lrm.state === 'active') node.lrm.watchdogUnfedSinceMs ??= world.nowMs
 }
 

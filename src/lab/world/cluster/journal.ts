@@ -4,8 +4,8 @@ import type { Boot, Cluster, Node } from './types.ts'
 const MAX_LINES = 600
 const MAX_BOOTS = 6
 /**
- * Journal lines newer than this are lost in a power cut unless they were synced to disk. The value is based on observed
- * losses.
+ * Journal lines written within this time before a power cut are lost, unless they were synced to disk. The value is
+ * based on observed losses.
  */
 const UNSYNCED_WINDOW_MS = 30_000
 
