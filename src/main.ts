@@ -3,5 +3,5 @@ import { runCli } from './cli/run-cli.ts'
 const exitCode = await runCli(process.argv.slice(2))
 const streams = [process.stdout, process.stderr]
 await Promise.all(streams.map((stream) => new Promise<void>((resolve) => stream.write('', () => resolve()))))
-// The process exits explicitly, because Node's own teardown can spin forever on sockets that are still connecting.
+// Exit explicitly, because Node.js can hang during its normal shutdown if sockets are still connecting.
 process.exit(exitCode)

@@ -15,8 +15,8 @@ export interface Access {
   /** Returns the login service, which is loaded on the first call. */
   logins(): Promise<LoginManager>
   /**
-   * Records an audit event that names the caller. It is used for requests that do not otherwise produce an event with
-   * the caller's name.
+   * Records an audit event that says who made a request. It is used for requests whose own events do not include the
+   * caller's name.
    */
   record(sentence: string): void
 }
@@ -29,8 +29,8 @@ export type Credentials = {
 }
 
 /**
- * The result of authenticating a request. `problem` says why the credentials were rejected. `csrf` is undefined for
- * tokens, because a browser never sends those automatically.
+ * The result of authenticating a request. `problem` explains why the credentials were rejected. `csrf` is undefined for
+ * API tokens, which need no CSRF protection because a browser never sends them automatically.
  */
 export type AuthenticationResult = { readonly identity?: Identity; readonly csrf?: string; readonly problem?: string }
 
@@ -43,7 +43,7 @@ export type OpenIdFailure = CodedFailure<'not-configured' | 'unreachable' | 'ref
 export interface LoginManager {
   loginMethods(): { readonly password: boolean; readonly openId?: { readonly label: string } }
   identify(credentials: Credentials): AuthenticationResult
-  /** Reports whether the request carries the secret of the configured proxy. */
+  /** Reports whether the request includes the shared secret of the configured reverse proxy. */
   isFromProxy(credentials: Credentials): boolean
   /** Checks a password and starts a session. Failed attempts are counted per `source` address. */
   logIn(name: string, password: string, source: string): Promise<Result<NewSession, LoginFailure>>

@@ -20,8 +20,8 @@ export type StoredSession = {
   readonly name: string
   readonly via: 'password' | 'openid'
   /**
-   * The data on which the login was based: the password's digest, or the OpenID issuer and groups. The role is derived
-   * from it on each request.
+   * The credentials that the user logged in with: a digest of the password hash, or the OpenID issuer and groups. Each
+   * request checks them against the current account or settings to determine the user's role.
    */
   readonly basis: string
   readonly expiresMs: number

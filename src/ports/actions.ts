@@ -36,26 +36,32 @@ export type ActionRequest =
   | (SnapshotActionRequest & GuestLocation)
 
 export type Action = {
-  /** The reason for the action, which determines the conditions that block it. */
+  /** The purpose of the action. It determines which holds (reasons not to act) can block the action. */
   readonly purpose: ActionPurpose
   readonly cluster: string
   readonly request: ActionRequest
   /** Additional details about the target, which are used to decide whether the action is blocked. */
   readonly target?: HoldTarget
   /**
-   * The time after which the result of the action is considered unknown. If it is not set, the action returns without
-   * waiting for Proxmox HA to apply the change.
+   * Timeout in milliseconds, after which the outcome of the action is reported as unknown. If no timeout is set, the
+   * action returns without waiting for Proxmox HA to apply the change.
    */
   readonly limitMs?: number
 }
 
-/** The only way to change a cluster. A blocked action fails with a code that names the reason. No method throws. */
+/**
+ * Runs actions on a cluster. All changes to a cluster must go through this interface. A blocked action fails with a
+ * code that identifies the reason. The methods never throw.
+ */
 export interface Actions {
   /**
-   * Runs an action of the power failure plan or of a rolling update. The engine has already committed the action to its
-   * state.
+   * Runs an action of the power failure plan or of a rolling update. The engine has already saved the action in its
+   * persistent state.
    */
   run(action: PlanAction | UpdateAction): Promise<ActionResult>
-  /** Runs an action for a service. The caller must first store any state that it would need after a restart. */
+  /**
+   * Runs an action on behalf of one of the daemon's services, such as guest patching. The caller must first persist any
+   * state that it would need after a daemon restart.
+   */
   perform(action: Action, signal?: AbortSignal): Promise<ActionResult>
 }

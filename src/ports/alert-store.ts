@@ -73,7 +73,10 @@ export interface AlertRows {
    * Buffers an event for a receiver, unless an event with the same key is already buffered or queued for that receiver.
    */
   holdEvent(event: WithoutId<HeldEvent>): void
-  /** Returns all events of every group that has a due event. The most urgent and oldest group comes first. */
+  /**
+   * Returns the buffered events of every alert group in which at least one event is due. Groups are ordered by urgency
+   * and then by due time.
+   */
   dueHeldEvents(nowMs: number, limit: number): readonly HeldEvent[]
   removeHeldEvents(ids: readonly number[]): void
   /**
@@ -104,11 +107,11 @@ export interface AlertRows {
   /** Returns the time at which the channel's next queued delivery is due. */
   nextDeliveryMs(channel: string): number | undefined
   /**
-   * Requeues the deliveries that were being sent when the previous process ended, and makes them due now. Returns their
-   * number.
+   * Requeues the deliveries that were being sent when the previous process exited, and makes them due now. Returns the
+   * number of requeued deliveries.
    */
   requeueInFlightDeliveries(nowMs: number): number
-  /** Returns the channel's queued deliveries, other than `except`, that contain events of these incidents. */
+  /** Returns the channel's queued deliveries, other than `excludedId`, that contain events of the given incidents. */
   queuedDeliveriesForIncidents(
     channel: string,
     incidents: readonly number[],
@@ -116,16 +119,17 @@ export interface AlertRows {
     limit: number,
   ): readonly Delivery[]
   /**
-   * Removes the events of these incidents from a queued delivery and returns the number of events left. `targetDelivery` is the
-   * ID of the delivery that now carries the removed events. If `targetDelivery` is omitted, `getEventDeliveryState` reports those events as
-   * `unknown`.
+   * Removes the events of these incidents from a queued delivery and returns the number of events left.
+   * `targetDelivery` is the ID of the delivery that now carries the removed events. If `targetDelivery` is omitted,
+   * `getEventDeliveryState` reports those events as `unknown`.
    */
   removeDeliveryEvents(delivery: number, incidents: readonly number[], targetDelivery?: number): number
   /** Returns the queued deliveries that have expired. */
   expiredDeliveries(nowMs: number, limit: number): readonly Delivery[]
   /**
-   * Returns the state of the delivery that carries the alert event with this key on a channel, or `dropped` if the
-   * event was sent by other means. Returns undefined if the event was never routed to the channel.
+   * Returns the state of the delivery that contains the alert event with this key on a channel, or `dropped` if
+   * `removeDeliveryEvents` removed the event without moving it to another delivery. Returns undefined if the event was
+   * never routed to the channel.
    */
   getChannelDeliveryState(channel: string, key: string): Delivery['state'] | undefined
   /**
@@ -147,25 +151,28 @@ export interface AlertRows {
   deleteRecord(kind: RecordKind, key: string): void
 
   /**
-   * Returns the earliest time at which the dispatcher must process a buffered event, an escalation step, a reminder, a
-   * silence or an expired item.
+   * Returns the earliest time at which the dispatcher has work to do: a buffered event, an escalation step or a
+   * reminder becomes due, a silence starts or ends, or a queued delivery expires.
    */
   nextDueMs(nowMs: number): number | undefined
-  /** Shifts the timestamps of all rows written since `sinceMs` (by the old clock) after the wall clock has jumped. */
+  /**
+   * Compensates for a jump of the wall clock by adding `byMs` to the timestamps of all rows written since `sinceMs`.
+   * `sinceMs` is a wall clock time from before the jump.
+   */
   shiftTimes(sinceMs: number, byMs: number): void
   /**
-   * Resets any due time that is implausibly far in the future to the current time, so that a wrong clock cannot delay
+   * Replaces every due time that is implausibly far in the future with `nowMs`, so that an incorrect clock cannot delay
    * alerts.
    */
   clampDueTimes(nowMs: number, limits: DueTimeLimits): void
 }
 
-/** The maximum time, in milliseconds, by which each kind of due time can legitimately be ahead of the current time. */
+/** How far in the future, in milliseconds, each kind of due time may be before `clampDueTimes` resets it. */
 export type DueTimeLimits = {
   readonly deliveryMs: number
   /**
-   * The maximum delay for alert events that are waiting to be grouped, or waiting for the other relay instance to
-   * deliver them.
+   * The maximum delay for alert events that are waiting to be grouped, or waiting for a second watchdog instance that
+   * relays the same alerts to deliver them.
    */
   readonly groupingDelayMs: number
   /** The maximum delay for alert events that are waiting for quiet hours to end. */

@@ -39,7 +39,8 @@ export type DrillReport = {
 }
 
 /**
- * The status of one server of a channel that sends every alert to several servers. `unreachableSinceMs` is a wall clock time.
+ * The status of a single server, for channels that send every alert to several servers. `unreachableSinceMs` is a wall
+ * clock time.
  */
 export type ServerStatus = {
   readonly name: string
@@ -109,7 +110,7 @@ export type IncomingHeartbeat = {
 export interface Alerting {
   status(): AlertingStatus
   list(query: IncidentQuery): readonly Incident[]
-  /** Returns the guests that were on each failed host, by problem ID. */
+  /** Returns the guests that each failed host had before it failed, keyed by the ID of the host's problem. */
   formerGuests?(): Readonly<Record<string, readonly string[]>>
   getIncident(id: number): IncidentDetail | undefined
   deliveries(query: DeliveryQuery): readonly Delivery[]
@@ -127,8 +128,8 @@ export interface Alerting {
   /** Records an incoming heartbeat. The code is `unknown` if no heartbeat with this name is expected. */
   receiveHeartbeat(name: string, heartbeat: IncomingHeartbeat): Promise<AlertingResponse>
   /**
-   * Returns the delivery state of the alert events with these keys. It answers queries from the second watchdog
-   * instance, which relays the same alerts.
+   * Returns the delivery state of the alert events with these keys. A second watchdog instance that relays the same
+   * alerts queries these states.
    */
   relayStates(keys: readonly string[]): Readonly<Record<string, EventDeliveryState>>
   /**
@@ -145,14 +146,14 @@ export type WebhookAuth = {
   /** Verifies a webhook token. Undefined if webhooks are not configured. */
   readonly check?: (authorization: string | undefined, query: string | undefined) => boolean
   readonly checkRelay?: (authorization: string | undefined) => boolean
-  /** Verifies the token of a heartbeat sender that has a token of its own. */
+  /** Verifies the token of an incoming heartbeat that is configured with its own token. */
   readonly checkHeartbeat?: (name: string, authorization: string | undefined, query: string | undefined) => boolean
   readonly maxBodyBytes: number
 }
 
 /**
- * Monitors incoming heartbeats. The alerts that it raises (missing, unhealthy, recovered) go through `accept` like all
- * others.
+ * Monitors incoming heartbeats and raises alerts when one is missing, is unhealthy or has recovered. These alerts are
+ * stored through `accept`, like any other alert.
  */
 export interface HeartbeatReceiver {
   /** Records a heartbeat. Returns undefined if no heartbeat with this name is expected. */
@@ -166,6 +167,7 @@ export interface HeartbeatReceiver {
 }
 
 /**
- * Whether the watchdog may report itself healthy. If not, `reasons` explains why in sentences that contain no secrets.
+ * The health status that the watchdog reports about itself. If it is unhealthy, `reasons` explains why. The reasons
+ * never contain secrets.
  */
 export type ReportedHealth = { readonly isHealthy: boolean; readonly reasons: readonly string[] }

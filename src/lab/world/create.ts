@@ -7,7 +7,10 @@ import { DEFAULT_WATTS, type HostSpec, type StripSpec, type WorldSpec } from './
 import type { World } from './types.ts'
 import { createUps } from './ups/create.ts'
 
-/** Builds the world at the time `spec.startMs`, by default 0. Throws a `RangeError` if the spec is inconsistent. */
+/**
+ * Creates the simulated world, with its clock set to `spec.startMs` (by default 0). Throws a `RangeError` if the spec
+ * is inconsistent.
+ */
 export function createWorld(spec: WorldSpec): World {
   const world: World = {
     nowMs: spec.startMs ?? 0,

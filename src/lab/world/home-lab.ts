@@ -1,8 +1,8 @@
 import type { WorldSpec } from './spec.ts'
 
 /**
- * Returns a typical home lab with one strip. pve1 to pve3 use outlets 0 to 2, outlet 3 is unused, the NAS uses outlet 4
- * and pve4 uses outlet 5.
+ * Returns the spec of a typical home lab with one power strip. pve1 to pve3 use outlets 0 to 2, outlet 3 is unused, the
+ * NAS uses outlet 4 and pve4 uses outlet 5.
  */
 export function homeLab(): WorldSpec {
   const outletSupply = (outlet: number) => [{ strip: 'strip', outlet }]

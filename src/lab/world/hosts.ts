@@ -49,7 +49,9 @@ export function isHostPowered(world: World, host: Host): boolean {
   return host.supplies.some((outlet) => outlet.on && outlet.strip.powered)
 }
 
-/** Updates the state of a host that may have lost or regained power. `through` is the outlet that changed. */
+/**
+ * Updates the state of a host that may have lost or regained power. `through` is the outlet that was switched, if any.
+ */
 export function updateHostPower(world: World, host: Host, by: PowerChangeCause, through?: Outlet): void {
   const powered = isHostPowered(world, host)
   if (powered === host.powered) {

@@ -45,7 +45,7 @@ export type Strip = {
   /** Whether the strip's network connection works. */
   online: boolean
   powered: boolean
-  /** Whether the strip is booting, during which it does not respond. */
+  /** Whether the power strip is booting. It does not respond to requests until it has finished. */
   rebooting: boolean
   /** Incremented on each boot, so that volatile state such as sessions and timers can be dropped. */
   bootCount: number
@@ -67,7 +67,7 @@ export type Host = {
   isNetworkDown: boolean
   /** The number of upcoming boots that will hang. */
   failingBoots: number
-  /** The watts that the running host draws in addition to its idle power. */
+  /** The additional power, in watts, that the running host draws on top of its idle power. */
   loadWatts: number
   /** Whether the host boots again after the current shutdown. */
   bootAfterShutdown: boolean
@@ -75,7 +75,10 @@ export type Host = {
   epoch: number
 }
 
-/** The fault that upsd shows for a UPS: none, stale data, a disconnected driver, or no response at all. */
+/**
+ * The simulated fault of a UPS as seen through the NUT server (upsd): none, stale data, a disconnected driver, or no
+ * response at all.
+ */
 export type UpsFault = 'none' | 'stale' | 'driver-gone' | 'silent'
 
 export type Ups = {

@@ -24,12 +24,15 @@ export function isNodeReachable({ host }: ClusterNode): boolean {
   return host.state === 'up' && !host.isNetworkDown
 }
 
-/** Simulates apt, dpkg and the boot loader of a node. Tests and the lab set its public fields. */
+/**
+ * Simulates apt, dpkg and the boot loader of a node. Tests and the lab control its behavior by setting its public
+ * fields.
+ */
 export class SimulatedPackageSystem {
   packages = [KERNEL_PACKAGE, SECURITY_UPDATE_PACKAGE]
-  /** The versions that apt reports for each package. An unlisted package is upgraded from 1 to 2. */
+  /** The installed and available versions that apt reports for each package. They default to `1` and `2`. */
   versions: Readonly<Record<string, { readonly from: string; readonly to: string }>> = {}
-  /** The kernel version that upgrading the kernel package installs. */
+  /** The kernel version that is installed when the kernel package is upgraded. */
   offeredKernel = NEW_KERNEL
   installedKernel = OLD_KERNEL
   upgradeMs = 60_000

@@ -1,6 +1,6 @@
 import type { PowerCut, RelayChange, World } from './types.ts'
 
-/** The maximum number of entries in each log. The oldest entries are dropped first. */
+/** The maximum length of the power cut log and of the relay change log. The oldest entries are dropped first. */
 export const MAX_LOG_ENTRIES = 2000
 
 export function recordPowerCut(world: World, cut: PowerCut): void {

@@ -1,9 +1,15 @@
 import type { ScheduledEvent, World } from './types.ts'
 
-/** No lab comes close to this limit, so reaching it means that events are being scheduled in an endless loop. */
+/**
+ * The maximum length of the event queue. A normal simulation stays far below it, so reaching it means that events are
+ * being scheduled in an endless loop.
+ */
 const MAX_QUEUED_EVENTS = 10_000
 
-/** Schedules an event at `atMs`, or now if that is in the past. Events with the same time keep their order. */
+/**
+ * Schedules an event at `atMs`, or now if `atMs` is in the past. Events that are due at the same time run in the order
+ * in which they were scheduled.
+ */
 export function enqueue(world: World, atMs: number, event: ScheduledEvent): void {
   if (world.queue.length >= MAX_QUEUED_EVENTS) throw new RangeError("the lab's event queue is full")
   const at = Math.max(atMs, world.nowMs)

@@ -3,7 +3,9 @@ import type { ClusterSpec } from './cluster/spec.ts'
 /** The outlet that one of a host's power supplies is plugged into. Outlets are numbered from 0. */
 export type OutletAddress = { readonly strip: string; readonly outlet: number }
 
-/** The watts that a host draws in each state, split evenly between its powered supplies. */
+/**
+ * A host's power draw in each state, in watts. It is split evenly between the host's power supplies that have power.
+ */
 export type HostWatts = {
   readonly booting: number
   readonly idle: number
@@ -78,7 +80,7 @@ export type UpsSpec = {
 export type WorldSpec = {
   readonly hosts: readonly HostSpec[]
   readonly strips: readonly StripSpec[]
-  /** The UPSes. By default there are none, and the strips run directly on mains power. */
+  /** The simulated UPS units. By default there are none, and the power strips run directly on mains power. */
   readonly upses?: readonly UpsSpec[]
   /** The Proxmox clusters that run on the hosts. By default there are none. */
   readonly clusters?: readonly ClusterSpec[]

@@ -6,9 +6,9 @@ import { enqueue } from './queue.ts'
 import type { World } from './types.ts'
 
 /**
- * Describes how a command reaches the relay. It is plain data so that property tests can generate and shrink it. By
- * default the command applies immediately. With `applies: false` the relay never switches, `appliesAtMs` delays the
- * command, and `repeatsAtMs` repeats it. Times are in simulated milliseconds.
+ * Controls whether and when a command switches a relay. By default, the command takes effect immediately. `applies:
+ * false` drops the command, `appliesAtMs` delays it, and `repeatsAtMs` applies a duplicate of it. Times are in
+ * simulated milliseconds. The options are plain data so that property tests can generate and shrink them.
  */
 export type RelayCommandOptions = {
   readonly applies?: boolean
@@ -48,8 +48,8 @@ export function setRelay(world: World, outlet: Outlet, on: boolean, by: PowerCha
 export type TimerErrorCode = 'not-supported' | 'table-is-full'
 
 /**
- * Starts an outlet's countdown timer. As on a real power strip, each outlet can store one rule, and a rule that has
- * fired remains until it is cleared.
+ * Starts an outlet's countdown timer. As on a real power strip, each outlet can store only one timer, and a timer that
+ * has fired occupies that slot until it is cleared.
  */
 export function armTimer(
   world: World,
@@ -87,7 +87,7 @@ export function restartStrip(world: World, strip: Strip): void {
   enqueue(world, world.nowMs + strip.rebootMs, { kind: 'strip-started', strip, bootCount: strip.bootCount })
 }
 
-/** Sets every relay to the state that the strip restores after a power loss. */
+/** Switches all relays of a power strip on or off after the strip has restarted. `last` leaves them unchanged. */
 export function resetRelays(world: World, strip: Strip, state: 'on' | 'off' | 'last', by: PowerChangeCause): void {
   if (state === 'last') return
   for (const outlet of strip.outlets) setRelay(world, outlet, state === 'on', by)

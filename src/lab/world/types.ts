@@ -10,8 +10,8 @@ export type PowerCut = {
   readonly host: string
   readonly by: PowerChangeCause
   /**
-   * The outlet, as `STRIP/OUTLET`, whose relay cut the host's last power supply. It is undefined if the power loss had
-   * another cause.
+   * The outlet that was switched off and left the host without power, as `STRIP/OUTLET`. Undefined if the power loss
+   * had another cause.
    */
   readonly byOutlet?: string
   readonly previousHostState: HostState

@@ -8,7 +8,10 @@ const MUX_PID = 812
 
 type LabHandle = { applyAction(action: Action): unknown }
 
-/** Simulates watchdog-mux and softdog on a node, for the shell commands that inspect and control them. */
+/**
+ * Simulates watchdog-mux and the softdog kernel module on a node, so that the lab can respond to the shell commands
+ * that inspect and control them.
+ */
 export class WatchdogMux {
   readonly #lab: LabHandle
   readonly #cluster: Cluster
@@ -78,8 +81,8 @@ export class WatchdogMux {
   }
 
   /**
-   * Reports whether any process is connected to watchdog-mux. The LRM is connected while it holds its lock, and the HA
-   * manager is connected while HA is armed.
+   * Reports whether any process is connected to watchdog-mux. The local resource manager (LRM) is connected while it is
+   * active or has lost its lock. The HA manager is connected on the master node while HA is armed.
    */
   #hasClients(): boolean {
     const { lrm, name } = this.#node
@@ -88,7 +91,8 @@ export class WatchdogMux {
   }
 
   /**
-   * Resets the state after a reboot, which starts watchdog-mux unless it is masked. watchdog-mux in turn loads softdog.
+   * Resets the simulated state if the node has rebooted since the last call. At boot, watchdog-mux starts and loads
+   * softdog, unless the service is masked.
    */
   #resetAfterReboot(): void {
     if (this.#bootCount === this.#node.bootCount) return

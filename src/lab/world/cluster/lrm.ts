@@ -14,8 +14,9 @@ export const LRM_IDLE_TIMEOUT_MS = 600_000
 /** A node's HA agent lock expires this long after it was last renewed. */
 export const AGENT_LOCK_TIMEOUT_MS = 120_000
 /**
- * These delays are measured from the last watchdog update. watchdog-mux logs a warning, expires its client and exits,
- * and then the watchdog device resets the machine. They were observed with pve-ha-manager 5.2.
+ * The steps of a watchdog reset, as delays since the LRM last sent a keep-alive: watchdog-mux logs a warning, declares
+ * the LRM expired and exits, and finally the watchdog device resets the machine. The delays were observed with
+ * pve-ha-manager 5.2.
  */
 export const MUX_WARNING_DELAY_MS = 50_000
 export const MUX_CLIENT_TIMEOUT_MS = 60_000
@@ -74,7 +75,7 @@ function stepActiveLrm(world: World, cluster: Cluster, node: Node): void {
   closeWatchdog(world, cluster, node)
 }
 
-/** Releases the LRM's lock and closes its watchdog, so that the node can no longer be reset. */
+/** Releases the LRM's agent lock and closes its connection to watchdog-mux, so that the node no longer self-fences. */
 export function closeWatchdog(world: World, cluster: Cluster, node: Node): void {
   const { lrm } = node
   if (lrm.state !== 'active' && lrm.state !== 'lost_agent_lock') return
@@ -115,8 +116,8 @@ function setLrmState(world: World, cluster: Cluster, node: Node, state: LrmState
 }
 
 /**
- * Reports whether the node has active HA services, which make its idle local resource manager acquire its lock
- * (`active_service_count` in PVE/HA/LRM.pm).
+ * Reports whether the node has active HA services. If it does, an idle local resource manager acquires the node's HA
+ * agent lock (`active_service_count` in PVE/HA/LRM.pm).
  */
 function hasActiveServices(cluster: Cluster, node: Node): boolean {
   const inactiveStates = ['ignored', 'error', 'stopped', 'freeze', 'disabled']
@@ -158,7 +159,7 @@ function logWatchdogCountdown(world: World, cluster: Cluster, node: Node, step: 
   const isOldVersion = cluster.version !== '9.2'
   const client = isOldVersion ? 'client' : `client (PID ${LRM_PID})`
   const logMux = (text: string) => appendJournal(world, cluster, node, 'watchdog-mux', text)
-  // Before Proxmox VE 9, watchdog-mux logs no warning, and its log lines are not synced to disk.
+  // On simulated releases before Proxmox VE 9.2, watchdog-mux logs no warning and does not sync the journal to disk.
   if (step === 1 && !isOldVersion) logMux(`${client} watchdog is about to expire`)
   if (step === 2) logMux(`${client} watchdog expired - disable watchdog updates`)
   if (step === 3) {

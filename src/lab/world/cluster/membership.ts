@@ -31,8 +31,8 @@ export function listVisibleMembers(cluster: Cluster, node: Node): readonly Node[
 
 /**
  * Updates each node's list of cluster members. If a link is cut in one direction, only the node that no longer receives
- * messages drops the other node. Real corosync behaves like this for a few seconds, and such disagreement is the harder
- * case for the watchdog's safety checks.
+ * messages drops the other node. In real corosync, the nodes disagree like this for only a few seconds. The lab keeps
+ * the disagreement because it is a harder test of the watchdog's safety guards.
  */
 export function updateMembership(world: World, cluster: Cluster): void {
   for (const node of cluster.nodes) {

@@ -7,8 +7,8 @@ import type { Cluster, Guest, Node, Task } from './types.ts'
 export const MIGRATION_DURATION_MS = 20_000
 
 /**
- * Returns the reason why a migration would fail, whether HA or a user started it (PVE/QemuMigrate.pm,
- * PVE/LXC/Migrate.pm).
+ * Returns the error with which a migration to `target` would fail, or undefined if it would succeed. The same checks
+ * apply to migrations started by HA and by a user (PVE/QemuMigrate.pm, PVE/LXC/Migrate.pm).
  */
 export function findMigrationError(world: World, cluster: Cluster, guest: Guest, target: Node): string | undefined {
   const storage = cluster.storages.find(({ name }) => name === guest.storage)
@@ -58,8 +58,8 @@ export function moveGuest(world: World, cluster: Cluster, guest: Guest, target: 
 }
 
 /**
- * Completes the migrations of non-HA guests that were started through the API. If the node dies, the guest stays
- * locked.
+ * Completes the migrations of non-HA guests that were started through the API. If the source node goes down during a
+ * migration, the guest stays locked.
  */
 export function stepMigrations(world: World, cluster: Cluster): void {
   for (const guest of cluster.guests) {

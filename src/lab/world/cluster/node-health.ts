@@ -36,7 +36,7 @@ export const NODE_SERVICES = [
   'systemd-timesyncd',
 ]
 
-/** smartd repeats its findings at this interval. */
+/** The interval at which smartd repeats its warnings about faulty disks. */
 const SMARTD_INTERVAL_MS = 1_800_000
 /** How long a flapping link stays up, and how long it stays down. */
 const LINK_FLAP_INTERVAL_MS = 30_000
@@ -191,7 +191,7 @@ function setSecondLink(world: World, cluster: Cluster, node: Node, isUp: boolean
   }
 }
 
-/** Writes the journal lines that repeat while a fault lasts. */
+/** Writes the recurring journal messages for faults that are still active. */
 export function stepNodeHealth(world: World, cluster: Cluster): void {
   for (const node of cluster.nodes) {
     const { health } = node

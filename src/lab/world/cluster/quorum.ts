@@ -22,7 +22,7 @@ export function neededVotes(cluster: Cluster): number {
 }
 
 /**
- * Returns the number of votes present from this node's point of view, including the QDevice's votes if it supports this
+ * Returns the number of quorum votes that the node sees, including the QDevice's votes if the QDevice votes for the
  * node's partition.
  */
 export function presentVotes(cluster: Cluster, node: Node): number {
@@ -95,8 +95,8 @@ function logQuorum(world: World, cluster: Cluster, node: Node): void {
 }
 
 /**
- * Logs the loss of the HA manager lock as pve-ha-manager 5.2 does. The HA manager also closes its watchdog, so the node
- * is not reset.
+ * Logs the loss of the HA manager lock as pve-ha-manager 5.2 does. The HA manager also closes its watchdog, so losing
+ * this lock does not by itself reset the node.
  */
 function logManagerLockLost(world: World, cluster: Cluster, node: Node): void {
   const logCrm = (text: string) => appendJournal(world, cluster, node, 'pve-ha-crm', text)

@@ -7,7 +7,7 @@ export type GuestSpec = {
   readonly type?: 'qemu' | 'lxc'
   readonly name: string
   readonly node: string
-  /** Whether the guest is initially running. By default it is, unless it is a template. */
+  /** Whether the guest is initially running. The default is true, except for templates. */
   readonly running?: boolean
   readonly template?: boolean
   readonly tags?: readonly string[]
@@ -23,7 +23,7 @@ export type GuestSpec = {
   /** By default, a guest has one core and 512 MiB of memory. */
   readonly cores?: number
   readonly memoryMiB?: number
-  /** The storage that holds the guest's disk, by default the first one. */
+  /** The storage that holds the guest's disk, by default the cluster's first storage. */
   readonly storage?: string
   /** Whether the guest has a PCI device (VM) or a bind mount (container), which prevents migration. */
   readonly passthrough?: boolean
@@ -98,7 +98,8 @@ export type NodeSpec = {
   /** The node's quorum votes, by default 1. */
   readonly votes?: number
   /**
-   * The node's address in the cluster network, by default `10.99.0.N`. A lab on real sockets uses the host's address.
+   * The node's address in the cluster network, by default `10.99.0.N`. When the lab listens on real sockets, the
+   * address of the simulated host is used instead.
    */
   readonly address?: string
   readonly cpus?: number
@@ -121,7 +122,7 @@ export type NodeSpec = {
 
 /** Describes a Proxmox cluster in the lab: the hosts that form it, and what runs on them. */
 export type ClusterSpec = {
-  /** The name that the hosts use in their `cluster` field. */
+  /** The name of the cluster in the lab. A host belongs to the cluster if its `cluster` field has this value. */
   readonly name: string
   /** The cluster name in corosync, by default `lab`. */
   readonly corosyncName?: string
@@ -134,7 +135,7 @@ export type ClusterSpec = {
    * default is true for Proxmox VE 9.2.
    */
   readonly disarmsHa?: boolean
-  /** The nodes. By default, every host of the cluster is a node with one vote. */
+  /** The cluster's nodes. By default, every host of the cluster is a node with one vote. */
   readonly nodes?: readonly NodeSpec[]
   readonly qdevice?: QDeviceSpec
   /** How HA treats the services of a node that shuts down. The default is `conditional`. */
@@ -147,7 +148,7 @@ export type ClusterSpec = {
   readonly cephPool?: { readonly size: number; readonly minSize: number }
   /** Whether the nodes also run Ceph. The default is false. */
   readonly ceph?: boolean
-  /** The storages. By default, each node has one named `local`. */
+  /** The cluster's storages. By default, each node has one storage named `local`. */
   readonly storages?: readonly StorageSpec[]
   readonly replications?: readonly ReplicationSpec[]
   readonly backupJobs?: readonly BackupJobSpec[]

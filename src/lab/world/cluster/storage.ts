@@ -2,8 +2,8 @@ import type { World } from '../types.ts'
 import type { Cluster, Node, Storage } from './types.ts'
 
 /**
- * Reports whether a node can use the storage now. Storage that a lab host serves is active only while that host is
- * reachable.
+ * Reports whether a node can currently use the storage. A storage with a `servedBy` host is active only while that host
+ * is up and reachable.
  */
 export function isStorageActive(world: World, storage: Storage, node: Node): boolean {
   if (!node.running || !isStorageEnabled(storage, node.name) || storage.unmountedOn?.[node.name] !== undefined)
@@ -17,9 +17,7 @@ export function isStorageEnabled({ disabled, nodes }: Storage, node: string): bo
   return !disabled && nodes?.includes(node) !== false
 }
 
-/**
- * After pvestatd last reported a storage as active, pmxcfs keeps that status for this long, even if the node reboots.
- */
+/** How long pmxcfs keeps a storage's active status after pvestatd last reported it, even if the node reboots. */
 const STORAGE_STATUS_TTL_MS = 300_000
 
 /** Reports whether `/cluster/resources` still lists the storage as available although it is no longer mounted. */

@@ -59,7 +59,7 @@ function finishTask(world: World, cluster: Cluster, task: Task, status: string):
   }
 }
 
-/** Returns the log lines of a backup of these guests (PVE/VZDump.pm). */
+/** Returns the task log lines for a backup of the given guests (PVE/VZDump.pm). */
 export function backupLogLines(guests: readonly Guest[], fails: boolean): readonly string[] {
   return guests.flatMap(({ vmid, type }) => [
     `INFO: Starting Backup of VM ${vmid} (${type})`,

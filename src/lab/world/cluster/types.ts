@@ -7,12 +7,13 @@ export type Peer = {
   heard: boolean
   reachabilityChangedAtMs: number
   /**
-   * Whether the peer counts as a cluster member. This changes a few seconds after its messages start or stop arriving.
+   * Whether this node considers the peer a cluster member. The value changes a few seconds after the peer's messages
+   * start or stop arriving.
    */
   member: boolean
   /**
-   * The time at which the peer left the cluster. This node keeps reporting the guests that the peer was running at that
-   * time as running.
+   * The time at which the peer left the cluster. The guests that the peer was running are still reported as running for
+   * `GUEST_STATUS_TTL_MS` after this time.
    */
   lostMs: number
   lastRunningGuestIds: readonly string[]
@@ -23,7 +24,7 @@ export type LrmState = 'wait_for_agent_lock' | 'active' | 'lost_agent_lock' | 'm
 export type LrmMode = 'active' | 'restart' | 'shutdown' | 'maintenance'
 export type Lrm = {
   state: LrmState
-  /** The mode that the local resource manager last wrote. The mode remains visible after the manager has stopped. */
+  /** The mode that the local resource manager (LRM) last reported. It remains visible after the LRM has stopped. */
   mode: LrmMode
   sinceMs: number
   /** The time at which the local resource manager began waiting to become active or idle. */
@@ -43,7 +44,7 @@ export type Lrm = {
   fenceCountdownStep: number
 }
 
-/** A journal line. `serial` numbers a node's lines across all of its boots. */
+/** A line in a node's journal. `serial` is a per-node sequence number that keeps increasing across reboots. */
 export type JournalEntry = {
   readonly serial: number
   readonly atMs: number
@@ -63,7 +64,10 @@ export type Boot = {
 /** How the node last went down. */
 export type BootEndReason = 'clean-reboot' | 'clean-shutdown' | 'abrupt'
 
-/** A snapshot of the cluster file system from when a node lost quorum. The node keeps reporting this state. */
+/**
+ * A snapshot of the cluster file system, taken when a node loses quorum. The node reports this stale state until it
+ * regains quorum.
+ */
 export type ClusterFsSnapshot = {
   readonly atMs: number
   readonly guestNodes: Readonly<Record<string, string>>
@@ -87,7 +91,7 @@ export type Disk = {
 /** The state of a node's disks, pools, services, memory and second corosync link. */
 export type NodeHealth = {
   readonly disks: readonly Disk[]
-  /** One entry, such as `/dev/sda`, for each time that an API request woke a sleeping disk. */
+  /** The sleeping disks that API requests have woken, such as `/dev/sda`. A disk is listed once per wake-up. */
   readonly wokenDisks: string[]
   /** When smartd next reports the failed disks, if there are any. */
   nextSmartdMs?: number
@@ -123,13 +127,13 @@ export type Node = {
   readonly health: NodeHealth
   /** Whether corosync and the Proxmox daemons are running. */
   running: boolean
-  /** The host's state and state change counter as of the last simulation step. */
+  /** The host's `state` and `epoch` as of the last simulation step. */
   hostState: HostState
   hostEpoch: number
   bootedMs: number
   /** Set during a clean shutdown, while the node is stopping its guests and is still a member. */
   stopping: 'restart' | 'shutdown' | undefined
-  /** Whether the node sent a leave message before it went down. */
+  /** Whether corosync told the other nodes that this node was leaving before it went down. */
   leftCleanly: boolean
   lastBootEndReason: BootEndReason
   readonly peers: Record<string, Peer>
@@ -140,7 +144,7 @@ export type Node = {
   readonly boots: Boot[]
   bootCount: number
   lineCount: number
-  /** The number of the most recent boot in which the guests with `onboot` were started. */
+  /** The boot number at which the node last started its `onboot` guests. */
   lastAutostartBoot: number
   maintenance: boolean
   /**
@@ -171,9 +175,9 @@ export type Guest = {
   node: string
   running: boolean
   sinceMs: number
-  /** The time at which the guest will be running, if it is currently starting. */
+  /** The time at which the guest will finish starting. Undefined if it is not starting. */
   startsAtMs: number | undefined
-  /** Whether the pending start was triggered by the node's boot. */
+  /** Whether the guest is being started automatically because its node has booted. */
   startsWithNode: boolean
   readonly createdMs: number
   readonly template: boolean
@@ -184,8 +188,8 @@ export type Guest = {
   lock: string | undefined
   watchdog: string | undefined
   /**
-   * The state of the operating system inside the guest. Access this field through `getGuestSystem`, which keeps it up to
-   * date.
+   * The state of the operating system inside the guest. Access this field through `getGuestSystem`, which keeps it up
+   * to date.
    */
   system?: GuestSystem
   readonly addresses: readonly string[]
@@ -199,7 +203,10 @@ export type Guest = {
   readonly maxRelocate?: number
   readonly bridge: string
   readonly mapping?: string
-  /** The nodes on which the guest's local disk and passed-through device were left when HA recovered the guest. */
+  /**
+   * The nodes that still have the guest's local disk and its passthrough device after HA has recovered the guest on
+   * another node.
+   */
   diskNode?: string
   deviceNode?: string
   /** Whether the root disk of a container is nearly full. */
@@ -246,7 +253,9 @@ export type NodeState = 'online' | 'unknown' | 'fence' | 'maintenance'
 export type HaState = {
   readonly services: Service[]
   master: string | undefined
-  /** When the HA manager lock was last renewed. This is meaningful only while the master node is unhealthy. */
+  /**
+   * When the HA manager lock was last renewed. The value is only meaningful while the HA master's node is unhealthy.
+   */
   masterTimestampMs: number
   masterHealthy: boolean
   /** Whether the HA master released its lock, so that the next master does not have to wait for the lock to expire. */
@@ -326,7 +335,7 @@ export type Cluster = {
   backupFault?: 'miss' | 'omit'
   readonly tasks: Task[]
   taskCount: number
-  /** The links that are cut. `a>b` means that messages from a do not reach b. */
+  /** The corosync links that are cut. An entry `a>b` means that messages from node a do not reach node b. */
   readonly cutLinks: Set<string>
   readonly ha: HaState
   backupsFail: boolean
@@ -358,12 +367,18 @@ export type GuestSystem = GuestSoftware & {
   bootCount: number
   bootedMs: number
   bootedByWatchdog: boolean
-  /** Set from a hang until the next boot has finished. The guest makes no progress during that time. */
+  /**
+   * Set from the moment the guest hangs or is reset until it has finished booting again. The guest's operating system
+   * is unresponsive during that time.
+   */
   frozen?: { readonly sinceMs: number; expiresMs?: number; rebootsAtMs?: number; upMs?: number }
   /** QEMU's run state if it is not `running`. `blocked` means that its monitor does not respond. */
   halted?: 'watchdog' | 'paused' | 'io-error' | 'internal-error' | 'guest-panicked' | 'blocked'
-  /** The `watchdog` option that takes effect at the next start. */
+  /** A change to the `watchdog` option that takes effect the next time the VM is started. */
   pending?: { readonly watchdog: string | undefined }
-  /** The output of the commands that the agent has run, keyed by PID. It is kept until it is fetched. */
+  /**
+   * The results of the commands that the guest agent has run, keyed by PID. Each result is kept until a client fetches
+   * it.
+   */
   readonly commands: Record<string, { readonly exitcode: number; readonly text: string }>
 }

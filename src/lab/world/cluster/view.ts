@@ -4,12 +4,12 @@ import { neededVotes, presentVotes } from './quorum.ts'
 import { getLrmStatuses, masterTimestampMs } from './snapshot.ts'
 import type { Cluster, Guest, LrmView, Node, NodeState, ServiceView } from './types.ts'
 
-/** pmxcfs discards the guest statuses that a node reported once they are older than this. */
+/** How long pmxcfs keeps a guest's status after the guest's node last reported it. */
 export const GUEST_STATUS_TTL_MS = 300_000
 
 export type GuestView = {
   readonly guest: Guest
-  /** The guest's node according to the observing node, which may be out of date. */
+  /** The node that the guest is on, as seen by the node that this view was built for. The value may be out of date. */
   readonly node: string
   readonly status: 'running' | 'stopped' | 'unknown'
   /**
@@ -54,7 +54,7 @@ export function buildGuestView(world: World, viewer: Node, guest: Guest): GuestV
   const node = viewer.frozenSnapshot?.guestNodes[guest.id] ?? guest.node
   const peer = node === viewer.name ? undefined : viewer.peers[node]
   if (node === viewer.name || peer?.member === true) {
-    // The guest may have moved to another node while the observing node was isolated.
+    // The guest may have moved to another node while `viewer` was isolated from the cluster.
     const isRunning = guest.running && guest.node === node
     return { guest, node, status: isRunning ? 'running' : 'stopped', asOfMs: world.nowMs }
   }

@@ -32,7 +32,7 @@ export function findHostUps(world: World, { name }: Host): Ups | undefined {
   return world.upses.find(({ hosts }) => hosts.includes(name))
 }
 
-/** Recomputes the load of a UPS. `getHostWatts` is a parameter to avoid a circular import with the meter. */
+/** Recomputes the load of a UPS. `getHostWatts` is passed in to avoid a circular import with meter.ts. */
 export function updateUpsLoad(world: World, ups: Ups | undefined, getHostWatts: (host: Host) => number): void {
   if (ups === undefined) return
   const stripWatts = ups.strips.flatMap(({ outlets }) => outlets).reduce((sum, { watts }) => sum + watts, 0)
@@ -44,7 +44,7 @@ export function updateUpsLoad(world: World, ups: Ups | undefined, getHostWatts: 
   scheduleBatteryEmpty(world, ups)
 }
 
-/** Schedules the event for when the battery will be empty at the current load. */
+/** Schedules the `battery-empty` event for the time at which the battery will run out at the current load. */
 export function scheduleBatteryEmpty(world: World, ups: Ups): void {
   ups.epoch += 1
   if (hasMainsPower(world, ups) || !ups.output) return

@@ -9,7 +9,7 @@ function isStripPowered(world: World, strip: Strip): boolean {
   return world.upses.find(({ strips }) => strips.includes(strip))?.output ?? world.mainsOn
 }
 
-/** Updates the power of all strips and hosts after a change to the mains or to a UPS. */
+/** Updates which power strips and hosts have power after a change to the mains or to a UPS. */
 export function propagatePower(world: World, by: PowerChangeCause): void {
   for (const strip of world.strips) {
     const powered = isStripPowered(world, strip)
