@@ -12,9 +12,9 @@ const MAX_COPY_ATTEMPTS = 100
 export type BackupOutcome = StoreResult<{ file: string }>
 
 /**
- * Writes a consistent copy of the state to the new file `file` (mode 0640) with SQLite's backup API, while commits
- * continue. The copy is written under a temporary name, checked, synced and then moved into place, so the target is
- * always a complete backup. An existing file is never overwritten (`exists`). Never rejects.
+ * Writes a consistent copy of the database to the new file `file` (mode 0640) with SQLite's backup API, without
+ * blocking commits. The copy is written under a temporary name, checked, synced and then moved into place, so `file` is
+ * never incomplete. Fails with `exists` if `file` already exists. The promise never rejects.
  */
 export async function backUpDatabase(database: DatabaseSync, file: string): Promise<BackupOutcome> {
   const target = resolve(file)
@@ -39,9 +39,9 @@ export async function backUpDatabase(database: DatabaseSync, file: string): Prom
 }
 
 /**
- * Copies the database, with retries. Node copies on another thread and waits for concurrent commits, except on its
- * first step. There it mistakes the page count of zero for completion and rejects with SQLite's "not an error"
- * (`BackupJob` in node_sqlite.cc).
+ * Copies the database, and retries to work around a bug in Node (`BackupJob` in node_sqlite.cc). Node runs the backup
+ * on another thread and normally waits for concurrent commits. If a commit blocks the first step, however, Node
+ * mistakes the page count of zero for completion and rejects with SQLite's "not an error".
  */
 async function copyDatabase(database: DatabaseSync, tempFile: string): Promise<void> {
   for (let attempt = 1; ; attempt += 1) {

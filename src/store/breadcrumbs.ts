@@ -38,29 +38,32 @@ const breadcrumbSchema = z.looseObject({
  * smaller than this.
  */
 const MAX_BREADCRUMB_BYTES = 64 * 1024
-/** In a directory with more files than this, breadcrumbs are removed by file name only, without reading each file. */
+/**
+ * The maximum number of files to read in one scan of the directory. If there are more, breadcrumbs are identified by
+ * file name only.
+ */
 const MAX_FILES_TO_READ = 1_000
 
-/** Gives access to individual breadcrumb files, for callers that find too many to read at once. */
+/** Gives access to individual breadcrumb files, so that a caller can process a large directory in batches. */
 export interface BreadcrumbFolder extends Breadcrumbs {
   readonly folder: string
-  /** Returns the names of all files that should contain a breadcrumb. */
+  /** Returns the names of all breadcrumb files, without checking their content. */
   names(): readonly string[]
   /** Reads one breadcrumb. Returns undefined if the file is missing or unreadable. */
   read(name: string): Breadcrumb | undefined
   /** Returns the highest power operation number in these file names. */
   lastId(names: readonly string[]): number
   /**
-   * Reports whether any outlet still has to be switched on. Returns true without reading the files if there are very
-   * many.
+   * Reports whether any outlet still has to be switched on. Returns true without reading the files if there are more
+   * than `MAX_FILES_TO_READ`.
    */
   hasOutletsLeftOff(): boolean
 }
 
 /**
- * Opens the `breadcrumbs/` directory, which holds one JSON file per operation and outlet, independent of the database.
- * Files are written atomically. A temporary file left by a crash is ignored, because its power-off command was never
- * sent.
+ * Opens the `breadcrumbs/` directory, which holds one JSON file per power operation and outlet, independent of the
+ * database. Files are written atomically. A temporary file left by a crash is ignored, because an outlet is switched
+ * off only after its breadcrumb file is complete.
  */
 export function openBreadcrumbFolder(stateDirectory: string): BreadcrumbFolder {
   const folder = join(stateDirectory, 'breadcrumbs')
@@ -97,8 +100,8 @@ export function openBreadcrumbFolder(stateDirectory: string): BreadcrumbFolder {
 }
 
 /**
- * Returns the operation's part of a file name, which only uses safe characters whatever the configuration contains. It
- * ends with `.`, so that one operation's prefix never matches another's.
+ * Returns the file name prefix for a power operation. An ID that is too long or contains unsafe characters is hashed.
+ * The prefix ends with `.`, so that it never matches the files of another operation.
  */
 function operationFilePrefix(operation: string): string {
   return /^[A-Za-z0-9_-]{1,80}$/.test(operation) ? `i-${operation}.` : `h-${digest(operation)}.`
@@ -112,7 +115,10 @@ function digest(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 32)
 }
 
-/** Writes a breadcrumb. If that fails, an existing one stays intact, because its outlet may already be off. */
+/**
+ * Writes a breadcrumb file. If the write fails, an existing file with the same name is left intact, because the outlet
+ * that it records may already be off.
+ */
 function writeBreadcrumb(stateDirectory: string, folder: string, breadcrumb: Breadcrumb): CommitOutcome {
   const errorPrefix = `Could not write the power-off record for outlet ${breadcrumb.outlet} on ${breadcrumb.device}`
   if (!breadcrumbSchema.safeParse(breadcrumb).success)
@@ -121,8 +127,8 @@ function writeBreadcrumb(stateDirectory: string, folder: string, breadcrumb: Bre
   const tempFile = join(folder, `.${name}.draft`)
   try {
     ensureDirectory(folder)
-    // The parent is synced every time, because an earlier process may have been killed between creating the directory
-    // and syncing it.
+    // Sync the parent directory every time, because an earlier process may have been killed after it created the
+    // breadcrumb directory but before it synced the parent.
     syncDirectory(stateDirectory)
     const fd = openSync(tempFile, 'w', 0o640)
     try {

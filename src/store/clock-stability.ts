@@ -2,7 +2,10 @@ import type { Instant } from '../core/time.ts'
 
 /** The wall clock must have been stable for this long before any row is removed because of its age. */
 const MIN_STABLE_CLOCK_MS = 600_000
-/** NTP adjusts the clock gradually, so a larger difference counts as a jump. */
+/**
+ * The largest drift between the wall clock and the monotonic clock that is not treated as a clock jump. It allows for
+ * the gradual adjustments of NTP.
+ */
 const CLOCK_TOLERANCE_MS = 60_000
 
 /**
@@ -12,7 +15,10 @@ const CLOCK_TOLERANCE_MS = 60_000
 export class ClockStability {
   #stableSince: Instant | undefined
 
-  /** Reports whether the clock is stable. Call it regularly, because it only sees the times that are passed to it. */
+  /**
+   * Reports whether the wall clock is stable. Call this method regularly, because it detects jumps only by comparing
+   * the `now` values that it is given.
+   */
   isStable(now: Instant): boolean {
     const since = this.#stableSince
     const jumped =

@@ -11,8 +11,8 @@ import { replaceLegacyIds } from './legacy-ids.ts'
 import { rowValidationError } from './rows.ts'
 
 /**
- * An unreadable row. It is omitted from the snapshot and moved to the `quarantine` table, never deleted. `collection` is
- * the stored name.
+ * An unreadable row. It is omitted from the snapshot and moved to the `quarantine` table, never deleted. `collection`
+ * is the collection name as stored in the database.
  */
 export type UnreadableRow = { readonly collection: string; readonly key: string; readonly reason: string }
 
@@ -25,7 +25,7 @@ export function readSnapshot(database: DatabaseSync): SnapshotReadResult {
   for (const row of database.prepare('select collection, key, value from entity order by collection, key').iterate()) {
     const storedName = String(row.collection)
     const collection = fromStoredCollection(storedName)
-    // Skip collections that only a newer version knows.
+    // Skip unknown collections, which a newer version may have written.
     if (!isDurable(collection)) continue
     const key = String(row.key)
     const parsed = parseRow(collection, row.value)
@@ -58,8 +58,8 @@ function isDurable(collection: string): collection is DurableCollectionName {
 export type RowWrite = { readonly collection: string; readonly key: string; readonly json: string | undefined }
 
 /**
- * Encodes the persistent part of `changes` as rows. A value that could not be read back is rejected before it is
- * written.
+ * Encodes the changes to persistent collections as rows. Returns `invalid` if a value fails validation, so that a row
+ * that would be unreadable is never written.
  */
 export function encodeRows(changes: readonly Change[]): { readonly rows: RowWrite[] } | { readonly invalid: string } {
   const rows: RowWrite[] = []

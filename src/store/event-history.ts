@@ -7,8 +7,8 @@ import type { Event } from '../core/state/types.ts'
 export type StoredEvent = Event & { readonly id: number }
 
 /**
- * A filter for events, in which all given fields must match. Times refer to the recorded wall clock, with `since`
- * inclusive and `until` exclusive.
+ * A filter for events. An event must match all fields that are set. `sinceWallMs` (inclusive) and `untilWallMs`
+ * (exclusive) are compared with the wall clock time of the event.
  */
 export type EventQuery = {
   readonly host?: string
@@ -19,7 +19,7 @@ export type EventQuery = {
   readonly untilWallMs?: number
   /** Selects events older than this ID, for paging backwards. */
   readonly beforeId?: number
-  /** Selects the first events after this ID, for following the history. */
+  /** Selects the events that directly follow this ID, for polling for new events. */
   readonly afterId?: number
   /** The maximum number of events, which is capped at `MAX_PAGE_SIZE`. */
   readonly limit: number
@@ -73,7 +73,7 @@ function rowToEvent(row: Record<string, SQLOutputValue>): StoredEvent {
 
 function parseGuards(json: string): string[] {
   const guards = parseJson(json)
-  // One corrupt list must not hide the rest of the history.
+  // If the column is corrupt, return its raw text, so that one bad row does not fail the whole query.
   return Array.isArray(guards) ? guards.map(String) : [json]
 }
 

@@ -42,8 +42,8 @@ export type StoreFailure = CodedFailure<StoreFailureCode>
 export type StoreResult<Value = unknown> = Result<Value, StoreFailure>
 
 /**
- * Converts an SQLite or file system error to a failure. `what` starts the message, as in `Could not save the state`.
- * The numbers are SQLite's result codes (https://www.sqlite.org/rescode.html).
+ * Converts an SQLite or file system error to a failure. `context` is the prefix of the message, such as
+ * `Could not save the state`. SQLite errors are classified by result code (https://www.sqlite.org/rescode.html).
  */
 export function toStoreFailure(error: unknown, context: string): StoreFailure {
   const { errcode, code, message } = error as { errcode?: number; code?: string; message?: string }

@@ -24,7 +24,8 @@ export class SqliteHostDays implements HostDayStore {
           samples: new Float32Array(Uint8Array.from(row.samples as Uint8Array).buffer),
         }))
     } catch {
-      // The history is only displayed, and a failing store is reported by the next commit.
+      // Ignore the read error, because the availability history is used only for display. The next commit reports a
+      // failing database.
       return []
     }
   }

@@ -1,7 +1,7 @@
 import type { DatabaseSync } from 'node:sqlite'
 import { redactLegacyDeviceIds } from '../io/process/command-secrets.ts'
 
-/** Any text that contains a legacy device ID contains one of these strings. */
+/** Every legacy device ID contains one of these strings, so text without them can be skipped. */
 const LEGACY_ID_MARKERS = ['command [', 'fence_'] as const
 
 /** Replaces the legacy device IDs in a column value, including inside JSON. */
@@ -24,8 +24,8 @@ function replaceLegacyIdsDeep(value: unknown): unknown {
 
 /**
  * Scrubs legacy device IDs from every text column of `tables`. Earlier versions built the ID of a command device from
- * its whole command line, which could include a password, and showed it in events and alerts. The file is then
- * vacuumed, because SQLite leaves old content in its free pages. Throws SQLite errors.
+ * its whole command line, which could include a password, and showed that ID in events and alerts. If any row changed,
+ * the database is vacuumed, because SQLite leaves old content in its free pages. Throws SQLite errors.
  */
 export function scrubLegacyIds(database: DatabaseSync, tables: readonly string[]): void {
   let updatedCount = 0

@@ -19,8 +19,8 @@ export type LockOutcome = Result<{ lock: StateLock }, StoreFailure & { readonly 
 const LOCK_TIMEOUT_MS = 500
 
 /**
- * The locks that this process holds. Without this reference, the handle would be garbage collected and its lock
- * released.
+ * The connections whose locks this process holds. Without this reference, a connection could be garbage collected,
+ * which would release its lock.
  */
 const heldLocks = new Set<DatabaseSync>()
 
@@ -90,8 +90,8 @@ function removePidFile(pidFile: string): void {
 }
 
 /**
- * Writes the pid file. The old one is removed first, because the write can fail on a full disk, and no pid is better
- * than a wrong one.
+ * Writes the pid file. The old file is removed first, so that a stale pid is not left behind if the write fails on a
+ * full disk.
  */
 function writePidFile(pidFile: string): void {
   removePidFile(pidFile)

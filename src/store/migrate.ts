@@ -44,7 +44,10 @@ export function checkSchemaSupported(file: string, found: SchemaVersion, latestV
   return { ok: true }
 }
 
-/** Brings the schema up to date. Each migration has its own transaction, so an interrupted one leaves no trace. */
+/**
+ * Brings the schema up to date. Each migration runs in its own transaction, so an interrupted migration is rolled back
+ * completely.
+ */
 export function migrate(database: DatabaseSync, migrations: readonly Migration[]): StoreResult {
   for (const { version, name, sql } of migrations) {
     try {

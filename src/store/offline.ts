@@ -11,7 +11,7 @@ import { checkSchemaSupported, loadBundledMigrations, type Migration, readSchema
 import { stateFilePath } from './state-directory.ts'
 import type { EventsOutcome } from './store.ts'
 
-/** Read-only access to a state that no daemon is using, for inspection and backups. */
+/** Read-only access to the state database while the daemon is not running, for inspection and backups. */
 export type OfflineState = {
   load(): StoreResult<{ snapshot: Snapshot }>
   events(query: EventQuery): EventsOutcome
@@ -20,16 +20,16 @@ export type OfflineState = {
 }
 
 /**
- * The oldest schema version that can be read without a migration, which is the oldest released one. With that schema,
- * `load` lacks the collections `disarms` and `guestRecords`.
+ * The oldest schema version that can be read without a migration. No release used an older one. With this version,
+ * `load` returns no rows for the collections `disarms` and `guestRecords`.
  */
 const OLDEST_READABLE_SCHEMA = 3
 
 export type OpenOfflineResult = StoreResult<{ state: OfflineState }>
 
 /**
- * Opens the state in `directory` read-only. It fails with `in-use` while a daemon is running, which must be queried
- * through its socket instead. A damaged file is rejected and left in place.
+ * Opens the state database in `directory` read-only. Fails with `in-use` if the daemon is running, in which case the
+ * caller must query the daemon's socket instead. A damaged file is rejected and left in place.
  */
 export function openOffline(directory: string, migrations = loadBundledMigrations()): OpenOfflineResult {
   const file = stateFilePath(directory)
@@ -53,8 +53,9 @@ export function openOffline(directory: string, migrations = loadBundledMigration
 }
 
 /**
- * Opens the database. SQLite needs a shared-memory file next to a WAL database. If the file is not writable, as in a
- * read-only snapshot, and the WAL is empty, it is opened as immutable instead.
+ * Opens the database read-only. SQLite normally creates a shared-memory file next to a WAL database, which is
+ * impossible in a read-only snapshot. The database is therefore opened as immutable if it is not writable and its WAL
+ * is empty.
  */
 function connect(file: string): DatabaseSync {
   const options = { readOnly: true, timeout: 1_000 }

@@ -7,8 +7,8 @@ import { checkSchemaSupported, type Migration, migrate, readSchemaVersion } from
 import { syncDirectory } from './state-directory.ts'
 
 /**
- * `damagedDatabase` is a connection that is still open, because closing it would let SQLite modify the file before it is moved
- * aside.
+ * The result of opening the database. If the file is corrupt, `damagedDatabase` is the connection, which is left open
+ * because closing it could modify the file. The caller must close it after moving the file aside.
  */
 export type OpenDatabaseResult = Result<
   { database: DatabaseSync },
@@ -39,8 +39,8 @@ export const REQUIRED_TABLES = [
 const BUSY_TIMEOUT_MS = 2_000
 
 /**
- * Opens the database in exclusive mode. That keeps other processes out and avoids the shared-memory file, so an
- * existing state can be opened and read on a completely full disk.
+ * Opens the database in exclusive locking mode. This mode locks out other processes and needs no shared-memory file, so
+ * an existing database can be opened and read on a completely full disk.
  */
 function connect(file: string): DatabaseSync {
   const database = new DatabaseSync(file, { timeout: BUSY_TIMEOUT_MS })
@@ -97,8 +97,8 @@ function checkAndMigrate(database: DatabaseSync, file: string, migrations: reado
 }
 
 /**
- * Creates an empty state. It is built under a temporary name and renamed when complete, so an empty or incomplete file
- * under the real name always indicates data loss.
+ * Creates an empty state database. It is built under a temporary name and renamed when complete, so an empty or
+ * incomplete file under the final name always indicates data loss.
  */
 export function createDatabase(file: string, migrations: readonly Migration[]): StoreResult {
   const tempFile = `${file}.new`
@@ -106,7 +106,7 @@ export function createDatabase(file: string, migrations: readonly Migration[]): 
   let database: DatabaseSync | undefined
   try {
     removeTemporaryFiles(tempFile)
-    // SQLite creates its auxiliary files with the same mode as the database.
+    // Create the file first to set its mode. SQLite uses the same mode for its auxiliary files, such as the WAL.
     closeSync(openSync(tempFile, 'wx', 0o640))
     database = connect(tempFile)
     database.exec('pragma journal_mode = wal; pragma synchronous = full')

@@ -15,15 +15,15 @@ import { SqliteStore, type Store } from './store.ts'
 
 export type StoreOptions = {
   /**
-   * The directory of `state.sqlite`, which is created with mode 0750 if necessary. The caller must hold its lock
-   * (`acquireLock`).
+   * The directory that contains `state.sqlite`. The directory is created with mode 0750 if necessary, and the caller
+   * must have locked it with `acquireLock`.
    */
   readonly directory: string
   /** How long events are kept. The default is 90 days. */
   readonly retentionMs?: number
   /** The maximum number of events to keep. The default is 200,000. */
   readonly maxEvents?: number
-  /** The maximum number of finished alerts to keep. The default is 200,000. */
+  /** The maximum number of rows to keep in each alert history table. The default is 200,000. */
   readonly maxAlerts?: number
   /** Called for every unreadable alert row after it has been moved to the `quarantine` table. */
   readonly onUnreadableAlert?: (row: UnreadableAlert) => void
@@ -32,13 +32,13 @@ export type StoreOptions = {
   readonly migrations?: readonly Migration[]
 }
 
-/** The condition in which the state was found when it was opened. */
+/** Describes what `openStore` found, such as a missing or corrupt state file. */
 export type OpenReport = {
-  /** True if a new state file was created, because this is the first start or the old one is gone. */
+  /** True if a new state file was created, either on the first start or because the previous file was lost. */
   readonly created: boolean
   /**
    * Set if the state was lost. The old file was moved to `movedAsideTo` and a new one was created. The caller must
-   * start in dry-run and report that.
+   * start in dry-run mode and report the data loss.
    */
   readonly recovered?: 'corrupt'
   readonly movedAsideTo?: string
@@ -70,7 +70,7 @@ export function openStore(options: StoreOptions): OpenStoreResult {
   return replaceDamagedState(options, file, migrations, openResult.sentence, openResult.damagedDatabase)
 }
 
-/** The result of inspecting the state file. `lossReason` is the reason why its data cannot be recovered. */
+/** The result of inspecting the state file. If the stored data is lost, `lossReason` explains why. */
 type StateFileInspection = StoreResult<{ isMissing: boolean; lossReason?: string }>
 
 /** The minimum size of a valid database. SQLite treats a shorter file as empty and would discard its journal. */
@@ -104,8 +104,8 @@ function replaceDamagedState(
   damaged?: DatabaseSync,
 ): OpenStoreResult {
   const moved = moveAside(file, options.now().wallMs)
-  // The connection is only closed after the move. SQLite then notices that the file has moved and leaves it and its
-  // journal unchanged.
+  // Close the connection only after the move. SQLite then detects that the file has moved, and does not modify the file
+  // or its journal.
   if (damaged?.isOpen) damaged.close()
   if (!moved.ok) return failure(moved.code, `${reason} ${moved.sentence}`)
   const sentence = `${reason} It was moved to ${moved.movedTo}, and a new state file was created.`
@@ -132,8 +132,8 @@ function createAndOpen(
 }
 
 /**
- * Scrubs legacy device IDs if possible. On a full disk the next start retries, and loaded rows get the new IDs in any
- * case.
+ * Scrubs legacy device IDs from the database, and ignores errors such as a full disk. The next start tries again, and
+ * until then `readSnapshot` replaces the IDs in the rows that it loads.
  */
 function tryToScrubLegacyIds(database: DatabaseSync): void {
   try {
@@ -164,8 +164,8 @@ function buildStore(
 }
 
 /**
- * The suffixes of SQLite's auxiliary files. They keep the database's prefix, so that the moved database can still be
- * opened.
+ * The suffixes of SQLite's auxiliary files. These files are renamed along with the database, so that the moved database
+ * can still be opened.
  */
 const AUXILIARY_SUFFIXES = ['-wal', '-shm', '-journal']
 

@@ -31,19 +31,19 @@ const slotSchema = z.object({
 type Slot = { readonly sequence: number; readonly rows: readonly Change[] }
 
 /**
- * A journal with reserved space for operator orders. `orders.reserve` is allocated in advance and overwritten in place,
- * which still works on a full disk unless the file system is copy-on-write. Its rows are included in `load`, and move
- * into the journal with the next successful commit.
+ * A journal that can store operator commands even when the disk is full. The file `orders.reserve` is allocated in
+ * advance and overwritten in place, which needs no free space unless the file system is copy-on-write. `load` includes
+ * the rows in that file, and the next successful commit moves them into the journal.
  *
- * The file has two slots that are written alternately, so an interrupted write leaves the previous one intact. Each
- * holds a length and gzipped JSON, whose checksum shows whether it is complete.
+ * The file has two slots that are written alternately, so an interrupted write leaves the other slot intact. Each slot
+ * holds a length and gzipped JSON. The gzip checksum detects an incomplete write.
  */
 export class JournalWithReserve implements Journal {
   readonly #journal: Journal
   readonly #directory: string
   readonly #file: string
   #sequence: number
-  /** The rows that are in the reserve but not yet in the journal. */
+  /** The rows that are in the reserve file but not yet in the journal. */
   #rows: readonly Change[]
   /** True if the file is fully allocated and holds no rows that are already in the journal. */
   #isReady = false
@@ -84,8 +84,8 @@ export class JournalWithReserve implements Journal {
   }
 
   commitToReserve(changes: readonly Change[]): CommitOutcome {
-    // Refuse if the database never opened, because these rows were then computed from an empty state and would
-    // overwrite the real ones.
+    // Fail if the database could not be opened. The changes were then computed from an empty state, and would later
+    // overwrite the rows in the database.
     const opened = this.#journal.commit([], [])
     if (!opened.ok) return opened
     const rowsByKey = new Map([...this.#rows, ...changes].map((row) => [`${row.collection}/${row.key}`, row]))
@@ -141,7 +141,9 @@ function writeAt(fd: number, bytes: Buffer, position: number): void {
     offset += writeSync(fd, bytes, offset, bytes.length - offset, position + offset)
 }
 
-/** Returns the complete slots, or none if the file is missing or unreadable. */
+/**
+ * Returns the slots of the reserve file that hold valid data, or an empty array if the file is missing or unreadable.
+ */
 function readSlots(file: string): Slot[] {
   return [0, SLOT_BYTES].flatMap((position) => {
     try {

@@ -17,9 +17,9 @@ const MAX_BATCHES = 10
 
 /**
  * Enforces the retention limits of the event history, a few batches per call. A clock jump must not empty the history,
- * so age only counts after the wall clock has agreed with the monotonic clock for ten minutes. Rows are only removed in
- * ID order, up to the first one within the age limit, so events written while the clock showed 1970 stay with their
- * neighbors.
+ * so the age limit applies only after the wall clock has agreed with the monotonic clock for ten minutes. Removal by
+ * age proceeds in ID order and stops at the first unexpired event, so an event that was written while the clock showed
+ * 1970 is kept as long as the events before it.
  */
 export class EventRetention {
   readonly #limits: RetentionLimits
@@ -40,8 +40,8 @@ export class EventRetention {
   }
 
   /**
-   * Removes old events. `hasMore` is true if rows remain for the next call. Throws SQLite errors, in which case committed
-   * batches stay removed.
+   * Removes old events. `hasMore` is true if rows remain for the next call. Throws SQLite errors, in which case earlier
+   * batches are not rolled back.
    */
   prune(now: Instant): { readonly removed: number; readonly hasMore: boolean } {
     const keepFromId = this.#lowestIdToKeep(now)

@@ -8,7 +8,7 @@ import type { Breadcrumb } from '../ports/journal.ts'
 import { openStore, type StoreOptions } from './open.ts'
 import type { Store } from './store.ts'
 
-/** The wall clock time from which the sample records for the store's tests are dated. */
+/** The base wall clock time for the sample records in the store's tests. */
 export const BASE_WALL_MS = Date.UTC(2026, 0, 15, 3, 0, 0)
 
 export function timestampAt(ms: number): Instant {

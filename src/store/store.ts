@@ -34,13 +34,13 @@ export type Store = Journal & {
   events(query: EventQuery): EventsOutcome
   /** Removes a bounded number of events and alerts that exceed the retention limits. Call it about once a minute. */
   prune(): PruneOutcome
-  /** Copies the state to a new file while commits continue. */
+  /** Copies the database to a new file without blocking commits. */
   backup(file: string): Promise<BackupOutcome>
 }
 
 /**
- * Thrown by `load` if the disk fails after a successful start or the store is closed, because the `Journal` interface
- * cannot return that failure.
+ * Thrown by `load` if the disk fails after a successful start or the store is closed. It is an exception because
+ * `Journal.load` has no way to return a failure.
  */
 export class StateUnreadableError extends Error {
   override name = 'StateUnreadable'
@@ -92,7 +92,8 @@ export class SqliteStore implements Store {
     this.hostDays = new SqliteHostDays(this.#writer)
     const wallMs = () => this.#now().wallMs
     this.alerts = new SqliteAlertStore(this.#writer, { wallMs, onUnreadable: onUnreadableAlert })
-    // If this fails because the disk is full, the next commit retries it.
+    // An empty commit moves the unreadable rows to the quarantine table. If the disk is full, the next commit tries
+    // again.
     if (options.unreadable.length > 0) this.#commit({ rows: [], events: [] })
   }
 
@@ -105,8 +106,9 @@ export class SqliteStore implements Store {
   }
 
   /**
-   * Commits atomically, and returns once the data is on disk. If the disk fails at the very last step, a commit that
-   * was reported as failed may still appear in full after a crash, unless a later commit has replaced it.
+   * Commits atomically, and returns once the data is on disk. If the disk fails in the last step of the commit, the
+   * call reports a failure, but the complete transaction may still be recovered after a crash, unless a later commit
+   * has overwritten it.
    */
   commit(changes: readonly Change[], events: readonly Event[], incoming: readonly InboxItem[] = []): CommitOutcome {
     const encoded = encodeRows(changes)

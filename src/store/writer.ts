@@ -7,12 +7,16 @@ export type WriteResult<T> = StoreResult<{ value: T }>
 
 /**
  * The only writer of the state database. It runs one transaction at a time, and refuses to write if the file was
- * deleted or replaced. All calls are synchronous on one thread, so a direct caller goes ahead of any queued work.
+ * deleted or replaced. Writes are synchronous, so a direct call does not wait for writes that are queued elsewhere,
+ * such as in `GroupCommit`.
  */
 export class Writer {
   readonly database: DatabaseSync
   readonly #file: string
-  /** The identity of the open file as `device:inode`. The WAL file only exists after the first write. */
+  /**
+   * The identities of the database file and its WAL file, as `device:inode`. `#walFileId` is set after the first write,
+   * because the WAL file may not exist before then.
+   */
   readonly #fileId: string | undefined
   #walFileId: string | undefined
   #closed = false
@@ -29,9 +33,9 @@ export class Writer {
   }
 
   /**
-   * Runs `work` in one transaction, which is on disk when the call returns. `what` starts the failure message, as in
-   * `Could not save the state`. SQLite errors are returned as failures. Any other error is rethrown after the
-   * rollback.
+   * Runs `work` in one transaction, which is on disk when the call returns. `context` is the prefix of the failure
+   * message, such as `Could not save the state`. SQLite errors are returned as failures. Any other error is rethrown
+   * after the rollback.
    */
   write<T>(context: string, work: () => T): WriteResult<T> {
     if (this.#writing) throw new Error('State transactions cannot be nested.')
@@ -55,8 +59,8 @@ export class Writer {
   }
 
   /**
-   * Checks that the database is open and that its file has not been deleted or replaced, because a deleted file still
-   * accepts writes.
+   * Checks that the database is open and that its file has not been deleted or replaced. Writes to a deleted file would
+   * succeed, but the data would be lost.
    */
   checkWritable(context: string): StoreResult {
     if (this.#closed) return failure('closed', `${context}: the database is closed.`)
@@ -80,14 +84,17 @@ export class Writer {
     }
   }
 
-  /** Closes the database. A running backup still completes, because SQLite keeps what it needs open. */
+  /**
+   * Closes the database. A running backup still completes, because SQLite defers the close until the backup has
+   * finished.
+   */
   close(): void {
     if (this.#closed) return
     this.#closed = true
     try {
       this.database.close()
     } catch {
-      // All commits are on disk, and the next start recovers from the WAL.
+      // The error is harmless, because all commits are on disk and SQLite recovers them from the WAL on the next start.
     }
   }
 }

@@ -3,7 +3,7 @@ import { startLiveUpdates } from './data/live.ts'
 import { isKiosk } from './data/route.ts'
 import { Page } from './frame/page.tsx'
 
-// This polyfill is the only one that phones on iOS 16 need.
+// Polyfill `Map.groupBy` for iOS 16. The page needs no other polyfill there.
 Map.groupBy ??= (items, keyOf) => {
   const groups = new Map()
   for (const [index, item] of [...items].entries()) {

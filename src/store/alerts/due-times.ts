@@ -15,8 +15,9 @@ const NEXT_SILENCE_QUERIES = [
 
 type ClampStatement = readonly [what: keyof DueTimeLimits, statement: string]
 /**
- * The SQL statements that move due times back if they are too far in the future. The end times of silences are left
- * alone, because any end time is valid. Expiry times are left alone too, because expiring late does no harm.
+ * The SQL statements that reset a due time to the current time if it is too far in the future. They do not change the
+ * end times of silences, because a silence may last arbitrarily long, or expiry times, because expiring late does no
+ * harm.
  */
 const CLAMP_STATEMENTS: readonly ClampStatement[] = [
   ['stepMs', `update notification set next_step_ms = ? where state = 'open' and next_step_ms > ?`],
@@ -47,7 +48,10 @@ const LOCAL_TIME_COLUMNS = {
  */
 const LOCAL_SOURCE_CONDITION = `source in ('own', 'deadman', 'drill', 'test')`
 
-/** Shifts the due times of rows that predate this process, because they may have been set while the clock was ahead. */
+/**
+ * The SQL statements that shift the due times of rows written before this process started. They run when the clock
+ * jumps backwards, because those due times may have been set while the clock was ahead.
+ */
 const SHIFT_OLDER_DUE_TIMES = {
   notification: `update notification set next_step_ms = next_step_ms + ? where state = 'open' and next_step_ms >= ? and id <= ?`,
   incident: `update incident set remind_at_ms = remind_at_ms + ? where status = 'firing' and remind_at_ms >= ? and id <= ?`,
@@ -78,8 +82,8 @@ export function createDueTimeAccessors(sql: AlertSql): Pick<AlertRows, 'nextDueM
 type Table = keyof typeof LOCAL_TIME_COLUMNS
 
 /**
- * Returns the highest row ID of each table at the time the database was opened. A clock jump can only be detected while
- * this process runs. These IDs distinguish the rows that this process wrote from older rows, however large the jump is.
+ * Returns the highest row ID of each table. It is called when the database is opened, so that `shiftTimes` can
+ * distinguish the rows that this process wrote from older rows. Timestamps cannot be used for that after a clock jump.
  */
 function readMaxIds(sql: AlertSql): Readonly<Record<Table, number>> {
   const entries = Object.keys(LOCAL_TIME_COLUMNS).map((table) => [

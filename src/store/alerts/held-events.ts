@@ -80,8 +80,8 @@ function listDueEvents(sql: AlertSql, nowMs: number, limit: number): readonly He
 }
 
 /**
- * Returns the alert groups that are due, reading all of them before any is modified. Every group has at least one
- * event, so `limit` groups are enough to supply `limit` events.
+ * Returns the alert groups that are due, most severe first. The result is read in full, so the caller may modify groups
+ * while iterating over it. Every group has at least one event, so `limit` groups are enough to supply `limit` events.
  */
 function listDueGroups(sql: AlertSql, nowMs: number, limit: number): readonly GroupId[] {
   return SEVERITIES_BY_URGENCY.flatMap((_, urgency) =>

@@ -78,7 +78,10 @@ const incomingSchema = z
 const schemaAcceptsAll: readonly InboxItem[] extends z.input<typeof incomingSchema> ? true : false = true
 void schemaAcceptsAll
 
-/** Encodes alerts as one inbox row. Data that could not be read back is rejected before it is acknowledged. */
+/**
+ * Encodes alerts as one inbox row. Items that would fail to decode later are rejected here, so that the sender never
+ * gets an acknowledgement for an alert that cannot be processed.
+ */
 export function encodeIncoming(items: readonly InboxItem[]): { readonly json: string } | { readonly invalid: string } {
   const reason = validationError(items)
   if (reason !== undefined) return { invalid: reason }
@@ -102,17 +105,22 @@ function validationError(value: unknown): string | undefined {
   return issue === undefined ? undefined : `${issue.path.join('.')}: ${issue.message}`
 }
 
-/** A row that is waiting to be written, with the callback of its caller. */
+/** A row that is waiting to be written, and the callback that receives the result of the write. */
 type PendingRow = {
   readonly json: string
   readonly receivedMs: number
   readonly resolve: (outcome: CommitOutcome) => void
 }
 
-/** The size of a transaction is limited, so that the engine's commits never wait behind a long one. */
+/**
+ * The size limits of one inbox transaction. They keep transactions short, so that the engine's commits are not delayed.
+ */
 const MAX_BATCH_ROWS = 1_000
 const MAX_BATCH_CHARACTERS = 4_000_000
-/** Beyond these limits, callers are rejected at once, because a retry is better than a long wait. */
+/**
+ * The size limits of the write queue. When the queue is full, new rows are rejected immediately, so that the sender can
+ * retry instead of waiting for a long time.
+ */
 const MAX_PENDING_ROWS = 10_000
 const MAX_PENDING_CHARACTERS = 64_000_000
 

@@ -1,7 +1,10 @@
 import type { AlertRows, PostedMessage } from '../../ports/alert-store.ts'
 import type { AlertSql } from './sql.ts'
 
-/** Returns the accessors for posted messages. If several messages show an incident, the newest one is used. */
+/**
+ * Returns the accessors for the messages that were posted to notification channels. If several messages in a channel
+ * refer to the same incident, `findPostedMessage` returns the newest.
+ */
 export function createMessageAccessors(
   sql: AlertSql,
 ): Pick<AlertRows, 'findPostedMessage' | 'putMessage' | 'removeMessage'> {

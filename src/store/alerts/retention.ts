@@ -4,11 +4,11 @@ import type { WriteResult, Writer } from '../writer.ts'
 import { AlertSql, encodeIds } from './sql.ts'
 
 export type AlertLimits = {
-  /** Finished rows older than this are removed. */
+  /** The retention period. Older rows are removed unless they are still in use. */
   readonly retentionMs: number
   /**
-   * The maximum number of rows in each of the incident, notification, delivery and message tables. Above it, the oldest
-   * finished rows are removed.
+   * The maximum number of rows in each of the incident, notification, delivery and message tables. If a table has more,
+   * its oldest rows are removed unless they are still in use.
    */
   readonly maxAlerts: number
 }
@@ -16,7 +16,8 @@ export type AlertLimits = {
 export const DEFAULT_MAX_ALERTS = 200_000
 
 /**
- * One transaction removes at most this many rows of a kind, with their dependent rows. That takes a few milliseconds.
+ * The maximum number of rows that one transaction removes from a table, not counting dependent rows. A batch of this
+ * size takes a few milliseconds.
  */
 const BATCH_SIZE = 100
 const MAX_BATCHES = 10
@@ -26,9 +27,9 @@ type PruneResult = { readonly removed: number; readonly hasMore: boolean }
 type RetentionCutoffs = { readonly minIdByCount: number; readonly minIdByAge: number }
 
 /**
- * Enforces the retention limits for alerts, a few batches per call. Only finished rows are removed. As in the event
- * history, rows are only removed by age once the clock has been stable, and only up to the first row that is within the
- * age limit.
+ * Enforces the retention limits for alerts, a few batches per call. Rows that are still in use are never removed. As in
+ * `EventRetention`, the age limit applies only while the wall clock is stable, and removal by age stops at the first
+ * row that has not expired.
  */
 export class AlertRetention {
   readonly #writer: Writer
@@ -36,8 +37,8 @@ export class AlertRetention {
   readonly #limits: AlertLimits
   readonly #clockStability = new ClockStability()
   /**
-   * The first row of each table that was still within the age limit. The next scan resumes there as long as the clock
-   * stays stable.
+   * The ID of the first unexpired row that the last scan found in each table. The next scan starts at that ID, unless
+   * the clock has jumped.
    */
   readonly #firstUnexpiredIds = new Map<string, number>()
 
@@ -48,8 +49,8 @@ export class AlertRetention {
   }
 
   /**
-   * Removes old rows. `hasMore` is true if rows remain for the next call. Committed batches stay removed if a later one
-   * fails.
+   * Removes old rows. `hasMore` is true if rows remain for the next call. If a batch fails, earlier batches are not
+   * rolled back.
    */
   prune(now: Instant): WriteResult<PruneResult> {
     const isClockStable = this.#clockStability.isStable(now)
@@ -129,8 +130,8 @@ export class AlertRetention {
   }
 
   /**
-   * Removes old silences by age alone. There are few, and removing an expired one is harmless even if the clock was
-   * wrong when it was created.
+   * Removes the silences that ended before the retention period. No count limit applies, because there are few
+   * silences. Removing an expired silence is harmless even if the clock was wrong when it was created.
    */
   #pruneSilences(now: Instant, isClockStable: boolean): WriteResult<PruneResult> {
     if (!isClockStable) return { ok: true, value: { removed: 0, hasMore: false } }
@@ -148,24 +149,33 @@ export class AlertRetention {
 /** Describes a table whose old, finished rows are removed along with their dependent rows. */
 type PrunedTable = {
   readonly table: string
-  /** The column with the creation time. The IDs give the true order of the rows even if the clock was wrong. */
+  /**
+   * The column with the creation time. Rows are ordered by ID and not by this column, because the clock may have been
+   * wrong.
+   */
   readonly createdAtColumn: string
   /** The SQL expression for the time at which a row was last used. */
   readonly lastUsedSql: string
-  /** The SQL condition for a finished row. Other rows are kept regardless of age and count. */
+  /** The SQL condition that matches rows that are no longer in use. Other rows are kept regardless of age and count. */
   readonly finishedCondition: string
   /** The dependent table whose rows are removed too. */
   readonly dependentTable?: { readonly table: string; readonly column: string }
 }
 
-/** The record that a channel or receiver was notified of an alert is kept as long as the alert fires. */
+/**
+ * Returns an SQL condition that is true if a delivery or notification reported an incident that is still firing. Such
+ * rows are kept, because they record which channels and receivers have been notified.
+ */
 const hasFiringIncidentSql = (table: string, parentTable: string) =>
   `exists (
      select 1 from ${table} join incident on incident.id = ${table}.incident
      where ${table}.${parentTable} = ${parentTable}.id and ${table}.kind in ('firing', 'escalated') and incident.status = 'firing'
    )`
 
-/** The order matters, because an incident is only removed after the deliveries that could still be replayed. */
+/**
+ * The tables to prune, in order. Incidents come last, because an incident cannot be removed while a delivery that could
+ * still be replayed refers to it.
+ */
 const PRUNED_TABLES: readonly PrunedTable[] = [
   {
     table: 'delivery',

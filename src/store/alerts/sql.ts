@@ -44,8 +44,9 @@ export class AlertSql {
   }
 
   /**
-   * Runs a query on `table` and decodes each row with `read`. An unreadable row must not block alerting, so it is
-   * skipped. Inside a transaction it is also quarantined, and the query is repeated to fill the page.
+   * Runs a query on `table` and decodes each row with `read`. Unreadable rows are skipped, so that they cannot block
+   * alerting. Inside a transaction they are also moved to the `quarantine` table, and the query is repeated so that the
+   * result is not short of rows.
    */
   readable<T extends object>(
     table: string,
@@ -82,8 +83,8 @@ export class AlertSql {
   }
 
   /**
-   * Checks that a transaction is open. SQLite may end it after an error, and later statements would then be committed
-   * one by one.
+   * Prepares a write statement, and throws if no transaction is open. SQLite may roll back a transaction after an
+   * error, and later statements would then be committed individually.
    */
   #prepareWrite(sql: string): StatementSync {
     if (!this.#database.isTransaction) throw new Error('Alert rows can only be written inside a transaction.')
@@ -105,7 +106,7 @@ export type Row = Readonly<Record<string, SQLOutputValue>>
 /** The reason why a row cannot be decoded. */
 export type DecodeFailure = { readonly unreadable: string }
 
-/** The maximum length of any list, regardless of the requested limit. */
+/** The maximum number of rows that a list query returns, regardless of the requested limit. */
 const MAX_PAGE_SIZE = 10_000
 
 export function clampPageSize(limit: number): number {
@@ -125,7 +126,7 @@ export function updateStatement(table: string, columns: readonly string[]): stri
   return `update ${table} set ${columns.map((column) => `${column} = ?`).join(', ')} where id = ?`
 }
 
-/** Returns an object with one optional field, which is omitted if the column is null. */
+/** Returns `{ [field]: value }`, or an empty object if `value` is null or undefined. */
 export function optionalField<K extends string, V>(field: K, value: V | null | undefined): { readonly [F in K]?: V } {
   return value === null || value === undefined ? {} : ({ [field]: value } as { [F in K]: V })
 }
@@ -139,8 +140,8 @@ export function toSqlBoolean(value: boolean): number {
 }
 
 /**
- * Decodes an enum column. An unknown value can only result from corruption, so it returns `fallback`, which should be
- * the least harmful value.
+ * Decodes an enum column. Returns `fallback` for an unknown value, which can only result from corruption. Callers
+ * should pass the least harmful value as `fallback`.
  */
 export function decodeEnum<W extends string>(
   allowedValues: readonly W[],

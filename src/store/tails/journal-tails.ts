@@ -8,7 +8,10 @@ import { TailRows } from './tail-rows.ts'
 
 const WRITE_FAILURE_MESSAGE = 'Could not save the journal entries collected from the nodes'
 
-/** Stores journal tails in the state database, through its single writer. Data stays in memory until it is flushed. */
+/**
+ * Stores the most recent lines of each node's system journal in the state database, through the shared `Writer`. New
+ * data is buffered in memory until it is flushed.
+ */
 export class SqliteJournalTails implements JournalTails {
   readonly #writer: Writer
   readonly #rows: TailRows

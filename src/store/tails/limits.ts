@@ -13,7 +13,9 @@ export const TAIL_LIMITS = {
   hosts: 256,
 } as const
 
-/** The approximate size limit of one transaction, so that the engine's commits never wait behind a long one. */
+/**
+ * The approximate size limit of one flush. It keeps transactions short, so that the engine's commits are not delayed.
+ */
 export const MAX_CHARACTERS_PER_FLUSH = 256 * 1024
 
 /** Returns the newest lines that fit within the limits. */

@@ -49,7 +49,7 @@ export class TailRows {
     ).run(TAIL_LIMITS.hosts)
   }
 
-  /** Returns a host's kernel lines since `sinceMs`, or undefined if there are none of any age. */
+  /** Returns a host's kernel log lines since `sinceMs`, or undefined if no lines at all are stored for the host. */
   kernelLines(host: string, sinceMs: number): readonly KernelLine[] | undefined {
     const rows = this.#prepare('select at_ms, text from kernel_line where host = ? order by id').all(host)
     if (rows.length === 0) return undefined

@@ -20,8 +20,8 @@ export function showsActionButtons(): boolean {
 }
 
 /**
- * A button that opens the confirmation dialog. No action on the page runs on a single tap. If `isLinkStyle` is set, the
- * button is styled as a link.
+ * A button that opens the confirmation dialog for `action`, so that a single tap never runs an action. If `isLinkStyle`
+ * is set, the button is styled as a link.
  */
 export function ActionButton({ action, isLinkStyle }: { action: Action; isLinkStyle?: boolean }) {
   if (!showsActionButtons()) return null

@@ -17,7 +17,10 @@ const MAX_NOTE_LENGTH = 500
 
 const close = () => proposedAction.set(undefined)
 
-/** The dialog that every action goes through. The user logs in, reads the preview, confirms, and sees the result. */
+/**
+ * The confirmation dialog for all actions. It asks the user to log in if necessary, shows a preview to confirm, and
+ * then shows the result.
+ */
 export function ActionDialog({ session }: { session: Session }) {
   const action = useObservable(proposedAction)
   return action === undefined ? null : <Dialog action={action} session={session} />
@@ -122,7 +125,8 @@ function ConfirmationForm({ action, send }: { action: Action; send: (call: Previ
     (name === undefined || typedName.trim() === name)
 
   /**
-   * Preview again before sending, because the dialog may have been open for an hour and the effect may have changed.
+   * Fetches the preview again and sends the action only if the preview still applies. The dialog may have been open for
+   * a long time, so the effect of the action may have changed.
    */
   const confirm = async (event: Event) => {
     event.preventDefault()

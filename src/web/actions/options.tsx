@@ -14,8 +14,8 @@ const DURATIONS: SelectOptions<number> = [
 ]
 const DELAYS: SelectOptions<number> = [5, 10, 15, 30, 60].map((minutes) => [minutes * 60_000, `${minutes} minutes`])
 /**
- * Each duration is longer than the request timeout of a switch order, so that a resent request cannot start a second
- * power cycle.
+ * The choices for how long an outlet stays off during a power cycle. Each is longer than the timeout of the API
+ * request, so that a request that the browser resends cannot start a second power cycle.
  */
 const POWER_OFF_DURATIONS: SelectOptions<number> = [
   [0, 'the default'],
@@ -25,12 +25,12 @@ const POWER_OFF_DURATIONS: SelectOptions<number> = [
 ]
 
 /**
- * `refusalCode` is the code with which the action was refused. The option to override protection appears only after such a
- * refusal.
+ * `refusalCode` is the error code if the preview refused the action. For example, the option to switch a protected
+ * outlet appears only after a `protected-outlet` refusal.
  */
 type Props = { action: Action; onChange: (action: Action) => void; refusalCode?: string }
 
-/** Renders the options of an action, which correspond to the flags of its command. */
+/** Renders the options of an action, which correspond to the flags of the equivalent CLI command. */
 export function ActionOptions({ action, onChange, refusalCode }: Props) {
   switch (action.order) {
     case 'switch':

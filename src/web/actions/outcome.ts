@@ -5,7 +5,10 @@ import type { UpdatePlan } from '../../api/updates.ts'
 import type { PlanCheckResponse } from '../../api/ups.ts'
 import type { Reply } from '../data/api-client.ts'
 
-/** The response to an action: the result of an order, a drill, a rehearsal or an update plan. */
+/**
+ * The response to an action: the result of an operator command, a notification drill or a power failure rehearsal, or
+ * an update plan.
+ */
 export type ActionResponse =
   | { readonly ok: boolean; readonly sentence: string }
   | { readonly legs: readonly DrillChannelResult[] }

@@ -14,9 +14,12 @@ import { isDenied, refreshSession, session } from './session.ts'
 
 const DAY_MS = 86_400_000
 const POLL_MS = 1_000
-/** A stream that lags by this much is either being buffered or dead. */
+/**
+ * The maximum delay of a streamed update. A stream with a longer delay is assumed to be disconnected or buffered by a
+ * proxy.
+ */
 const MAX_LAG_MS = 1_500
-/** Data counts as stale after this time, which is long enough for a poll to replace a lagging stream. */
+/** The age at which data is treated as stale. It leaves enough time to fall back to polling when the stream lags. */
 const STALE_AFTER_MS = STREAM_HEARTBEAT_MS + 2 * MAX_LAG_MS
 const RETRY_STREAM_MS = 30_000
 
@@ -28,8 +31,8 @@ let lastUpdate:
   | undefined
 
 /**
- * Returns the age of the displayed data. It uses both clocks, because the monotonic one stops while a phone sleeps and
- * the wall clock can be set back.
+ * Returns the age of the displayed data. It takes the larger of the ages by the monotonic clock and the wall clock,
+ * because the monotonic clock stops while a phone sleeps and the wall clock can be set back.
  */
 export function dataAgeMs(): number {
   return lastUpdate === undefined
@@ -44,14 +47,17 @@ export const serverNow = (): ServerTimeMs => (lastUpdate?.now ?? 0) + dataAgeMs(
 
 export const formatServerAge = (time: ServerTimeMs) => formatDurationText(serverNow() - time)
 
-/** Formats an age like `formatServerAge`, but without seconds after the first minute, so that a list does not keep flickering. */
+/**
+ * Formats an age like `formatServerAge`, but without seconds after the first minute, so that a list does not keep
+ * flickering.
+ */
 export function formatApproximateAge(time: ServerTimeMs): string {
   const ms = serverNow() - time
   if (ms >= 7 * DAY_MS) return `${Math.floor(ms / DAY_MS)} d`
   return formatDurationText(ms < 60_000 ? Math.round(ms / 1000) * 1000 : Math.floor(ms / 60_000) * 60_000)
 }
 
-/** Returns the time left until `due`, or undefined if it has passed or the data is too old to count down. */
+/** Returns the time left until `due`, or undefined if `due` has passed or the displayed data is stale. */
 export function getRemainingMs(due: ServerTimeMs | undefined): number | undefined {
   const remainingMs = (due ?? 0) - serverNow()
   return remainingMs < 500 || isStale() ? undefined : remainingMs
@@ -91,9 +97,7 @@ export function startLiveUpdates(): void {
   reconnect()
 }
 
-/**
- * Polls the session until read access is granted, because nobody is there to reload the page on an unattended display.
- */
+/** Polls the session until read access is granted, so that an unattended display recovers without a page reload. */
 async function awaitAccess(signal: AbortSignal): Promise<void> {
   for (await sleep(RETRY_STREAM_MS); !signal.aborted; await sleep(RETRY_STREAM_MS)) await refreshSession()
 }
@@ -127,8 +131,8 @@ async function followUpdates(signal: AbortSignal): Promise<void> {
 type StreamEndReason = 'closed' | 'unusable' | 'aborted'
 
 /**
- * Applies streamed updates for as long as they arrive on time. `openedAt` is the server time from a poll, which proxies
- * do not buffer.
+ * Applies streamed updates until the stream closes or lags. Lag is measured against `openedAt`, the server time in the
+ * preceding poll response, which is reliable because proxies do not hold back such responses.
  */
 function streamUpdates(openedAt: ServerTimeMs, signal: AbortSignal): Promise<StreamEndReason> {
   return new Promise((resolve) => {
@@ -159,7 +163,7 @@ function streamUpdates(openedAt: ServerTimeMs, signal: AbortSignal): Promise<Str
 function receiveUpdate(update: OverviewUpdate): void {
   const previous = liveOverview.value.overview
   const overview = applyUpdate(previous, update)
-  // Reload after an upgrade, because this script works only with the version that served it.
+  // Reload the page after the watchdog was upgraded, because this script works only with the version that served it.
   if (previous !== undefined && previous.watchdog.version !== overview.watchdog.version) return location.reload()
   lastUpdate = { version: update.version, now: update.now, wallMs: Date.now(), monotonicMs: performance.now() }
   liveOverview.set({ overview })

@@ -7,7 +7,10 @@ export const SESSION_PATH = '/api/v1/session'
 /** The current session. It is undefined until the watchdog has responded. */
 export const session = new Observable<Session | undefined>(undefined)
 
-/** Counts logins and logouts, so that an outdated session response cannot overwrite their result. */
+/**
+ * Counts logins and logouts, so that `refreshSession` can discard a response that was requested before the latest login
+ * or logout.
+ */
 let sessionChangeCount = 0
 
 export async function refreshSession(): Promise<void> {
@@ -19,8 +22,8 @@ export async function refreshSession(): Promise<void> {
 }
 
 /**
- * Sends a POST as the current user. If it is denied, the session is refreshed, because the login may have ended or
- * changed in another tab.
+ * Sends a POST as the current user. If the request is denied, the session is refreshed, because it may have expired, or
+ * the user may have logged in or out in another tab.
  */
 export async function post<Value>(path: string, body: object, timeoutMs?: number): Promise<Reply<Value>> {
   const reply = await callApi<Value>(path, { body, timeoutMs, csrf: session.value?.csrf })

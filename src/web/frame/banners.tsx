@@ -5,8 +5,8 @@ import { Icon } from '../parts/icon.tsx'
 import { InlineText } from '../parts/text.tsx'
 
 /**
- * Warns that notifications are not being delivered. It is shown at the very top, because the user cannot rely on being
- * alerted.
+ * Warns that notifications are not being delivered. The banner is at the very top of the page, because the user may be
+ * missing alerts.
  */
 export function UndeliveredBanner({ messages }: { messages: readonly StatusMessage[] }) {
   if (messages.length === 0) return null

@@ -41,7 +41,7 @@ export function Headline({ overview, stale }: Props) {
           <ProblemBody
             problem={{
               ...problem,
-              // The figures above already show the battery and the next stage.
+              // Omit the text that would repeat the battery status and the shutdown stage countdown shown above.
               ...(isPowerFailure && { detail: undefined }),
               ...(next !== undefined && problem.due?.what === 'starting' && { doing: undefined }),
             }}

@@ -106,7 +106,10 @@ export function Page() {
   )
 }
 
-/** Renders the current screen inside an error boundary, so that a failing screen cannot freeze the headline. */
+/**
+ * Renders the current screen inside an error boundary, so that the headline keeps updating if the screen throws an
+ * error.
+ */
 function Screen({ screen, id, overview }: Route & { overview: Overview }) {
   const [error] = useErrorBoundary(reportError)
   if (error)

@@ -5,7 +5,7 @@ import { POSTPONE_ACTION } from '../actions/catalog.ts'
 import { getRemainingMs } from '../data/live.ts'
 import { BatteryFigures } from '../overview/ups.tsx'
 
-/** Counts down to the next stage of the power failure plan. */
+/** Shows a countdown to the next shutdown stage of the power failure plan. */
 export function StageCountdown({ overview: { powerFailure, mode } }: { overview: Overview }) {
   const next = powerFailure?.next
   if (next === undefined) return null

@@ -10,7 +10,7 @@ const MODE_BADGES = {
   'dry-run': { label: 'Dry-run', tone: 'warning', icon: 'eye' },
 } as const
 
-/** On a phone, a secondary screen is listed under More instead of having a tab. */
+/** A navigation link. On a phone, a link with `isSecondary` is listed on the More screen instead of in the tab bar. */
 type ScreenLink = { screen: string; icon: IconName; label: string; isSecondary?: boolean }
 
 const PARENT_SCREENS: Readonly<Record<string, string>> = { hosts: '', guest: 'guests' }

@@ -1,7 +1,7 @@
 import type { Overview } from '../../api/page.ts'
 import { Card } from '../parts/card.tsx'
 
-/** Lists the steps of the setup that are still missing, each with its command. */
+/** Lists the remaining setup steps, each with the command to run. */
 export function SetupChecklist({ unprotected }: Pick<Overview, 'unprotected'>) {
   if (unprotected.length === 0) return null
   return (

@@ -7,7 +7,8 @@ const VISIBLE_STORAGES = 3
 
 export function ClusterCard({ cluster }: { cluster: ClusterRow }) {
   const { id, quorum, nodes, storages, trusted } = cluster
-  // The quorum margin is highlighted only while the cluster has quorum.
+  // While the cluster has quorum, split off the last clause of the sentence, which states the quorum margin, so that it
+  // can be highlighted.
   const [votes, margin] = trusted ? quorum.sentence.split(/; (?=[^;]*$)/) : [quorum.sentence]
   const visibleStorages = storages.filter(
     ({ tone }, index) => index < VISIBLE_STORAGES || tone === 'warning' || tone === 'critical',

@@ -28,7 +28,7 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
   const strips = <PowerStrips devices={devices} />
   const recovery = <RecoveryCard {...overview} />
   const clusterCards = clusters.map((cluster) => <ClusterCard key={cluster.id} cluster={cluster} />)
-  // During a power failure, the headline shows the battery.
+  // The UPS card is hidden while the headline shows a power failure, because the headline includes the battery status.
   const upsCard = ups && overview.headline.problem !== 'power' && (
     <UpsCard {...ups} aside={renderMoreLink('ups', 'Power plan')} />
   )
@@ -48,7 +48,7 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
     </Card>
   )
 
-  // A wall display cannot be scrolled, so each group gets its own column.
+  // A wall display cannot be scrolled, so the cards are arranged in three columns.
   if (isKiosk) {
     return (
       <div class="wall">
@@ -95,7 +95,9 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
   )
 }
 
-/** Removes the probe results that an event quotes in parentheses. The event log has the whole text. */
+/**
+ * Shortens an event's message by removing the probe results in parentheses. The Events screen shows the full message.
+ */
 function stripProbeDetails(event: Overview['events'][number]) {
   return { ...event, sentence: event.sentence.replace(/ \([^()]{40,}\)/g, '') }
 }

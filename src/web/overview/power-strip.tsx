@@ -8,8 +8,8 @@ import { InlineText, joinWithDots } from '../parts/text.tsx'
 import { Note } from '../parts/tone.tsx'
 
 /**
- * The list is paged, because a site with a BMC in each host has as many devices as hosts. Devices with problems come
- * first.
+ * The number of power devices shown initially. The list can be long, because a site with a BMC in each host has as many
+ * devices as hosts. Devices with problems come first.
  */
 const INITIAL_DEVICE_COUNT = 12
 

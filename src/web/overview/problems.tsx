@@ -14,7 +14,7 @@ import { WithStatusIcon } from '../parts/tone.tsx'
 const INITIAL_PROBLEM_COUNT = 5
 const MAX_VISIBLE_CONSEQUENCES = 3
 
-/** Lists the problems and the planned work, except for the one that the headline shows. */
+/** Lists the problems and the planned work in progress. The problem that the headline shows is omitted. */
 export function Problems({ problems, headline }: Pick<Overview, 'problems' | 'headline'>) {
   const others = problems.filter(({ id }) => id !== headline.problem)
   const isInformational = ({ tone, planned }: ProblemRow) => !planned && tone === 'info'
@@ -71,8 +71,8 @@ function ProblemList({ title, problems }: { title: string; problems: readonly Pr
 
 export function describeProblemAge({ kind, since, silenced, acknowledgedBy }: ProblemRow): string {
   return joinWithDots(
-    // The title of a power failure or an update names the current stage, so the text must make clear that the age
-    // refers to the whole problem.
+    // The title of a power failure or an update names only the current stage. Spell out what the age refers to, so that
+    // it is not mistaken for the duration of that stage.
     kind === 'power' || kind === 'update'
       ? `${kind === 'power' ? 'power failed' : 'started'} ${formatApproximateAge(since)} ago`
       : `for ${formatApproximateAge(since)}`,

@@ -9,7 +9,7 @@ import { VirtualList } from '../parts/virtual-list.tsx'
 
 const MAX_VISIBLE_PROOFS = 12
 
-/** Shows whether automatic recovery is armed, and when it was last proved to work for each host. */
+/** Shows whether automatic recovery is armed, and when recovery was last verified for each host. */
 export function RecoveryCard({ mode, requests, hosts }: Pick<Overview, 'mode' | 'requests' | 'hosts'>) {
   const switchableHosts = hosts.filter(({ watchedOnly }) => !watchedOnly)
   const proofs = switchableHosts

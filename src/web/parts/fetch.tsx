@@ -22,7 +22,7 @@ type Options = {
   readonly refreshIntervalMs?: number
   /** The data is also fetched again whenever this value changes. */
   readonly refetchKey?: unknown
-  /** Selects the long timeout, for routes in which the watchdog queries other systems. */
+  /** Whether to use `SLOW_TIMEOUT_MS`, for API routes that wait for other systems. */
   readonly useLongTimeout?: boolean
   /** Returns a suffix to append to the path, such as a start time. It is called again for each request. */
   readonly query?: () => string

@@ -2,15 +2,17 @@ import type { ComponentChildren } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 
 const ROWS_IN_BLOCK = 4
-/** This many rows are always rendered, so that the browser's search finds them. */
+/**
+ * The number of rows at the top of a list that are always rendered, so that the browser's in-page search finds them.
+ */
 const ALWAYS_RENDERED_ROWS = 40
 const ESTIMATED_ROW_PX = 64
 
 type Props<Item> = { items: readonly Item[]; renderRow: (item: Item) => ComponentChildren }
 
 /**
- * A list that renders only the rows near the viewport, so that a thousand rows cost no more than a hundred. `renderRow` must
- * return an `li`.
+ * A list that renders only the rows near the viewport, so that a thousand rows cost no more than a hundred. `renderRow`
+ * must return an `li`.
  */
 export function VirtualList<Item>({ items, renderRow }: Props<Item>) {
   return (
@@ -42,7 +44,7 @@ function renderLazyBlocks<Item>({ items, renderRow }: Props<Item>, tag: 'ul' | '
 }
 
 const placeholderHeightSetters = new WeakMap<Element, (placeholderPx: number | undefined) => void>()
-/** All blocks share one observer, because each observer costs time in every frame. */
+/** All `RowBlock` components share one observer, because each additional observer adds work to every frame. */
 const observer = new IntersectionObserver(
   (entries) => {
     for (const { isIntersecting, target, boundingClientRect } of entries) {
@@ -67,7 +69,7 @@ function RowBlock<Item>({ items, renderRow, tag }: Props<Item> & { tag: 'ul' | '
   useLayoutEffect(() => {
     if (list.current) list.current.style.height = placeholderPx === undefined ? '' : `${placeholderPx}px`
   }, [placeholderPx])
-  // A table body without a row has no height.
+  // The placeholder contains an empty row, because a `tbody` without rows has no height.
   if (tag === 'tbody') return <tbody ref={list}>{placeholderPx === undefined ? items.map(renderRow) : <tr />}</tbody>
   return (
     <ul ref={list} class="block">

@@ -10,7 +10,7 @@ import { InlineText } from '../parts/text.tsx'
 import { DatedTimeline } from '../parts/timeline.tsx'
 import { Badge } from '../parts/tone.tsx'
 
-/** The screen of one guest. `id` has the form `CLUSTER/qemu/100`. */
+/** The detail screen of a guest. `id` has the form `CLUSTER/qemu/100`. */
 export function GuestScreen({ id, overview }: { id: string; overview: Overview }) {
   const details = useFetch<GuestDetails>(PAGE_PATHS.guest + encodedPath`?id=${id}`, {
     refreshIntervalMs: 5_000,

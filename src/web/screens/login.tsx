@@ -29,7 +29,8 @@ export function LoginScreen({ session }: { session: Session }) {
 }
 
 /**
- * The login form. It always offers a password login, because the identity provider may run on the cluster that is down.
+ * The login form. It always offers a password login, because the identity provider may run on the monitored cluster and
+ * be down with it.
  */
 export function LoginForm({ session }: { session: Session }) {
   const [name, setName] = useState('')

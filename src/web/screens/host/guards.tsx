@@ -4,7 +4,7 @@ import { Card } from '../../parts/card.tsx'
 import { InlineText, StatusList } from '../../parts/text.tsx'
 import { WithStatusIcon } from '../../parts/tone.tsx'
 
-/** Shows what would block an automatic power cycle. The details section lists all guards with their codes. */
+/** Shows what would block an automatic power cycle. The details section lists all safety guards with their codes. */
 export function GuardsCard({ report }: { report: HostReport }) {
   const blockingGuards = listBlockingGuards(report)
   const isBlocked = report.guards.some(({ holds }) => holds)

@@ -30,7 +30,8 @@ export function NodeWatchdog({ cluster, node, fencing }: NodeProps & Pick<NodeSu
       refreshIntervalMs: 2_000,
     },
   )
-  // An inspection logs in to the node, so it starts only on request and not when the screen opens.
+  // Inspecting the node's watchdog requires logging in to the node, so it starts only on request and not when the
+  // screen opens.
   const [inspecting, setInspecting] = useState(false)
   return (
     <Card title="Node watchdog">
