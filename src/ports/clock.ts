@@ -1,6 +1,9 @@
 import type { Instant } from '../core/time.ts'
 
-/** The only source of time in the program, so that tests and the simulator can replace it. */
+/**
+ * Provides the current time and timers. The program uses this interface instead of the system clock, so that tests and
+ * the simulator can control time.
+ */
 export interface Clock {
   now(): Instant
   /** The speed of this clock relative to real time. It is 1 except in the simulator. */

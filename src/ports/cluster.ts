@@ -6,7 +6,7 @@ import type { MigrationConstraints } from '../core/state/features/update-observa
 import type { CheckSource } from './check-source.ts'
 import type { VmApi } from './vms.ts'
 
-/** The result of an API call. The error sentence is shown to users and contains no secrets. */
+/** The result of an API call. The error message is shown to users and contains no secrets. */
 export type ApiOutcome<T> = Result<{ value: T }, CodedFailure<ApiFailure>>
 
 /**
@@ -29,7 +29,7 @@ export type JournalQuery = {
   readonly maxBytes?: number
 }
 
-/** One point of Proxmox's round-robin data. Metrics without a value at that time are omitted. */
+/** One data point from Proxmox's round-robin database (RRD). Metrics without a value at that time are omitted. */
 export type HistoryPoint = { readonly timeS: number; readonly values: Readonly<Record<string, number>> }
 export type HistoryQuery = {
   /** The resource to query, such as `node/pve1`, `qemu/100` or `storage/pve1/local`. */
@@ -69,13 +69,13 @@ export interface ClusterWatch {
   readonly cluster: string
   /** The poll interval for fast-changing data, which callers use to detect stale data. It defaults to 15 s. */
   readonly pollMs?: number
-  /** Returns an immutable snapshot of the most recent responses. */
+  /** Returns an immutable snapshot of the most recent API responses. */
   views(): ClusterViews
   /** Calls `listener` whenever the cached cluster state changes. Returns a function that unsubscribes. */
   subscribe(listener: () => void): () => void
   stats(): readonly ApiCallStats[]
   endpoints(): readonly EndpointState[]
-  /** Polls these sections immediately, for example after an action or to answer a request. */
+  /** Polls the given sections of the cluster state immediately, for example after an action or to serve a request. */
   refresh(sections: readonly Section[]): Promise<void>
 
   /** Sends the additional API requests that the health checks need. */
@@ -99,8 +99,8 @@ export interface ClusterWatch {
   inspectGuest(guest: string, node: string, sinceS: number, signal?: AbortSignal): Promise<ApiOutcome<PreStartReading>>
 
   /**
-   * Fetches whatever currently prevents a guest from being migrated. Calls with the same `batch` read the HA rules only
-   * once.
+   * Fetches the constraints that currently prevent a guest from being migrated. Calls that pass the same `batch` object
+   * share a cache, so that the cluster's HA rules are fetched only once.
    */
   migrationConstraints(
     guest: string,
@@ -113,7 +113,10 @@ export interface ClusterWatch {
    * through another node.
    */
   storages?(node: string, signal?: AbortSignal): Promise<ApiOutcome<readonly StorageStatus[]>>
-  /** Returns the status of a failed task with the reason from its log, or only the status if the log cannot be read. */
+  /**
+   * Returns the exit status of a failed Proxmox task together with the failure reason from the task log. Returns only
+   * the status if the log cannot be read.
+   */
   explainTask?(upid: string, status: string, signal?: AbortSignal): Promise<string>
   restorePoints?(guest: GuestLocation, signal?: AbortSignal): RestorePoints
 

@@ -19,7 +19,7 @@ import type { RebootListResult } from './reboots.ts'
 import type { OrderResponse, UpdatesControl } from './updates.ts'
 import type { UpsControl } from './ups.ts'
 
-/** The operations that the HTTP API, the command line and the web page use on the running watchdog. */
+/** The interface through which the HTTP API, the command line and the web UI access the running watchdog. */
 export interface Daemon {
   readonly info: DaemonInfo
   /** The alerting service. Undefined if it is not running. */
@@ -28,7 +28,7 @@ export interface Daemon {
   readonly histories?: HostHistorySource
   /** The history of each host over the last 30 days. Undefined if no history is kept. */
   readonly archive?: HostArchiveSource
-  /** The leader election. Undefined on a standalone instance. */
+  /** Provides access to the leader election. Undefined on a standalone instance. */
   readonly pair?: PairControl
   /** Returns an immutable snapshot of the whole state as of the last commit. */
   state(): State
@@ -45,24 +45,27 @@ export interface Daemon {
    */
   order(order: OperatorRequest): Promise<OrderResponse>
   health(): DaemonHealth
-  /** Returns the health status that outgoing heartbeats report. Undefined if nothing needs it. */
+  /** Returns the health status that is reported in outgoing heartbeats. */
   checkHealth?(): ReportedHealth
-  /** Returns one entry for each probe of each host and reference, and one for the loopback self-test. */
+  /**
+   * Returns the statistics of every probe of every monitored host and reference host, and of the loopback self-test.
+   */
   probeStats(): readonly ProbeStats[]
-  /** Returns the last container image check, or undefined if none has run or no images are configured. */
+  /** Returns the result of the last container image check, or undefined if none has run or no images are configured. */
   images?(): ImageCheck | undefined
   /** Returns the monitored Proxmox clusters. Undefined if none is configured. */
   clusters?(): readonly ClusterWatch[]
   /** Returns the data collected for the health checks, or undefined if no cluster is monitored. */
   checkData?(): CheckData | undefined
   /**
-   * Explains why a Proxmox node rebooted, for all known reboots or for one (-1 is the newest). `node` is a node name,
-   * `CLUSTER/NODE` or a host name. Undefined if no cluster is configured.
+   * Returns the known reboots of a Proxmox node with their causes. `node` is a node name, `CLUSTER/NODE` or a host
+   * name. `boot` selects a single reboot, where -1 is the newest. Fails with `no-such-node` if no cluster is
+   * configured.
    */
   reboots?(node: string, boot?: number): Promise<RebootListResult>
   /**
-   * Checks for conditions that could reset a node, for what the next failure would affect, and for the dependencies of
-   * alerting. The audit fetches fresh data and never rejects.
+   * Runs an audit on freshly fetched data. The audit reports conditions that could reset a node, what the next failure
+   * would affect, and what alert delivery depends on. Never rejects.
    */
   audit?(): Promise<readonly AuditFinding[]>
   /**
@@ -70,7 +73,7 @@ export interface Daemon {
    * with the most severe first. The list is empty for an unknown host.
    */
   whatIf?(request: WhatIfRequest): Promise<readonly WhatIfResult[]>
-  /** Returns the service that Ansible uses while it patches guests. It is loaded on the first call. */
+  /** Returns the service that Ansible uses while patching guests. The service is loaded on the first call. */
   patching?(): Promise<Patching>
   patchRuns?(): PatchRuns
   /** Returns the service that disarms and arms node watchdogs, or undefined if no cluster is configured. */
@@ -84,11 +87,11 @@ export interface Daemon {
   updates?(): UpdatesControl | undefined
   /** Reloads the configuration, as SIGHUP does. If the new configuration is rejected, the old one stays in effect. */
   reload(): Promise<ReloadResult>
-  /** Returns the parts of the set-up that are still missing. */
+  /** Returns the setup steps that are still needed for full protection, such as configuring a notification channel. */
   protectionGaps?(): readonly ProtectionGap[]
-  /** Writes a consistent copy of the store to `file`, an absolute path that must not exist yet. */
+  /** Writes a consistent copy of the database to `file`, an absolute path that must not exist yet. */
   backup(file: string): Promise<BackupOutcome>
-  /** Exports the current state in the format that `plan FILE` reads. It contains no secrets. */
+  /** Exports the current state, without secrets, in the format that the `plan FILE` command reads. */
   exportState(): unknown
   /**
    * Calls `listener` for each event after trying to store the event, even if storing failed. Returns a function that
@@ -115,7 +118,8 @@ export type HostExplanation = {
   /** The host's status in one sentence. */
   readonly sentence?: string
   /**
-   * The safety checks that apply to this host. Each entry says whether the check is currently blocking action, and why.
+   * The safety guards that apply to this host. `holds` is true if the guard is currently blocking action, and
+   * `sentence` explains why.
    */
   readonly guards: readonly { readonly code: string; readonly holds: boolean; readonly sentence: string }[]
   /** The watchdog's next action for this host, and its time if known. */
@@ -126,8 +130,8 @@ export type HostExplanation = {
 export type StoredEvent = Event & { readonly id: number }
 
 /**
- * Selects the newest `limit` matching events in ID order. With `afterId`, it selects the first `limit` events after
- * that ID.
+ * A filter for stored events. It selects the newest `limit` matching events, ordered by ID. If `afterId` is set, it
+ * selects the first `limit` matching events after that ID instead.
  */
 export type EventQuery = {
   readonly host?: string
@@ -159,9 +163,9 @@ export type DaemonHealth = {
 /** The counters of one probe since the process started. */
 export type ProbeStats = {
   readonly targetKind: 'host' | 'reference' | 'canary'
-  /** The name of the host or reference, or `loopback` for the self-test. */
+  /** The name of the monitored host or reference host, or `loopback` for the self-test. */
   readonly target: string
-  /** The name of the probe within the target, such as `icmp` or `https:8006`. */
+  /** The name that distinguishes this probe from the target's other probes, such as `icmp` or `https:8006`. */
   readonly channel: string
   /** The kind of the probe, such as `icmp` or `https`. */
   readonly kind: string
@@ -171,21 +175,26 @@ export type ProbeStats = {
     readonly durationMs: number
     readonly detail: string
   }
-  /** The number of probes that got a reply (`replyCount`), got no reply (`silence`), or could not run (`errorCount`). */
+  /**
+   * The number of probes that got a reply (`replyCount`), got no reply (`silence`), or could not run (`errorCount`).
+   */
   readonly replyCount: number
   readonly silence: number
   readonly errorCount: number
 }
 
 /**
- * How many of a host's probes got a reply in one round. `unknown` means that none did and at least one could not run.
+ * Summarizes how many of a host's probes got a reply in one probe round. `unknown` means that no probe got a reply and
+ * at least one probe could not run.
  */
 export type ReplyStatus = 'all' | 'some' | 'none' | 'unknown'
 
-/** The measurements of one host in one round. `responseTimeMs` is the response time of the fastest probe. */
+/** The measurements of one host in one probe round. `responseTimeMs` is the response time of the fastest probe. */
 export type HostSample = { readonly at: Instant; readonly responseTimeMs?: number; readonly watts?: number }
 
-/** Returns the recent history of a host, oldest first. The lists are empty for a host that is not monitored. */
+/**
+ * Provides the recent probe history of each host, oldest first. The lists are empty for a host that is not monitored.
+ */
 export interface HostHistorySource {
   replies(host: string, rounds: number): readonly ReplyStatus[]
   samples(host: string): readonly HostSample[]

@@ -7,8 +7,11 @@ export type GuestOrderRequest = { readonly cluster: string; readonly guest: stri
 
 /** Starts a guest that should be running, or resumes a frozen VM, at an operator's request. No method throws. */
 export interface GuestOrders {
-  /** Reads the guest's state again, and returns the reason why the order would be refused now, if any. */
+  /**
+   * Refreshes the guest's state and returns the reason why the operator command would currently be refused, or
+   * undefined if it would be accepted.
+   */
   findHold(order: GuestOrder, request: GuestOrderRequest): Promise<Hold | undefined>
-  /** Carries out the order unless it is refused, and resolves once the result is known. */
+  /** Executes the operator command unless there is a reason to refuse it, and resolves once the result is known. */
   run(order: GuestOrder, request: GuestOrderRequest & { readonly by: string }): Promise<OrderResponse>
 }

@@ -9,7 +9,7 @@ import type {
 } from '../core/state/features/guests.ts'
 
 /**
- * Identifies a guest by name, by number or by an ID such as `qemu/100`. `cluster` is needed only if guests in several
+ * Identifies a guest by name, by VMID or by an ID such as `qemu/100`. `cluster` is needed only if guests in several
  * clusters match.
  */
 export type GuestSelector = { readonly guest: string; readonly cluster?: string }
@@ -28,7 +28,7 @@ export type GuestWatchdogStatus = Diagnosis & {
   readonly trouble?: string
   readonly system?: GuestSystem
   readonly resets: GuestRecord['counts']
-  /** The reason why `test` would currently be refused. */
+  /** The reason why `GuestWatchdogs.test` would currently refuse to test this VM. */
   readonly untestable?: string
 }
 
@@ -39,13 +39,16 @@ export type GuestResets = { readonly cluster: string; readonly guest: string; re
 /** Manages the watchdog devices of VMs. No method throws. */
 export interface GuestWatchdogs {
   resets(): readonly GuestResets[]
-  /** Fetches the current status, which takes several seconds. */
+  /** Fetches the current status of the VM's watchdog. The call takes several seconds. */
   status(name: GuestSelector): Promise<GuestWatchdogResult<GuestWatchdogStatus>>
   enable(
     order: GuestCommandRequest & { readonly action?: WatchdogAction; readonly inside: boolean },
   ): Promise<GuestWatchdogResult<GuestWatchdogStatus>>
   disable(order: GuestCommandRequest): Promise<GuestWatchdogResult<GuestWatchdogStatus>>
-  /** Starts a hang test and resolves once the guest is hung. `confirm` must be the guest's name. */
+  /**
+   * Tests the VM's watchdog by making the guest hang, and resolves once the guest is hung. `confirm` must be the
+   * guest's name.
+   */
   test(order: GuestCommandRequest & { readonly confirm: string }): Promise<GuestWatchdogResult<GuestWatchdogTest>>
   lastTest(name: GuestSelector): GuestWatchdogResult<GuestWatchdogTest>
 }

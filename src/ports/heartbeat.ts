@@ -1,7 +1,10 @@
 import type { Failure, Result } from '../core/result.ts'
 import type { SettingsSchema } from './settings.ts'
 
-/** The content of a heartbeat. `reasons` holds readable sentences without secrets, and is empty when healthy. */
+/**
+ * The content of a heartbeat. `reasons` explains why the sender is unhealthy, in human-readable messages that contain
+ * no secrets. The list is empty if the sender is healthy.
+ */
 export type HeartbeatReport = {
   readonly isHealthy: boolean
   readonly reasons: readonly string[]
@@ -22,7 +25,10 @@ export interface HeartbeatSender {
   readonly name: string
   readonly type: string
   send(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome>
-  /** Signals once that the process has started, if the service supports that. */
+  /**
+   * Notifies the service that the process has started. Called once, and only defined if the service supports a start
+   * signal.
+   */
   start?(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome>
 }
 

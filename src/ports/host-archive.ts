@@ -7,26 +7,32 @@ export type HostDay = {
   readonly downMs: number
   /** The time for which the host was down on purpose, such as for maintenance or an update. */
   readonly plannedMs: number
-  /** The wall clock time of the last round in which the host's state was known. */
+  /** The wall clock time of the last probe round in which the host's state was known. */
   readonly lastSeenMs: number
-  /** The wall clock time since which the host had been up at `lastSeenMs`. It is undefined if the host was not up. */
+  /**
+   * The wall clock time at which the host's current uptime began, as of `lastSeenMs`. Undefined if the host was not up
+   * then.
+   */
   readonly upSinceMs?: number
-  /** Two values for each half hour: the mean response time, then the mean watts. NaN means not measured. */
+  /**
+   * Two values for each half hour: the mean response time, then the mean power draw in watts. NaN means that the value
+   * was not measured.
+   */
   readonly samples: Float32Array
 }
 
 /** Stores the daily history of hosts. No method throws. */
 export interface HostDayStore {
-  /** Returns the days of a host from `fromDay` on, oldest first. The list is empty if they cannot be read. */
+  /** Returns a host's daily records starting at `fromDay`, oldest first. The list is empty if they cannot be read. */
   days(host: string, fromDay: number): readonly HostDay[]
-  /** Writes the given days and deletes all days before `keepFromDay`. Returns false if the write fails. */
+  /** Writes the given daily records and deletes all records before `keepFromDay`. Returns false if the write fails. */
   save(days: readonly HostDay[], keepFromDay: number): boolean
 }
 
 /** The mean measurements of a host in the half hour that starts at `wallMs`. */
 export type ArchivedSample = { readonly wallMs: number; readonly responseTimeMs?: number; readonly watts?: number }
 
-/** The history of hosts that survives a restart. */
+/** Provides the long-term history of each host, which is kept across restarts of the watchdog. */
 export interface HostArchiveSource {
   /** Returns the host's records for the last 30 days, oldest first. Days without a record are omitted. */
   days(host: string): readonly HostDay[]

@@ -6,8 +6,8 @@ import type { ShellFailure } from './node-shell.ts'
 export interface HostUpdater {
   readonly cluster: string
   /**
-   * Reads a node's update status without changing anything. `unit` names the upgrade to report on. The call ends within
-   * a minute.
+   * Reads a node's update status without changing anything. `unit` is the systemd unit of the upgrade whose state
+   * should be included. The call returns within a minute.
    */
   inspect(
     node: string,
@@ -15,8 +15,8 @@ export interface HostUpdater {
     signal?: AbortSignal,
   ): Promise<Result<{ facts: HostFacts }, ShellFailure>>
   /**
-   * Runs `apt-get update`, which fails if any source fails, and simulates the upgrade. The call ends within five
-   * minutes.
+   * Runs `apt-get update` and simulates the upgrade to find the pending packages. Fails if any package source cannot be
+   * updated. The call returns within five minutes.
    */
   check(
     node: string,

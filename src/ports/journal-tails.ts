@@ -7,12 +7,18 @@ export type NodeKey = { readonly cluster: string; readonly node: string }
 /** One netconsole line, with its arrival time on the watchdog's wall clock. */
 export type KernelLine = { readonly atMs: number; readonly text: string }
 
-/** The last observation of a node. The next poll is compared with it, even after the watchdog restarts. */
+/**
+ * The most recently observed state of a node. It is stored so that the next poll result can be compared with it, even
+ * after the watchdog restarts.
+ */
 export type NodeObservation = NodeKey & {
   readonly bootId?: string
-  /** The start of this boot on the watchdog's wall clock. */
+  /** The time at which the node booted, according to the watchdog's wall clock. */
   readonly bootedMs: number
-  /** The time of the node's last response on the watchdog's wall clock. `uptimeS` is its uptime at that time. */
+  /**
+   * The time of the node's last response, according to the watchdog's wall clock. `uptimeS` is the node's uptime at
+   * that time.
+   */
   readonly seenMs: number
   readonly uptimeS: number
   readonly kernel?: string
@@ -26,11 +32,11 @@ export type NodeObservation = NodeKey & {
 export type RebootRecord = NodeKey & {
   /** An increasing ID, which is assigned when the record is written. */
   readonly id?: number
-  /** The ID of the new boot. */
+  /** The node's boot ID after the reboot. */
   readonly bootId?: string
-  /** The start of the new boot on the watchdog's wall clock. */
+  /** The time at which the node booted again, according to the watchdog's wall clock. */
   readonly atMs: number
-  /** The time of the last sign of life from the previous boot. */
+  /** The last time at which the node is known to have been running before the reboot. */
   readonly lastLifeMs?: number
   readonly verdict: RebootVerdict
 }
@@ -44,7 +50,7 @@ export interface JournalTails {
   add(node: NodeKey, boot: string, lines: readonly string[]): void
   tail(node: NodeKey, boot: string): readonly string[]
   addKernelLine(host: string, line: KernelLine): void
-  /** Returns a host's kernel lines, oldest first, or undefined if the host has never sent any. */
+  /** Returns a host's kernel log lines, oldest first, or undefined if the host has never sent any. */
   kernelLines(host: string, sinceMs: number): readonly KernelLine[] | undefined
   /** Replaces the last observation of a node. */
   recordObservation(node: NodeObservation): void

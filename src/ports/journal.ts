@@ -5,11 +5,14 @@ import type { Change, Event, ServiceChange, Snapshot } from '../core/state/types
 /** The result of a commit. The failure code is `full`, `io`, `corrupt` or `closed`. */
 export type CommitOutcome = Result<unknown, CodedFailure>
 
-/** The persistent state. It has a single writer, and a commit is atomic and on disk before it returns. */
+/**
+ * Stores the watchdog's persistent state. There is a single writer, and each commit is atomic and is on disk before the
+ * call returns.
+ */
 export interface Journal {
   /** Returns all persistent state as of the last commit. */
   load(): Snapshot
-  /** Writes the persistent changes, the events and the new inbox alerts in one transaction. */
+  /** Writes the changes to the persistent state, the events and the new rows for the alert inbox in one transaction. */
   commit(changes: readonly Change[], events: readonly Event[], incoming?: readonly InboxItem[]): CommitOutcome
   /** Uses preallocated disk space to save rows that `commit` failed to write, so that the next `load` includes them. */
   commitToReserve?(changes: readonly Change[]): CommitOutcome
@@ -37,19 +40,21 @@ export type Breadcrumb = {
   readonly deviceId?: string
   readonly reason: string
   readonly offAtWallMs: number
-  /** The boot during which the record was written. `offAtMonoMs` refers to that boot's monotonic clock. */
+  /**
+   * The boot ID of the watchdog's machine when the record was written. `offAtMonoMs` refers to that boot's monotonic
+   * clock.
+   */
   readonly bootId: string
   readonly offAtMonoMs: number
   readonly holdMs: number
 }
 
 export interface Breadcrumbs {
-  /** Writes the record of an outlet that was switched off, and syncs the file and its directory before returning. */
+  /** Writes a breadcrumb file, and syncs the file and its directory to disk before returning. */
   put(breadcrumb: Breadcrumb): CommitOutcome
   remove(operation: string): CommitOutcome
   /**
-   * Returns the records of outlets that were switched off, and the names of any unreadable files, which are left in
-   * place.
+   * Returns all stored breadcrumbs and the names of any unreadable breadcrumb files. Unreadable files are not deleted.
    */
   list(): { readonly breadcrumbs: readonly Breadcrumb[]; readonly unreadable: readonly string[] }
 }

@@ -17,7 +17,10 @@ export type ShellFailureCode =
   | 'failed'
   | 'malformed-answer'
 
-/** If `mayHaveRun` is true, the command may have run, and the caller must check the node's state. */
+/**
+ * A failed shell call. If `mayHaveRun` is true, the command may have run despite the failure, and the caller must check
+ * the node's state.
+ */
 export type ShellFailure = Failure<{
   code: ShellFailureCode
   mayHaveRun: boolean

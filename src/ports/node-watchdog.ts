@@ -10,7 +10,7 @@ export type NodeSelector = { readonly cluster?: string; readonly node: string }
 export type DisarmRequest = NodeSelector & {
   readonly by: string
   readonly reason?: string
-  /** How long the watchdog stays disarmed. If it is undefined, there is no time limit. */
+  /** How long the node's watchdog stays disarmed. Undefined means that there is no time limit. */
   readonly forMs?: number
   readonly mode: 'freeze' | 'ignore'
   readonly acceptsQuorumLoss: boolean
@@ -21,7 +21,7 @@ export type NodeWatchdogProgress = {
   readonly row?: DisarmRow
   /** True while the operation is still in progress. */
   readonly isInProgress: boolean
-  /** The steps so far, oldest first, with consecutive IDs. */
+  /** The steps performed so far, oldest first, with consecutive IDs. */
   readonly steps: readonly { readonly id: number; readonly at: Instant; readonly sentence: string }[]
 }
 
@@ -29,17 +29,23 @@ export type NodeWatchdogStatus = NodeWatchdogProgress & {
   readonly cluster: string
   readonly facts: NodeFacts
   readonly armed: string
-  /** The audit findings that concern this node or its quorum. */
+  /** The audit findings that concern this node or the quorum of its cluster. */
   readonly findings: readonly AuditFinding[]
 }
 
 /** Disarms and arms node watchdogs, and tracks which ones must be armed again. No method throws. */
 export interface NodeWatchdogs {
   rows(): readonly DisarmRow[]
-  /** Fetches the current status, which takes several seconds. Returns undefined if no cluster has the node. */
+  /**
+   * Fetches the current status of the node's watchdog. The call takes several seconds. Returns undefined if the node is
+   * not in any cluster.
+   */
   status(name: NodeSelector): Promise<NodeWatchdogStatus | undefined>
   getProgress(name: NodeSelector): NodeWatchdogProgress | undefined
-  /** Resolves once disarming has started or was refused. Use `getProgress` to follow its progress. */
+  /**
+   * Starts disarming the node's watchdog, and resolves once the operation has started or has been refused. Use
+   * `getProgress` to follow the operation.
+   */
   disarm(request: DisarmRequest): Promise<NodeWatchdogResponse>
   /**
    * Runs the same checks as `disarm` without disarming. Returns the reason why `disarm` would do nothing, or undefined
@@ -49,7 +55,7 @@ export interface NodeWatchdogs {
   arm(name: NodeSelector & { readonly by: string }): Promise<NodeWatchdogResponse>
 }
 
-/** Stores the disarm records. A row is on disk once `put` returns true. */
+/** Stores the records of disarmed node watchdogs. A row is on disk once `put` returns true. */
 export interface DisarmStore {
   load(): readonly DisarmRow[]
   put(row: DisarmRow): boolean

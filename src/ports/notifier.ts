@@ -9,15 +9,15 @@ export type SendRequest = {
   readonly message: Message
   /** Requests minimal plain text, because the service rejected the formatted message. */
   readonly isPlainText: boolean
-  /** The token that an earlier attempt returned, which lets this one resume a partly sent message. */
+  /** A token returned by an earlier attempt, which lets this attempt resume a partly sent message. */
   readonly progress?: string
-  /** The reference of the earlier message to edit. It is only set if the notifier supports `edits`. */
+  /** The reference (`SendOutcome.ref`) of the earlier message to edit. Only set if the notifier supports `edits`. */
   readonly edit?: string
-  /** True if the edit contains nothing new, so it must not notify anyone. */
+  /** True if the edit contains no new information and must therefore not trigger a notification. */
   readonly isSilentEdit?: boolean
 }
 
-/** The stable codes for why a channel did not accept a message. They are also metric labels. */
+/** Stable error codes for a message that a channel did not accept. They are also used as metric label values. */
 export const NOTIFY_FAILURES = [
   'unreachable',
   'timeout',
@@ -36,12 +36,16 @@ export const NOTIFY_FAILURES = [
 export type NotifyFailure = (typeof NOTIFY_FAILURES)[number]
 
 /**
- * The result of one attempt to send a message. On success, `ref` is an opaque reference for `edit` and `readBack`.
- * `note` tells users if the message was only partly accepted, for example for one of two recipients. `remainingRecipients` is set if
- * the remaining recipients should be retried. The retry receives this value as `progress` and skips the recipients who
- * already have the message. On failure, `retryAdvice` says what to do next: retry no sooner than `retryAfterMs` (`later`),
- * retry as plain text (`isPlainText`), send a new message because the one to edit is gone (`anew`), or give up (`never`). The
- * error message is shown to users and contains no secrets, not even inside a URL.
+ * The result of one attempt to send a message.
+ *
+ * On success, `ref` is an opaque message reference for `SendRequest.edit` and `Notifier.readBack`. `note` is shown to
+ * users if the message was only partly accepted, for example for one of two recipients. `remainingRecipients` is set if
+ * sending should be retried for the other recipients. The retry receives this value as `progress` and skips the
+ * recipients who already have the message.
+ *
+ * On failure, `retryAdvice` says what to do next: retry no sooner than `retryAfterMs` (`later`), retry as plain text
+ * (`plain`), send a new message because the message to edit no longer exists (`anew`), or give up (`never`). The error
+ * message is shown to users and contains no secrets, not even inside a URL.
  */
 export type SendOutcome = Result<
   { ref?: string; note?: string; remainingRecipients?: string },
@@ -66,7 +70,7 @@ export interface StatefulServer {
   readonly name: string
   /** The time after which the server considers a firing alert resolved unless it is resent. */
   readonly forgetsMs: number
-  /** The number of calls that the server has not accepted so far. */
+  /** The total number of `send` calls that have failed, excluding failures caused by the alerts in the request. */
   readonly missed: number
   /** The reason why the last request to the server failed. */
   readonly trouble: { readonly code: NotifyFailure; readonly sentence: string } | undefined
@@ -75,8 +79,8 @@ export interface StatefulServer {
 }
 
 /**
- * Sends messages to one channel, one call at a time. Each call ends within the integration's timeout or when `signal`
- * aborts, and never throws.
+ * Sends messages to one channel, one call at a time. Each call returns within the integration's timeout or when
+ * `signal` aborts, and never throws.
  */
 export interface Notifier {
   readonly name: string
@@ -88,8 +92,8 @@ export interface Notifier {
    */
   readonly edits: boolean | 'end'
   /**
-   * The servers of a stateful service. Alerts must be resent to each of them periodically, and `send` succeeds once one
-   * of them has accepted the message.
+   * The servers of a service that stores firing alerts, such as Alertmanager. Alerts must be resent to each server
+   * periodically. `send` succeeds once one server has accepted the message.
    */
   readonly servers?: readonly StatefulServer[] | undefined
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome>
@@ -111,8 +115,8 @@ export interface ChannelDriver<Settings = unknown> {
   /** Whether the channel works without the internet uplink. The configuration can override this. */
   readonly local?: boolean
   /**
-   * True if the channel passes alerts to a system that sends them back to the watchdog. Such a channel does not notify
-   * a person by itself.
+   * True if the channel passes alerts to a system that sends them back to the watchdog, as Alertmanager does. A
+   * delivery to such a channel does not mean that a user has been notified.
    */
   readonly loopsBack?: boolean
   /** The schemes of the driver's short URLs, without the colon. The list is empty if there is no short form. */

@@ -13,7 +13,7 @@ export type SharedStoreWrite = {
   readonly expect: Readonly<Record<string, string | undefined>>
   /** The keys to write. An undefined value deletes its key. */
   readonly put: readonly (readonly [string, string | undefined])[]
-  /** The lease to attach the keys to. They are deleted when it expires. */
+  /** The etcd lease to attach the keys to. The keys are deleted when the lease expires. */
   readonly lease?: string
 }
 
@@ -25,9 +25,12 @@ export interface SharedStore {
   grant(): Promise<SharedStoreResult<{ lease: string }>>
   renew(lease: string): Promise<SharedStoreResult<{ isAlive: boolean }>>
   revoke(lease: string): Promise<SharedStoreResult>
-  /** Reads a consistent snapshot of all keys in these folders. */
+  /** Reads a consistent snapshot of all keys under the given folders (key prefixes). */
   read(folders: readonly string[]): Promise<SharedStoreResult<{ entries: EtcdEntries }>>
-  /** Writes conditionally. If a condition fails, `found` holds the actual values of the expected keys. */
+  /**
+   * Writes the keys only if all conditions in `expect` are met. Otherwise, `found` holds the actual values of the keys
+   * in `expect`.
+   */
   write(write: SharedStoreWrite): Promise<SharedStoreResult<{ isWritten: boolean; found: EtcdEntries }>>
   close(): void
 }
@@ -44,7 +47,7 @@ export function notReplicatedFailure({ sentence }: Failure): CodedFailure<'not-c
   )
 }
 
-/** Ensures that only the leader acts. */
+/** Ensures that only the instance that is currently the leader performs actions. */
 export interface LeaderGate {
   /**
    * Returns the reason why this instance must not act, based on the last response from etcd, or undefined on the
@@ -57,19 +60,23 @@ export interface LeaderGate {
   permit(): Promise<LeaderPermit>
 }
 
-/** The leader election as the engine sees it when several instances run. */
+/** The engine's interface to the leader election, which is used when several instances run. */
 export interface Leadership extends LeaderGate {
   /**
-   * An object whose identity stays the same during one uninterrupted leadership term. Undefined if this instance is not
-   * the leader.
+   * Identifies the current leadership term. The value remains the same object for as long as this instance is the
+   * leader without interruption. Undefined if this instance is not the leader.
    */
   readonly term: object | undefined
   decide(state: State, input: Input, now: Instant, step?: DecisionStep): Decision
-  /** Confirms that a command may be sent. It is called when the command reaches the front of its device's queue. */
+  /**
+   * Checks whether this instance may send a power command. Called when the command reaches the front of its device's
+   * queue.
+   */
   permitCommand(command: Command): Promise<LeaderPermit>
   /**
-   * Switches outlets that are off back on, unless another instance is known to be responsible for them or `signal`
-   * aborts. This instance then gives up the leadership without waiting for its lease to expire.
+   * Shuts down the leader election. It first waits until outlets that were switched off are on again, unless another
+   * instance is known to be responsible for them or `signal` aborts. It then gives up the leadership without waiting
+   * for the etcd lease to expire.
    */
   stop(signal: AbortSignal): Promise<void>
 }
@@ -101,7 +108,7 @@ export type PairStatus = {
   readonly instances: readonly InstanceStatus[]
 }
 
-/** The interface through which the API, the command line and the web page access the leader election. */
+/** The interface through which the API, the command line and the web UI access the leader election. */
 export interface PairControl extends LeaderGate {
   status(): PairStatus
 }

@@ -4,7 +4,7 @@ import type { SettingsSchema } from './settings.ts'
 
 export { OFF_SEND_DEADLINE_MS, type ReportedFault } from '../core/state/features/power.ts'
 
-/** The stable codes for why a device call failed. They are also metric labels. */
+/** Stable error codes for failed device calls. They are also used as metric label values. */
 export const DEVICE_ERROR_CODES = [
   'unreachable',
   'timeout',
@@ -45,7 +45,10 @@ export type OutletReading = {
   /** The power draw in watts. Undefined if the outlet has no meter. */
   readonly watts?: number
   readonly alias?: string
-  /** The problems with this outlet that the device's status and settings reveal. Undefined if there are none. */
+  /**
+   * The problems with this outlet that were detected from the device's status and settings. Undefined if there are
+   * none.
+   */
   readonly faults?: readonly ReportedFault[]
 }
 
@@ -62,7 +65,8 @@ export function buildReportedFaults(
 
 export type DeviceIdentity = {
   /**
-   * The unique ID that the device reports. The watchdog records it on first contact to detect a different device later.
+   * The unique ID that the device reports. The watchdog records the ID on first contact, so that it can detect if a
+   * different device later responds at the same address.
    */
   readonly deviceId: string
   readonly model: string
@@ -73,9 +77,10 @@ export type DeviceIdentity = {
 }
 
 /**
- * A power device. The caller serializes the calls to each device. Every call ends within the driver's timeout or when
- * `signal` aborts, and expected failures are returned as values. An acknowledgement does not prove success, so
- * `turnOff` and `turnOn` read the state back and return it.
+ * A client for a device that switches power, such as a power strip or a BMC. The caller serializes the calls to each
+ * device. Every call returns within the driver's timeout or when `signal` aborts, and expected failures are returned as
+ * values. A device's acknowledgement does not prove success, so `turnOff` and `turnOn` read the outlet's state back and
+ * return it.
  */
 export interface PowerDevice {
   readonly name: string
@@ -133,7 +138,10 @@ export interface PowerDriver<Settings = unknown> {
   readonly driver: string
   /** The driver's settings, excluding `name`, `driver` and `outlets`, which are common to all devices. */
   readonly schema: SettingsSchema<Settings>
-  /** Returns whether a host must name an outlet of the device. `written` has not been validated yet. */
+  /**
+   * Returns how the device's outlets are addressed, including whether a host's configuration must name an outlet.
+   * `rawSettings` has not been validated yet.
+   */
   getAddressing(rawSettings: Readonly<Record<string, unknown>>): OutletAddressing
   /**
    * Returns the address or program that the driver talks to. Changing it affects every host that is connected to the
@@ -152,7 +160,9 @@ export interface PowerDriver<Settings = unknown> {
   slowestCommandMs(settings: Settings): number
   /** Loads the implementation and creates the device, without sending anything or reading any secret. */
   create(name: string, settings: Settings): Promise<PowerDevice>
-  /** Loads the code that `init` and `discover` need. Undefined for devices that must be configured by hand. */
+  /**
+   * Loads the code that the `init` and `discover` commands need. Undefined for devices that must be configured by hand.
+   */
   setup?(): Promise<DeviceSetup<Settings>>
 }
 
@@ -164,7 +174,9 @@ export type SetupTarget = {
   readonly username?: string
   /** A reference to the password or token. Undefined if none was given. */
   readonly secret?: { readonly env: string }
-  /** The values from `--set`. They are added to the driver's section and replace keys of the same name. */
+  /**
+   * The values from `--set`. They are added to the device's configuration section and replace keys of the same name.
+   */
   readonly overrides: Readonly<Record<string, unknown>>
 }
 
@@ -206,7 +218,7 @@ export type FoundDevice = {
   readonly unusable?: string
 }
 
-/** The part of a driver that `init` and `discover` use. The daemon never loads it. */
+/** The part of a driver that the `init` and `discover` commands use. The daemon never loads it. */
 export interface DeviceSetup<Settings = unknown> {
   /** The device's name in a new configuration, such as `strip` or `bmc`. */
   readonly name: string
@@ -214,25 +226,33 @@ export interface DeviceSetup<Settings = unknown> {
     /** The environment variable that holds the secret. */
     readonly secretVariable: string
     readonly secretKind: 'password' | 'token'
-    /** When the secret is needed: always, only together with a user name, or only if the device asks for it. */
+    /**
+     * When the secret is needed: always, only together with a user name, or only if the device requires authentication.
+     */
     readonly requirement: 'always' | 'with-username' | 'on-demand'
     readonly usernameVariable?: string
-    /** The hint that is shown when the device asks for a login and none was given. */
+    /** The hint that is shown when the device requires authentication and no credentials were given. */
     readonly hint: string
   }
-  /** One sentence on how outlets are numbered or named. */
+  /** A one-sentence hint that explains how the device's outlets are numbered or named. */
   readonly outletNumberingHint?: string
   /** Returns the label that is printed next to an outlet on the device. */
   label?(outlet: string): string
   /**
-   * Returns the keys of the device's configuration section. The driver's schema validates them, and the device is read
-   * with exactly these settings.
+   * Builds the device's configuration section. The caller applies the `--set` overrides, validates the result and uses
+   * those same settings to query the device.
    */
   buildConfigSection(target: SetupTarget): Promise<DeviceOutcome<readonly ConfigSectionKey[]>>
-  /** Lists the device's outlets, for devices that offer more than `identify` reports. */
+  /**
+   * Identifies the device and lists its outlets. Defined by drivers that can report more than `PowerDevice.identify`
+   * does.
+   */
   inspect?(settings: Settings): Promise<DeviceOutcome<InspectedDevice>>
-  /** The settings that `inspect` needs to list the switches of a hub, each of which is a separate power device. */
+  /**
+   * The schema of the settings that `inspect` needs to list the switches of a smart home hub. Each switch is configured
+   * as a separate power device.
+   */
   readonly hubSchema?: z.ZodType
-  /** Searches a network for devices. Undefined if these devices do not announce themselves. */
+  /** Searches a network for devices. Undefined if this type of device does not announce itself on the network. */
   search?(network: DiscoveryNetwork): Promise<DeviceOutcome<readonly FoundDevice[]>>
 }

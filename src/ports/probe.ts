@@ -21,13 +21,16 @@ export type ProbeResult = {
   readonly durationMs: number
   /** A short description for users. */
   readonly detail: string
-  /** True if the target's host name does not exist. The failure then affects only this target. */
+  /**
+   * True if the target's host name does not resolve because it does not exist. The failure is then specific to this
+   * target and does not mean that the probe is broken for other targets.
+   */
   readonly noSuchName?: boolean
 }
 
 /**
- * One kind of probe, which checks all its targets of a round together. It must return exactly one result per target
- * within `deadlineMs`. It never throws for network errors or a missing program.
+ * Implements one kind of probe. `round` probes all given targets together and must return exactly one result per target
+ * within `deadlineMs`. It never throws for network errors or a missing executable.
  */
 export interface Probe<Settings = unknown> {
   readonly kind: string
@@ -38,8 +41,8 @@ export interface Probe<Settings = unknown> {
 /** Runs all probes of many hosts concurrently. */
 export interface HostProber {
   /**
-   * Probes every host and reference, or only `hosts`. It always returns a result for every probe within `deadlineMs`. A
-   * probe that could not run is reported as `probe-broken`.
+   * Probes all monitored hosts and reference hosts, or only `hosts` if given. It always returns a result for every
+   * probe within `deadlineMs`. A probe that could not run is reported as `probe-broken`.
    */
   runRound(
     round: number,
@@ -54,11 +57,11 @@ export interface ProbeDriver<Settings = unknown, Deps = unknown> {
   readonly kind: string
   readonly schema: SettingsSchema<Settings>
   /**
-   * Returns the most that a reply can prove about a host with these settings. For example, a TCP probe that expects no
-   * banner can only prove that the kernel is running.
+   * Returns the highest liveness level that a reply can prove with these settings. For example, a TCP probe that
+   * expects no banner can only prove that the host's kernel is running.
    */
   getLivenessLevel(settings: Settings): LivenessLevel
-  /** Returns the longest time that one probe waits, in milliseconds. The probe interval must be longer. */
+  /** Returns the maximum duration of one probe in milliseconds. The probe interval must be longer than this. */
   maxDurationMs(settings: Settings): number
   /** Loads the implementation and creates the probe, without sending anything. */
   create(deps?: Deps): Promise<Probe<Settings>>

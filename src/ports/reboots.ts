@@ -1,7 +1,7 @@
 import type { CodedFailure, Result } from '../core/result.ts'
 import type { RebootRecord } from './journal-tails.ts'
 
-/** One reboot of a node. `boot` counts back from the newest, which is -1. */
+/** One reboot of a node. `boot` is a negative index: -1 is the newest reboot, -2 is the previous one, and so on. */
 export type IndexedReboot = RebootRecord & { readonly boot: number }
 
 /** The known reboots of one node, newest first, or the reason why they are unavailable. */

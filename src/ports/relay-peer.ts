@@ -5,8 +5,8 @@ export type EventDeliveryState = 'delivered' | 'held' | 'unknown'
 export type RelayResponse = Result<{ states: Readonly<Record<string, EventDeliveryState>> }, CodedFailure>
 
 /**
- * An authenticated client that asks the second watchdog instance, which relays the same alerts, which events that
- * instance has delivered. The client never throws.
+ * An authenticated client for the peer, a second watchdog instance that relays the same alerts. It queries which alert
+ * events the peer has delivered, and never throws.
  */
 export interface RelayPeer {
   queryDelivered(keys: readonly string[], signal: AbortSignal): Promise<RelayResponse>

@@ -8,17 +8,20 @@ import type { OutletTestPlan } from '../core/updates/proof/plan.ts'
 export type UpdatePlanResult = Result<{ forecast: UpdateForecast }, CodedFailure>
 
 /**
- * The operator's controls for rolling updates. Current and past updates are read from the daemon's state instead. No
- * method throws.
+ * The operator's controls for rolling updates. The status of current and past updates is not available here; read it
+ * from the daemon's state. No method throws.
  */
 export interface UpdatesControl {
   /** Submits an operator's request, and resolves once the resulting changes are committed. */
   order(order: UpdateOrder): Promise<OrderResponse>
-  /** Runs `apt-get update` on the hosts and changes nothing else. It can take minutes if a mirror hangs. */
+  /**
+   * Returns a forecast of what a rolling update would do. It runs `apt-get update` on the hosts but changes nothing
+   * else, and can take minutes if a package mirror hangs.
+   */
   plan(options: RunOptions): Promise<UpdatePlanResult>
-  /** Returns what a test of one host would do, and anything that blocks it. It has no side effects. */
+  /** Returns the plan for an outlet test of one host, including anything that blocks the test. Has no side effects. */
   planProof(options: ProofOptions): Promise<Result<{ plan: OutletTestPlan }, CodedFailure>>
-  /** Checks the host again, and starts its test unless something blocks it. */
+  /** Rechecks the preconditions of a host's outlet test, and starts the test unless something blocks it. */
   startOutletTest(options: ProofOptions, by: string): Promise<OrderResponse>
   /** Returns the time until the next update window, or 0 if a window is open or none is configured. */
   windowOpensInMs(): number
@@ -30,8 +33,8 @@ export interface UpdatesModule {
 }
 
 /**
- * The response to an operator's request. `code` is a stable identifier of the result. `intent` is the ID of the power
- * operation that carries out the request, if one has been created.
+ * The response to an operator's request. `code` is a stable identifier of the result. `operation` is the ID of the
+ * power operation that carries out the request, if one has been created.
  */
 export type OrderResponse = {
   readonly ok: boolean

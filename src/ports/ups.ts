@@ -6,7 +6,9 @@ export type UpsCommandResult = { readonly ok: boolean; readonly code: string; re
 export interface UpsWatch {
   /** Polls every UPS at its interval and passes the readings to `listener` until the watch is closed. */
   start(listener: (readings: readonly UpsReading[]) => void): void
-  /** Polls immediately, because a change was reported. */
+  /**
+   * Polls every UPS immediately instead of waiting for the next interval. Used when a status change has been reported.
+   */
   pollNow(): void
   /** Returns the most recent NUT variables of the UPS with this configured name. */
   variables(ups: string): Readonly<Record<string, string>>
@@ -23,12 +25,12 @@ export interface UpsWatch {
   command(ups: string, command: string): Promise<UpsCommandResult>
   /** Sets a writable variable, such as `battery.charge.low`. */
   set(ups: string, variable: string, value: string): Promise<UpsCommandResult>
-  /** Sends NUT's forced shutdown command (FSD), which shuts down every client of the UPS, including this one. */
+  /** Sends NUT's forced shutdown command (FSD), which shuts down every NUT client of the UPS, including this one. */
   forceShutdown(ups: string): Promise<UpsCommandResult>
   close(): Promise<void>
 }
 
-/** One part of the power failure plan that was checked without being executed. */
+/** The result of checking one part of the power failure plan without executing it. */
 export type PlanCheckResult = {
   /** The UPS, cluster or host that was checked. */
   readonly about: string
@@ -39,7 +41,7 @@ export type PlanCheckResult = {
 
 /** The operator's controls for UPSes. No method throws. */
 export interface UpsControl extends Pick<UpsWatch, 'variables' | 'commands' | 'command' | 'set' | 'forceShutdown'> {
-  /** Polls each UPS immediately, because something may have changed. */
+  /** Polls every UPS immediately. Used when the status of a UPS may have changed. */
   inspect(): void
   /**
    * Checks against the real systems whether each step of the power failure plan would work, without changing anything.

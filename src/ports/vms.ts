@@ -12,11 +12,11 @@ export type VmFailure = ApiFailure | 'agent-no-reply' | 'agent-error' | 'agent-m
 export type VmOutcome<T = unknown> = Result<{ value: T }, CodedFailure<VmFailure>>
 
 /**
- * Reads the VMs of one cluster and queries their guest agents. No method throws, and a request that may have arrived is
- * never retried.
+ * Reads the state of one cluster's VMs and queries their guest agents. No method throws, and a request that may have
+ * reached the server is never retried.
  */
 export interface VmApi {
-  /** Samples all VMs of a node in one request. */
+  /** Fetches the current state of all VMs on a node in one request. */
   samples(node: string): Promise<VmOutcome<readonly VmSample[]>>
   sample(vm: Vm): Promise<VmOutcome<VmSample>>
   settings(vm: Vm): Promise<VmOutcome<WatchdogSettings>>
@@ -24,8 +24,8 @@ export interface VmApi {
   /** Returns the ID of the guest's operating system, such as `debian` or `mswindows`. */
   getOsId(vm: Vm): Promise<VmOutcome<string>>
   /**
-   * Returns the guest's boot information by reading files only. Passing `known` avoids rereading values that cannot
-   * change during a boot.
+   * Returns information about the guest's current boot. It only reads files in the guest and runs no commands. Passing
+   * an earlier result as `cachedBoot` avoids rereading values that cannot change until the guest reboots.
    */
   readBootInfo(vm: Vm, cachedBoot?: GuestBoot): Promise<VmOutcome<GuestBoot>>
   inspect(vm: Vm): Promise<VmOutcome<GuestInspection>>

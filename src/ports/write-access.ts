@@ -11,8 +11,8 @@ import type { Vm, VmApi, VmOutcome } from './vms.ts'
 // engine/actions/ may call them, which test/tidy.test.ts enforces. No method throws.
 
 /**
- * The result of a cluster action. It includes the result of the Proxmox task if the action waits for one, as starting
- * or stopping a guest does.
+ * The result of a cluster action. If the action waits for a Proxmox task, such as starting or stopping a guest, the
+ * value is the result of that task.
  */
 export type ClusterActionOutcome = ApiOutcome<TaskOutcome | undefined>
 
@@ -26,7 +26,7 @@ export interface WritableCluster extends ClusterWatch {
   restorePoints?(guest: GuestLocation, signal?: AbortSignal): WritableRestorePoints
 }
 
-/** Changes VMs. A request that may have arrived is never retried. */
+/** Extends `VmApi` with the methods that modify VMs. A request that may have reached the server is never retried. */
 export interface WritableVmApi extends VmApi {
   setWatchdog(vm: Vm, device: WatchdogDevice | undefined): Promise<VmOutcome>
   /** Resets the VM, and succeeds once the Proxmox task has succeeded. */
@@ -37,7 +37,7 @@ export interface WritableVmApi extends VmApi {
   triggerKernelPanic(vm: Vm, fallbackS: number): Promise<VmOutcome>
 }
 
-/** Creates, removes and rolls back snapshots. Each method returns once its Proxmox task has ended. */
+/** Creates, removes and rolls back snapshots. Each method returns once its Proxmox task has finished. */
 export interface WritableRestorePoints extends RestorePoints {
   createSnapshot(snapshot: string, description: string): Promise<ApiOutcome<TaskOutcome>>
   remove(snapshot: string): Promise<ApiOutcome<TaskOutcome>>
@@ -49,7 +49,7 @@ export interface WritableShell extends NodeShell {
 }
 
 export interface WritableUpdater extends HostUpdater {
-  /** Runs an action on a node. The call ends within three minutes. */
+  /** Runs an action of a rolling update on a node. The call returns within three minutes. */
   runAction(node: string, action: HostAction, signal?: AbortSignal): Promise<Result<unknown, ShellFailure>>
 }
 

@@ -8,7 +8,7 @@ import { ensureDirectory } from './state-directory.ts'
 
 export const MAX_SESSIONS_PER_USER = 20
 
-// The tables are created with `if not exists`, because two commands may both find the file empty.
+// The tables are created with `if not exists`, because two concurrent processes may both find the database empty.
 const MIGRATIONS: readonly Migration[] = [
   {
     version: 1,
@@ -34,17 +34,18 @@ const MIGRATIONS: readonly Migration[] = [
 ]
 
 /**
- * A file stays at schema 1 until a token with an expiry is added. Logins therefore need no write after an upgrade,
- * which would fail on a full disk. Older versions can also read the file until then.
+ * The migrations that are applied when the database is opened. The database stays at schema version 1 until a token
+ * with an expiry is added. As a result, logging in after an upgrade does not require a migration, which would fail on a
+ * full disk, and older versions of the watchdog can still read the file.
  */
 const INITIAL_MIGRATIONS = MIGRATIONS.slice(0, 1)
 
 type AccountRow = Omit<Account, 'createdMs' | 'expiresMs'> & { created_ms: number; expires_ms?: number | null }
 
 /**
- * Stores accounts in `accounts.sqlite` in the state directory. The file is separate from the state, which one process
- * locks exclusively. Accounts can therefore be changed while the watchdog runs, and users can still log in if the state
- * is damaged.
+ * Stores accounts in `accounts.sqlite` in the state directory. The file is separate from the state database, which one
+ * process locks exclusively. Accounts can therefore be changed while the watchdog runs, and users can still log in if
+ * the state database is damaged.
  */
 export class SqliteAccountStore implements AccountStore {
   readonly #directory: string
@@ -52,7 +53,7 @@ export class SqliteAccountStore implements AccountStore {
   readonly #busyTimeoutMs: number
   #connection: { readonly database: DatabaseSync; readonly inode: number } | undefined
 
-  /** `waitMs` is how long the thread may block while another process writes. */
+  /** `busyTimeoutMs` is how long a call may block while another process is writing to the database. */
   constructor(directory: string, busyTimeoutMs: number) {
     this.#directory = directory
     this.#file = join(directory, 'accounts.sqlite')
@@ -130,7 +131,7 @@ export class SqliteAccountStore implements AccountStore {
     }
   }
 
-  /** Returns whether a row was changed. `needs` lists the migrations without which `sql` cannot run. */
+  /** Applies any missing `requiredMigrations`, runs `sql`, and returns whether a row was changed. */
   #write(
     sql: string,
     values: SQLInputValue[],
@@ -138,7 +139,7 @@ export class SqliteAccountStore implements AccountStore {
   ): StoreResult<{ value: boolean }> {
     try {
       ensureDirectory(this.#directory)
-      // The file is created here, because SQLite would make it world-readable.
+      // Create the file with mode 0600 first, because SQLite would create it world-readable.
       closeSync(openSync(this.#file, 'a', 0o600))
       const connection = this.#connect()
       if (!connection.ok) return connection
@@ -154,7 +155,8 @@ export class SqliteAccountStore implements AccountStore {
     const inode = statSync(this.#file).ino
     if (this.#connection?.inode === inode) return { ok: true, database: this.#connection.database }
     this.close()
-    // The file is opened directly first, because the system error explains a failure and SQLite's does not.
+    // Try to open the file without SQLite first, because the operating system's error says why opening failed and
+    // SQLite's error does not.
     closeSync(openSync(this.#file, 'r'))
     const database = new DatabaseSync(this.#file, { timeout: this.#busyTimeoutMs })
     this.#connection = { database, inode }

@@ -29,7 +29,9 @@ type AlertStoreOptions = {
   readonly onUnreadable: (row: UnreadableAlert) => void
 }
 
-/** Stores the alert tables in the state database, through its single writer. The constructor throws SQLite errors. */
+/**
+ * Stores alerts in the state database, using that database's single writer. The constructor may throw SQLite errors.
+ */
 export class SqliteAlertStore implements AlertStore {
   readonly #writer: Writer
   readonly #sql: AlertSql
@@ -90,7 +92,7 @@ export class SqliteAlertStore implements AlertStore {
     return this.#read({}, () => findOldestPendingTimes(this.#sql))
   }
 
-  /** Writes all pending rows, so that every caller gets a result before the store closes. */
+  /** Writes all buffered inbox rows, so that every pending `accept` call resolves before the store closes. */
   flush(): void {
     this.#groupCommit.flush()
   }
@@ -100,7 +102,10 @@ export class SqliteAlertStore implements AlertStore {
     return result.ok ? { ok: true } : result
   }
 
-  /** Runs a read-only query and returns `fallback` if it fails. Disk failures are reported when a write fails. */
+  /**
+   * Runs a read-only query and returns `fallback` if it fails. The error is not reported here, because disk failures
+   * are reported when a write fails.
+   */
   #read<T>(fallback: T, read: () => T): T {
     if (this.#writer.closed) return fallback
     try {
@@ -132,7 +137,8 @@ function createAlertAccessors(sql: AlertSql): AlertRows {
 }
 
 /**
- * The maximum number of deliveries to scan. If the queue is longer than this, its oldest entry is long overdue anyway.
+ * The maximum number of deliveries to scan when searching for the oldest undelivered critical message. If the queue is
+ * longer than this, its oldest entry is long overdue anyway.
  */
 const MAX_SCANNED_DELIVERIES = 2_000
 
@@ -150,7 +156,8 @@ export function findOldestPendingTimes(sql: AlertSql): OldestPendingTimes {
 }
 
 function oldestCriticalDeliveryMs(sql: AlertSql, state: 'queued' | 'sending'): number | undefined {
-  // At most one delivery per channel is in the state `sending`, so the index by state finds those rows quickly enough.
+  // The `delivery_critical` index only covers queued deliveries. The general index on state is fast enough for
+  // `sending`, because at most one delivery per channel is in that state.
   const index = state === 'queued' ? 'delivery_critical' : 'delivery_by_state'
   return sql.selectNumber(
     `select created_ms from (

@@ -23,7 +23,7 @@ import {
 
 const INSERT_EVENT = insertStatement('delivery_event', ['delivery', 'channel', 'incident', 'kind', 'at_ms', 'key'])
 
-/** This query skips from one channel to the next in the index, without scanning their deliveries. */
+/** Selects the next channel name in sort order. It seeks in the index, so the channels' deliveries are not scanned. */
 const SELECT_NEXT_CHANNEL = 'select min(channel) as channel from delivery where channel > ?'
 const COUNT_DELIVERIES = 'select count(*) from delivery where channel = ? and state = ?'
 const SELECT_OLDEST_DELIVERY = 'select created_ms from delivery where channel = ? and state = ? order by id limit 1'
@@ -94,7 +94,9 @@ export function listDeliveries(sql: AlertSql, query: DeliveryQuery): readonly De
     .slice(0, limit)
 }
 
-/** Lists the deliveries of one incident. There are few, so the other filters need no index. */
+/**
+ * Lists the deliveries of one incident. An incident has few deliveries, so the channel and state filters need no index.
+ */
 function listIncidentDeliveries(sql: AlertSql, incident: number, query: DeliveryQuery): readonly Delivery[] {
   const { channel = null, states = DELIVERY_STATES, beforeId = Number.MAX_SAFE_INTEGER } = query
   return sql
@@ -111,8 +113,8 @@ function listIncidentDeliveries(sql: AlertSql, incident: number, query: Delivery
 }
 
 /**
- * Returns the queue of every channel that has any delivery, sorted by name. Deliveries that are being sent count as
- * queued.
+ * Returns the queue statistics of every channel that has any delivery, sorted by channel name. Deliveries that are
+ * being sent are counted as queued.
  */
 export function listChannelQueues(sql: AlertSql): readonly ChannelQueue[] {
   const channels: string[] = []
@@ -208,8 +210,9 @@ function nextDeliveryMs(sql: AlertSql, channel: string): number | undefined {
 }
 
 /**
- * Marks events as covered by another delivery. The rows are kept, so that the events are not queued for the channel
- * again and their state follows that of the other delivery.
+ * Reassigns the events of `incidents` from `delivery` to `targetDelivery`, or marks them as dropped if `targetDelivery`
+ * is 0. Returns the number of events left in `delivery`. The event rows are kept, so that the events are not queued for
+ * the channel again and report the state of `targetDelivery`.
  */
 function removeDeliveryEvents(
   sql: AlertSql,
@@ -245,9 +248,9 @@ function getChannelEventState(sql: AlertSql, channel: string, key: string): Deli
 }
 
 /**
- * Returns the delivery state of an event, so that a peer instance can decide whether to deliver the event itself. In
- * doubtful cases, including deliveries that failed permanently or were dropped, the result is `unknown` and the peer
- * delivers the event too.
+ * Returns the delivery state of an event, so that a peer instance can decide whether to deliver the event itself. If
+ * the event is neither delivered nor pending, for example because its delivery failed permanently or was dropped, the
+ * result is `unknown` and the peer delivers the event.
  */
 function getEventDeliveryState(sql: AlertSql, key: string): 'delivered' | 'held' | 'unknown' {
   const states = sql
@@ -290,15 +293,15 @@ const MUTABLE_COLUMNS = [
 const INSERT_DELIVERY = insertStatement('delivery', [...IMMUTABLE_COLUMNS, ...MUTABLE_COLUMNS])
 const UPDATE_DELIVERY = updateStatement('delivery', MUTABLE_COLUMNS)
 
-/** Returns the values for `INSERT_DELIVERY`. The `waiting` column is set only if the delivery is not due yet. */
+/** Returns the values for `INSERT_DELIVERY`. The `waiting` column is true only if the delivery is not due yet. */
 function toInsertValues(delivery: WithoutId<Delivery>): SQLInputValue[] {
   const { notification, channel, receiver, createdMs, dueMs } = delivery
   return [notification, channel, receiver, createdMs, ...toMutableValues(delivery, dueMs > createdMs)]
 }
 
 /**
- * Returns the values for `UPDATE_DELIVERY`, including the ID. The `waiting` column is always set, and is cleared by the
- * next query that finds that the delivery is due.
+ * Returns the values for `UPDATE_DELIVERY`, including the ID. The `waiting` column is always set to true.
+ * `nextDelivery` resets it once the delivery is due.
  */
 function toUpdateValues(delivery: Delivery): SQLInputValue[] {
   return [...toMutableValues(delivery, true), delivery.id]
