@@ -66,7 +66,7 @@ describe('commands that read', () => {
   })
 
   it('health exits with 0 only if the watchdog is healthy', async () => {
-    expect(await ask('health')).toMatchObject({ code: 0, out: expect.stringMatching(/^Healthy: 120 rounds/) })
+    expect(await ask('health')).toMatchObject({ code: 0, out: expect.stringMatching(/^Healthy: 120 checks/) })
     daemon.wrong = { live: false, ready: false, reasons: ['The state cannot be written.'] }
     expect(await ask('health')).toMatchObject({ code: 1, out: expect.stringContaining('The state cannot be written.') })
     expect(await ask('health', '--answers')).toMatchObject({ code: 0, out: expect.stringContaining('The state') })

@@ -185,7 +185,7 @@ describe('a journal of many boots', () => {
     }
     expect(await why()).toBe('clean-reboot')
     expect(await why(-2)).toBe('watchdog-daemon-crashed')
-    expect(await why(-3)).toContain('--boot -3 is not in ')
+    expect(await why(-3)).toContain('--boot -3 is out of range: ')
   })
 })
 

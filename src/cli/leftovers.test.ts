@@ -36,7 +36,7 @@ describe('uninstall-check without a watchdog', () => {
     leave([{ collection: 'operations', key: 'plan-9', value: powerCyclingState().operations['plan-9'] }])
     const { code, out } = await check()
     expect(code).toBe(1)
-    expect(out).toContain('The power cycle of pve2 was interrupted at outlet strip/1')
+    expect(out).toContain('The power cycle of pve2 was interrupted, so outlet strip/1 may be off')
   })
 
   it('uninstall-check finds a stored request that keeps an outlet off', async () => {
@@ -59,7 +59,7 @@ describe('uninstall-check without a watchdog', () => {
     expect(put).toEqual({ ok: true })
     expect(await check()).toMatchObject({
       code: 1,
-      out: expect.stringContaining('Outlet strip/1 of pve2 was turned off'),
+      out: expect.stringContaining('Outlet strip/1 was turned off for pve2'),
     })
   })
 })

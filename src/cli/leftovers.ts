@@ -47,7 +47,7 @@ export function leftoversFromDirectory(directory: string): LeftoversResult {
   const { breadcrumbs, unreadable } = openBreadcrumbFolder(directory).list()
   const leftovers = breadcrumbs.map(
     ({ device, outlet, target }) =>
-      `Outlet ${formatOutletName({ device, outlet })} of ${target} was turned off and is not back on yet: start the watchdog to turn it on.`,
+      `Outlet ${formatOutletName({ device, outlet })} was turned off for ${target} and is not back on yet: start the watchdog to turn it on.`,
   )
   append(
     leftovers,
@@ -68,7 +68,7 @@ function leftoversFromSnapshot(snapshot: Snapshot): string[] {
       .filter((outlet) => (outlet.offCommittedAt !== undefined && outlet.step !== 'on') || outlet.timerArmed === 'yes')
       .map(
         ({ ref }) =>
-          `The power ${kind} of ${target} was interrupted at outlet ${outletKey(ref)}: start the watchdog to finish it.`,
+          `The power ${kind} of ${target} was interrupted, so outlet ${outletKey(ref)} may be off or have a timer running: start the watchdog to finish the operation.`,
       ),
   )
   const manuallyOffMessages = Object.values(snapshot.outlets)

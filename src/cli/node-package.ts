@@ -66,7 +66,7 @@ export async function changeNodes(
     const applied = await apply()
     if (!applied.ok) {
       const rest = pendingNames.slice(index + 1)
-      const sentence = `${applied.sentence}${rest.length > 0 ? ` Not changed: ${formatList(rest)}.` : ''} It is safe to repeat the command.`
+      const sentence = `${applied.sentence}${rest.length > 0 ? ` Nodes skipped: ${formatList(rest)}.` : ''} It is safe to run the command again.`
       return fail(cli, { exit: exitForNodeFailure(applied), sentence })
     }
     cli.terminal.out(
@@ -113,13 +113,17 @@ function selectNodes(cli: Cli, requestedNames: readonly string[], all: boolean):
     return {
       ok: false,
       exit: 'configuration',
-      sentence: 'No host belongs to a cluster under `proxmox`: see docs/node-package.md.',
+      sentence: 'None of the hosts belongs to a cluster configured under `proxmox`: see docs/node-package.md.',
     }
   }
   const hosts = configuration.hosts.map(({ name }) => name)
   const unknown = requestedNames.find((name) => findName(hosts, name) === undefined)
   if (unknown !== undefined)
-    return { ok: false, exit: 'usage', sentence: `Unknown host ${unknown}. Nodes: ${managedHosts.join(', ')}.` }
+    return {
+      ok: false,
+      exit: 'usage',
+      sentence: `Unknown host ${unknown}. Available nodes: ${managedHosts.join(', ')}.`,
+    }
   const names = new Set(all ? managedHosts : requestedNames.flatMap((name) => findName(hosts, name) ?? []))
   return { ok: true, configuration, nodes: [...names].map((name) => new ManagedNode(configuration, name)) }
 }

@@ -94,8 +94,8 @@ test.for(DRIVERS)('%s: the file that init writes reaches the right outlets', asy
 })
 
 test.for([
-  [[], 'which switch powers which host'],
-  [['--host', 'a=127.0.0.2@switch.typo'], 'no free outlet switch.typo'],
+  [[], 'which outlet powers which host'],
+  [['--host', 'a=127.0.0.2@switch.typo'], 'outlet switch.typo does not exist or is already assigned'],
   [['--driver', 'sheli'], 'one of kasa, '],
   [['--driver', 'fence'], 'configured by hand'],
   [['--set', 'hunter2'], 'KEY=VALUE'],

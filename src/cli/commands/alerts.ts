@@ -90,7 +90,7 @@ function addAckAndSilenceCommands(cli: Cli, alerts: Command): void {
 function addDeadLetterCommands(cli: Cli, alerts: Command): void {
   alerts
     .command('dead')
-    .description('list dead letters: messages that were rejected permanently or expired undelivered')
+    .description('list undelivered messages that have expired or were permanently rejected')
     .option('--channel <name>', CHANNEL_OPTION_HELP)
     .option('--limit <count>', 'the maximum number to show, newest first', createIntegerParser(1, 1000), 100)
     .option('--json', 'print JSON')
@@ -100,10 +100,10 @@ function addDeadLetterCommands(cli: Cli, alerts: Command): void {
     })
   alerts
     .command('replay')
-    .description('retry delivery of dead letters (undeliverable messages)')
-    .argument('[id...]', 'the IDs of the dead letters', collectIds)
-    .option('--channel <name>', 'all dead letters for this channel')
-    .option('--all', 'all dead letters')
+    .description('retry delivery of the undelivered messages that `alerts dead` lists')
+    .argument('[id...]', 'the IDs of the undelivered messages', collectIds)
+    .option('--channel <name>', 'retry all undelivered messages for this channel')
+    .option('--all', 'retry all undelivered messages')
     .action(async (ids: readonly number[], options) => {
       const { replayDeadLetters } = await import('../alerts.ts')
       cli.setExitStatus(await replayDeadLetters(cli, ids, options))

@@ -13,7 +13,7 @@ const TIMEOUT_MS = 120_000
 
 const EPILOGUE = `
 Exits with 0 if there are no findings or only informational ones, 1 if the worst is a warning, and 2 if one is critical.
-Without a running watchdog it checks the clusters directly, and cannot report on drills or timed disarming.`
+Without a running watchdog it checks the clusters directly, and cannot report on alert drills or temporarily disarmed node watchdogs.`
 
 export function auditCommand(cli: Cli): Command {
   return new Command('audit')

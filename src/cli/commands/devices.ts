@@ -20,7 +20,7 @@ async function acceptDevice(cli: Cli, device: string, options: { readonly yes?: 
   const { confirm } = await import('../confirm.ts')
   const confirmation = await confirm(
     cli,
-    `The device that now responds as ${device} will be trusted, and its outlets will be assumed to power the same hosts as before.`,
+    `The watchdog will accept the new device as ${device} and assume that its outlets power the same hosts as before.`,
     options.yes === true,
   )
   return confirmation.ok ? sendOrder(cli, { order: 'accept-device', device }) : fail(cli, confirmation)

@@ -97,7 +97,7 @@ async function searchNetwork(cli: Cli, options: Options): Promise<Exit> {
   for (const error of found.errors) terminal.err(error)
   if (found.devices.length === 0) {
     terminal.out(
-      'No power device was found on the local network. Some do not announce themselves: try again with an address and --driver.',
+      'No power device was found on the local network. Some devices cannot be discovered automatically: try again with an address and --driver.',
     )
     return 'no'
   }

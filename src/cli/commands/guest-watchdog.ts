@@ -28,7 +28,7 @@ export function guestWatchdogCommand(cli: Cli): Command {
     .addOption(
       new Option(
         '--action <action>',
-        'what happens when the watchdog expires; reset by default for a new device',
+        'the action to take when the watchdog expires; defaults to reset for a new device',
       ).choices(WATCHDOG_ACTIONS),
     )
     .option('--inside', 'also use the guest agent to configure systemd in the VM to feed the watchdog device')

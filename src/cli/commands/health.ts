@@ -27,11 +27,11 @@ async function showHealth(cli: Cli, options: Options): Promise<Exit> {
   }
   const { formatCount, formatDurationText } = await import('../../api/text/format.ts')
   const lastRoundText =
-    value.lastRound === undefined ? 'no probe round yet' : `last round ${formatDurationText(value.lastRound.agoMs)} ago`
+    value.lastRound === undefined ? 'no checks yet' : `last check ${formatDurationText(value.lastRound.agoMs)} ago`
   const lag = `event loop lag ${Math.round(value.loopLagMs)} ms`
   const statusLabel = healthy ? 'Healthy' : value.live ? 'Alive, not ready' : 'Unhealthy'
   cli.terminal.out(
-    `${statusLabel}: ${formatCount(value.rounds, 'round')}, ${value.lateRounds} late; ${lastRoundText}, ${lag}.`,
+    `${statusLabel}: ${formatCount(value.rounds, 'check')}, ${value.lateRounds} late; ${lastRoundText}, ${lag}.`,
   )
   for (const reason of value.reasons) cli.terminal.out(`  ${reason}`)
   return exit

@@ -66,7 +66,7 @@ function listMetrics({ terminal }: Cli, { json }: Options): Exit {
     )
     terminal.out(lines.join('\n'))
   }
-  terminal.err('`proxmox-watchdog history cpu pve2 --at "yesterday 15:00"` draws one of them.')
+  terminal.err('To chart a metric, run a command such as `proxmox-watchdog history cpu pve2 --at "yesterday 15:00"`.')
   return 'ok'
 }
 

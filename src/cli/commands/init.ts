@@ -29,7 +29,10 @@ export function initCommand(cli: Cli): Command {
       'wake a host that stays off when its power returns; may be repeated',
       collectRepeatedOption,
     )
-    .option('--gateway <address>', 'the address to probe as a network check; by default this machine’s gateway')
+    .option(
+      '--gateway <address>',
+      'the address to probe to check that the network is up; defaults to this machine’s gateway',
+    )
     .addHelpText(
       'after',
       '\nFor interactive setup that also covers other features, use `setup` instead.\n\nExamples:\n  proxmox-watchdog init 192.168.1.205 --host pve1=192.168.1.105 --host pve2=192.168.1.106\n  proxmox-watchdog init 192.168.1.206 --driver shelly --host pve1=192.168.1.105@0',
@@ -78,7 +81,7 @@ async function writeInitialConfiguration(cli: Cli, address: string, options: Opt
   const devices = buildDeviceEntries(found, outlets)
   if (devices.length === 0) {
     const sentence =
-      'Specify which switch powers which host with --host NAME=ADDRESS@OUTLET. `discover` lists the outlets.'
+      'Specify which outlet powers which host with --host NAME=ADDRESS@OUTLET. `discover` lists the outlets.'
     return fail(cli, { exit: 'usage', sentence })
   }
   const text = renderInitialConfiguration({
@@ -123,6 +126,8 @@ function warnIfHostUnmatched(cli: Cli, { text, name, outlet }: HostOption, outle
   const aliases = outlets.flatMap(({ alias }) => alias?.trim() || [])
   const aliasHint = aliases.length === 0 ? 'the outlets have no names' : `available: ${aliases.join(', ')}`
   const reason =
-    outlet === undefined ? `no outlet is called ${name} (${aliasHint})` : `there is no free outlet ${outlet}`
+    outlet === undefined
+      ? `no outlet is called ${name} (${aliasHint})`
+      : `outlet ${outlet} does not exist or is already assigned`
   cli.terminal.err(`--host ${text}: ${reason}. Add the host under \`hosts\` by hand.`)
 }

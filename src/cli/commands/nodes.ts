@@ -3,7 +3,7 @@ import type { Cli } from '../cli.ts'
 import type { NodesOptions } from '../node-package.ts'
 
 const PACKAGE_SUBCOMMANDS = [
-  ['install', 'install or upgrade the package with its settings; shows a diff first'],
+  ['install', 'install or upgrade the node package and apply its settings; shows a diff first'],
   ['configure', 'write the `nodes:` settings to the node; shows a diff first'],
   ['remove', 'remove the package and everything that it has set up; shows a diff first'],
 ] as const

@@ -32,7 +32,7 @@ export function outletsCommand(cli: Cli): Command {
   addSwitchCommand(cli, outlets, 'off', 'turn an outlet off for a set time or until it is turned on again')
     .option('--for <duration>', 'turn the outlet back on after this time, such as 2h')
     .option('--until-released', 'keep the outlet off until you run `outlets on`')
-  addSwitchCommand(cli, outlets, 'cycle', 'turn off, wait, and turn on').option(
+  addSwitchCommand(cli, outlets, 'cycle', 'turn an outlet off, wait, and turn it back on').option(
     '--hold <duration>',
     'how long the outlet stays off',
   )

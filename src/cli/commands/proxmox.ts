@@ -44,7 +44,10 @@ async function printRoleCommands(cli: Cli, options: RoleOptions): Promise<Exit> 
   const { isTokenName, isUserName, buildRoleCommands } = await import('../../core/audit/access/role-commands.ts')
   const { user, token, pve } = options
   if (!isUserName(user)) {
-    return fail(cli, { exit: 'usage', sentence: `${user} is not a Proxmox user name, such as watchdog@pve.` })
+    return fail(cli, {
+      exit: 'usage',
+      sentence: `${user} is not a valid Proxmox user name. Expected a name such as watchdog@pve.`,
+    })
   }
   if (token !== false && !isTokenName(token))
     return fail(cli, { exit: 'usage', sentence: `${token} is not a valid token name.` })

@@ -19,9 +19,11 @@ async function reload(cli: Cli): Promise<Exit> {
   const { ok, sentence, applied, needsRestart = [] } = reply.value
   if (!ok) return fail(cli, { exit: 'configuration', sentence })
   cli.terminal.out(sentence)
-  if (applied !== undefined) cli.terminal.out(`Changed and in effect now: ${applied.join(', ') || 'nothing'}.`)
+  if (applied !== undefined) cli.terminal.out(`Changes applied: ${applied.join(', ') || 'none'}.`)
   if (needsRestart.length > 0) {
-    cli.terminal.out('To restart it, run `sudo systemctl restart proxmox-watchdog`, or restart its container.')
+    cli.terminal.out(
+      'To restart the watchdog, run `sudo systemctl restart proxmox-watchdog`, or restart its container.',
+    )
   }
   return 'ok'
 }

@@ -15,7 +15,7 @@ Examples:
 export function setupCommand(cli: Cli): Command {
   const port = createIntegerParser(1, 65_535)
   const setup = new Command('setup')
-    .description('set up the watchdog by answering questions, or repeat one step')
+    .description('set up the watchdog interactively, or repeat one setup step')
     .addArgument(
       new Argument('[step]', 'the step to repeat; `act` turns off dry-run mode').choices([...SETUP_STEPS, 'act']),
     )
@@ -68,13 +68,13 @@ export function setupCommand(cli: Cli): Command {
     .option('--ups-last <host>', 'the host that shuts down last')
     .option(
       '--ups-after <first,last>',
-      'time on battery before shutdown, for the other hosts and for the last host; 5m,15m by default',
+      'time on battery before hosts shut down, and before the --ups-last host does; 5m,15m by default',
     )
     .option('--ups-wake <host=mac,...>', 'Wake-on-LAN MAC addresses for hosts that have no outlet')
     .optionsGroup('Updates:')
     .option('--ssh-for <features>', 'what to enable over SSH: updates, node-package, or both, separated by a comma')
     .option('--ssh-port <port>', 'the nodes’ SSH port', port)
-    .optionsGroup('The page:')
+    .optionsGroup('Web page:')
     .option('--page-user <name>', 'the username for the web page; admin by default')
     .option('--page-password-file <file>', 'the password for the web page')
     .option('--listen <who>', 'where the web page listens: local, network, or one of this machine’s addresses')

@@ -9,7 +9,9 @@ export function stateCommand(cli: Cli): Command {
   const state = new Command('state').description('back up or export the watchdog’s state')
   state
     .command('backup')
-    .description('save a consistent copy of the running watchdog’s state; the file is written by the watchdog’s user')
+    .description(
+      'save a consistent copy of the running watchdog’s state; the watchdog’s user needs write access to the destination',
+    )
     .argument('<file>', 'the file to create')
     .action(async (file: string) => cli.setExitStatus(await backUpState(cli, file)))
   state

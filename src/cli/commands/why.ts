@@ -26,7 +26,7 @@ Examples:
 
 export function whyCommand(cli: Cli): Command {
   return new Command('why')
-    .description('explain why a Proxmox node rebooted, with the supporting log lines and any missing evidence')
+    .description('explain why a Proxmox node rebooted, show the supporting log lines, and list any missing evidence')
     .argument('[node]', 'the node name, CLUSTER/NODE, or its configured host name')
     .option(
       '--boot <number>',

@@ -47,7 +47,7 @@ export async function analyzeRebootFiles(
   if (netconsole?.ok === false) return netconsole
   const boots = boot === -1 ? journal.boots : journal.boots.slice(0, boot + 1)
   if (boot !== -1 && (files.current !== undefined || boots.length < 2)) {
-    const sentence = `--boot ${boot} is not in ${displayFileName(files.journal)}, which contains ${formatCount(journal.boots.length, 'boot')}.`
+    const sentence = `--boot ${boot} is out of range: ${displayFileName(files.journal)} contains ${formatCount(journal.boots.length, 'boot')}.`
     return { ok: false, sentence }
   }
   const next = current === undefined ? (boots.length > 1 ? boots.at(-1) : undefined) : current.boots[0]
