@@ -43,7 +43,7 @@ paths:
                     type: string
                     enum: [ dry-run, act ]
                     description: the mode in effect
-                  dryRunForced: { description: why dry-run is in effect although the configured mode is `act`, type: string }
+                  dryRunForced: { description: why the watchdog is in dry-run mode even though `act` is configured, type: string }
                   round:
                     type: object
                     properties:
@@ -56,7 +56,7 @@ paths:
                     description: the leader and the state of each instance; omitted for a standalone instance
                     type: object
                     properties:
-                      name: { type: string, description: the name of the responding instance }
+                      name: { type: string, description: the name of the instance that served the request }
                       role:
                         type: string
                         enum: [ leader, follower, detached ]
@@ -87,7 +87,7 @@ paths:
                             differences:
                               type: array
                               items: { type: string }
-                              description: the settings that differ between the listed instance and the responding instance
+                              description: the settings that differ from those of the instance that served the request
                           required: [ name, role, version, heard, problems, differences ]
                     required: [ name, role, instances ]
                   referencesAnswer:
@@ -119,7 +119,7 @@ paths:
                           type: string
                           enum: [ info, warning, critical, emergency ]
                           description: the severity to display; planned work is always `info`
-                        planned: { type: boolean, description: whether this is planned work that has neither failed nor taken longer than expected }
+                        planned: { type: boolean, description: "true for planned work, unless it has failed or is overdue" }
                         title: { type: string }
                         detail: { type: string }
                         doing: { description: what the watchdog is doing about the problem, type: string }
@@ -127,7 +127,7 @@ paths:
                           description: when the current action is expected to finish
                           type: object
                           properties:
-                            what: { type: string, description: "a short label for what is expected at that time, such as `back` or `ends`" }
+                            what: { type: string, description: "a short label for the expected event, such as `back` or `ends`" }
                             at: { $ref: "#/components/schemas/Future" }
                           required: [ what, at ]
                         needsPerson: { type: boolean }
@@ -211,7 +211,7 @@ paths:
       tags: [ hosts ]
       operationId: host
       description: |-
-        The probe results, safety checks and next planned step of one host.
+        Returns a host’s probe results, safety guards and next planned step.
 
         These fields also appear under their former names: `operations` as `plans`, `requests` as `claims`, `host.probes` as `channels`.
       parameters:
@@ -415,7 +415,7 @@ paths:
                     verify: { description: run a supervised power cycle that verifies the outlet mapping, type: boolean }
                     holdMs: { description: how long the outlet stays off during a power cycle; overrides the configured value, type: integer, minimum: 0, maximum: 86400000 }
                     untilMs:
-                      description: "required for `off`: how long the outlet stays off, or `release` for no limit"
+                      description: "required for `off`: how long the outlet stays off, or `release` to keep it off indefinitely"
                       anyOf:
                         - { type: integer, minimum: 1000, maximum: 31622400000 }
                         - { type: string, const: release }
@@ -630,7 +630,7 @@ paths:
                           type: string
                           enum: [ info, warning, critical, emergency ]
                           description: the severity to display; planned work is always `info`
-                        planned: { type: boolean, description: whether this is planned work that has neither failed nor taken longer than expected }
+                        planned: { type: boolean, description: "true for planned work, unless it has failed or is overdue" }
                         title: { type: string }
                         detail: { type: string }
                         doing: { description: what the watchdog is doing about the problem, type: string }
@@ -638,7 +638,7 @@ paths:
                           description: when the current action is expected to finish
                           type: object
                           properties:
-                            what: { type: string, description: "a short label for what is expected at that time, such as `back` or `ends`" }
+                            what: { type: string, description: "a short label for the expected event, such as `back` or `ends`" }
                             at: { $ref: "#/components/schemas/Future" }
                           required: [ what, at ]
                         needsPerson: { type: boolean }
@@ -877,7 +877,7 @@ paths:
         - name: state
           in: query
           required: false
-          description: return only deliveries in this state; `dead` selects undeliverable messages
+          description: return only deliveries in this state; `dead` selects messages that expired or were rejected
           schema:
             type: string
             enum: [ queued, sending, delivered, merged, dropped, dead ]
@@ -1019,7 +1019,7 @@ paths:
       tags: [ deliveries ]
       operationId: replay
       description: |-
-        Requeues undeliverable messages (dead letters).
+        Requeues undelivered messages that expired or were rejected.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -1033,12 +1033,12 @@ paths:
               properties:
                 by: { type: string, pattern: "^[\\w.:@-]{1,64}$" }
                 ids:
-                  description: the IDs of the undeliverable messages to resend
+                  description: the IDs of the undelivered messages to resend
                   minItems: 1
                   maxItems: 1000
                   type: array
                   items: { type: integer, minimum: 1 }
-                channel: { description: "resend this channel’s undeliverable messages; if both `ids` and `channel` are omitted, all channels are included", type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$" }
+                channel: { description: resend only this channel’s undelivered messages; omit both `ids` and `channel` to resend all undelivered messages, type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$" }
               required: [ by ]
               additionalProperties: false
       responses:
@@ -1342,7 +1342,7 @@ paths:
       tags: [ nodes ]
       operationId: reboots
       description: |-
-        Why a Proxmox node rebooted. `:node` is its name, `CLUSTER/NODE` (with %2F), or its configured host name. If the newest reboot has not been analysed yet, this request analyses it, which may take a few seconds.
+        Explains why a Proxmox node rebooted. `:node` is the node name, `CLUSTER/NODE` (with the slash encoded as %2F), or the configured host name. If the newest reboot has not been analysed yet, this request analyses it, which may take a few seconds.
 
         On the HTTP port, the caller must be logged in or connect from localhost.
       parameters:
@@ -1365,7 +1365,7 @@ paths:
                 properties:
                   cluster: { type: string }
                   node: { type: string }
-                  host: { description: the configured host name of the node, type: string }
+                  host: { description: the node’s host name in the watchdog’s configuration, type: string }
                   reboots:
                     type: array
                     items: { $ref: "#/components/schemas/Reboot" }
@@ -1588,7 +1588,7 @@ paths:
       tags: [ nodes ]
       operationId: disarmNodeWatchdog
       description: |-
-        Temporarily disarms HA in the node’s cluster, or permanently disarms the node’s watchdog. Responds once the operation has started or been refused.
+        Temporarily disarms HA in the node’s cluster, or permanently disarms the node’s watchdog. Responds as soon as the operation starts or is refused.
 
         On the HTTP port, the caller must have the operator role.
       security:
@@ -1608,7 +1608,7 @@ paths:
                 cluster: { description: the cluster name; required if several clusters have a node with the same name, type: string, minLength: 1 }
                 by: { type: string, minLength: 1, maxLength: 200 }
                 reason: { type: string, maxLength: 500 }
-                forMs: { description: "re-arm after this many milliseconds, even if a crash occurs in the meantime; if omitted, the node’s watchdog stays disarmed", type: number, minimum: 60000, maximum: 2592000000 }
+                forMs: { description: "the delay in milliseconds before automatic re-arming, which happens even after a crash; if omitted, the node’s watchdog stays disarmed", type: number, minimum: 60000, maximum: 2592000000 }
                 mode:
                   default: freeze
                   description: how HA treats its services while it is disarmed
@@ -3685,7 +3685,7 @@ paths:
       tags: [ hooks ]
       operationId: genericHook
       description: |-
-        Receives one alert from a script or program, in the watchdog’s own format. The response lists invalid fields, but the alert is still accepted if it has a name.
+        Receives one alert from a script or program, in the watchdog’s own format. Any alert that has a name is accepted, and invalid fields are listed in the response.
 
         Available only on the HTTP port, and only if enabled in the configuration. The endpoint never redirects, and status 200 means that the payload has been written to disk. See docs/hooks.md.
       security:
@@ -3701,7 +3701,7 @@ paths:
               properties:
                 status:
                   default: notice
-                  description: a `notice` is sent once; `firing` lasts until the same alert is posted as `resolved`
+                  description: a `notice` is sent once; a `firing` alert stays active until it is posted again as `resolved`
                   type: string
                   enum: [ firing, resolved, notice ]
                 title: { description: "the alert name, used if `labels` has no `alertname`", type: string, minLength: 1, maxLength: 255 }
@@ -4035,7 +4035,7 @@ components:
             id: { type: string }
             started: { $ref: "#/components/schemas/Past" }
             cycles: { type: integer }
-            wouldCycles: { type: integer, description: power cycles that were only reported because of dry-run mode }
+            wouldCycles: { type: integer, description: the number of power cycles that were reported but not performed in dry-run mode }
             recovered: { $ref: "#/components/schemas/Past" }
           required: [ id, started, cycles, wouldCycles ]
         maxCycles: { type: integer, description: the maximum number of power cycles per outage }
@@ -4067,7 +4067,7 @@ components:
               type: array
               items: { $ref: "#/components/schemas/Refusal" }
         recoveryProof:
-          description: the last test or real recovery that brought the host back; omitted if there has been none with the host’s current outlets
+          description: the host’s last successful recovery, from a test or a real outage; omitted if it has never been recovered using its current outlets
           type: object
           properties:
             proved: { $ref: "#/components/schemas/Past" }
@@ -4115,7 +4115,7 @@ components:
           type: string
           enum: [ life, silence, probe-broken ]
         detail: { type: string }
-        noSuchName: { description: whether the host’s address is a name that does not resolve, type: boolean }
+        noSuchName: { description: true if the hostname could not be resolved because it does not exist, type: boolean }
         asked: { $ref: "#/components/schemas/Past" }
         durationMs: { type: number }
       required: [ name, proves ]
@@ -4174,7 +4174,7 @@ components:
           required: [ deviceId, model, since ]
         lastError: { $ref: "#/components/schemas/Problem" }
         faults:
-          description: device faults that make the hosts’ outlets unreliable
+          description: faults on the device’s outlets that are assigned to hosts
           type: array
           items: { $ref: "#/components/schemas/Problem" }
       required: [ name, driver, reachable, failures ]
@@ -4251,8 +4251,8 @@ components:
           type: array
           items: { type: string }
         made: { $ref: "#/components/schemas/Past" }
-        ends: { description: when the request expires; missing if it lasts until it is released, $ref: "#/components/schemas/Future" }
-        renewed: { type: boolean, description: whether the request expires unless its owner renews it }
+        ends: { description: when the power request expires; missing if it stays active until released, $ref: "#/components/schemas/Future" }
+        renewed: { type: boolean, description: whether the power request must be renewed periodically to stay active }
       required: [ id, target, purpose, by, reason, goal, blocks, made, renewed ]
     Event:
       type: object
@@ -4282,10 +4282,10 @@ components:
           type: array
           items: { type: string }
           description: the reasons why the watchdog is not live or not ready
-        loopLagMs: { type: number, description: the delay between the scheduled and actual start of the last run of the probe loop }
+        loopLagMs: { type: number, description: how late the most recent probe loop iteration started }
         lastRound: { $ref: "#/components/schemas/Past" }
         rounds: { type: integer, description: how many times the probe loop has run since startup }
-        lateRounds: { type: integer, description: how many runs of the probe loop started late or were skipped }
+        lateRounds: { type: integer, description: how many probe loop iterations started late or were skipped }
         storeWritable: { type: boolean }
         proved:
           description: the self-check result that is reported in outgoing heartbeats
@@ -4418,7 +4418,7 @@ components:
           additionalProperties: { type: integer }
           description: failed attempts since the process started, by error code
         servers:
-          description: the status of each server, if the channel sends to several; `away` is set if the last request to that server failed
+          description: the status of each server, if the channel has more than one; `away` is set if the last request to that server failed
           type: array
           items:
             type: object
@@ -4611,7 +4611,7 @@ components:
               subject: { type: string, description: "the checked object, such as `pve1/tank`; empty for the cluster or server itself" }
               sentence: { type: string }
               firstStep: { type: string, description: the recommended first troubleshooting step }
-              suppressedBy: { description: why the problem is currently expected and does not raise an alert, type: string }
+              suppressedBy: { description: why the alert for this problem is currently suppressed, type: string }
             required: [ alert, severity, subject, sentence, firstStep ]
           description: the problems that the check found
         unwatched:
@@ -4774,7 +4774,7 @@ components:
         shouldRun:
           description: whether onboot or HA requires the guest to run; null if its settings are unknown
           type: [ boolean, "null" ]
-        down: { description: "true if the guest should be running but is not, unless it is exempted by a tag or by planned work", type: boolean }
+        down: { description: true if the guest should be running but is not; a tag or planned work can exempt a guest, type: boolean }
         template: { type: boolean }
         tags:
           type: array
@@ -4917,7 +4917,7 @@ components:
         missing:
           type: array
           items: { type: string }
-          description: unavailable evidence that could have narrowed down the cause
+          description: missing evidence that would have helped to identify the cause
         couldBe:
           type: array
           items:

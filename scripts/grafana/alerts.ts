@@ -103,7 +103,7 @@ export const alertsDashboard = buildDashboard({
           runbook: ['WatchdogHeartbeatMissing'],
         }),
         statPanel('State store', STAT_SIZE, {
-          description: 'Whether the watchdog can save its state, which it must do before it switches power.',
+          description: 'Whether the watchdog can save its state. The state must be saved before power is switched.',
           queries: [{ expr: 'min(proxmox_watchdog_store_writable)' }],
           states: { 1: ['writable', 'green'], 0: ['not writable', 'red'] },
           runbook: ['WatchdogStateStore'],

@@ -35,7 +35,7 @@ const SECTIONS = [
   {
     panels: [
       statPanel('Tolerated node failures', STAT_SIZE, {
-        description: 'How many more nodes can fail in the worst case without the cluster losing quorum.',
+        description: 'How many more node failures the cluster can survive without losing quorum, in the worst case.',
         queries: [{ expr: `min(proxmox_watchdog_cluster_quorum_margin${CLUSTER_SELECTOR})` }],
         thresholds: ['red', [1, 'green']],
         runbook: ['PveMarginZero'],

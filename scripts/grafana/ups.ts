@@ -66,11 +66,12 @@ export const upsDashboard = buildDashboard({
           thresholds: ['red', [300, 'orange'], [600, 'green']],
         }),
         statPanel('Runtime margin', STAT_SIZE, {
-          description: 'The runtime left after a full shutdown. A negative value means that the battery is too small.',
+          description:
+            'The battery runtime minus the shutdown time and the safety margin. A negative value means that the battery is too small.',
           queries: [queryByUps('proxmox_watchdog_ups_budget_margin_seconds')],
           unit: 's',
           decimals: 0,
-          noDataText: 'no power failure planned',
+          noDataText: 'no power failure plan',
           thresholds: ['red', [0, 'green']],
           runbook: ['UpsBudgetTooSmall'],
         }),

@@ -100,7 +100,7 @@ export class LoginService implements LoginManager {
     if (!userResult.ok) return this.#logFailure(userResult)
     const { name, groups } = userResult
     if (resolveRole(groups, openId) === undefined) {
-      const sentence = `${name} has no role in http.openId: their ${openId.groupsClaim} claim is ${JSON.stringify(groups)}.`
+      const sentence = `${name} is not in any group that http.openId allows: their ${openId.groupsClaim} claim is ${JSON.stringify(groups)}.`
       return this.#logFailure(failure('no-role', sentence))
     }
     this.#deps.log('info', `${name} logged in through ${openId.issuer}.`)

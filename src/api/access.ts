@@ -64,7 +64,7 @@ export const HTTP_ACCESS_RULES: Readonly<Record<SocketRoute, HttpAccessRule>> = 
   planUpdate: { requiredAccess: 'operator', auditDescription: 'an update plan' },
   reload: { requiredAccess: 'operator', auditDescription: 'a configuration reload' },
   testChannels: { requiredAccess: 'operator', auditDescription: 'a test message' },
-  drill: { requiredAccess: 'operator', auditDescription: 'a drill' },
+  drill: { requiredAccess: 'operator', auditDescription: 'a notification drill' },
   lookAtUps: { requiredAccess: 'operator', auditDescription: 'a status update from every UPS' },
   rehearseUps: { requiredAccess: 'operator', auditDescription: 'a rehearsal of the power failure plan' },
   upsCommand: { requiredAccess: 'operator', auditDescription: 'a UPS command' },

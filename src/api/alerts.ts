@@ -45,7 +45,7 @@ export const deliveriesQuery = z.strictObject({
   state: z
     .enum(DELIVERY_STATES)
     .optional()
-    .describe('return only deliveries in this state; `dead` selects undeliverable messages'),
+    .describe('return only deliveries in this state; `dead` selects messages that expired or were rejected'),
   channel: z.string().max(255).optional().describe('return only deliveries to this channel'),
   alert: z.coerce.number().int().min(1).optional().describe('return only deliveries for this alert'),
   before: z.coerce
@@ -71,11 +71,11 @@ export const replayRequest = z
       .min(1)
       .max(MAX_DELIVERIES)
       .optional()
-      .describe('the IDs of the undeliverable messages to resend'),
+      .describe('the IDs of the undelivered messages to resend'),
     channel: singleLineString(255)
       .optional()
       .describe(
-        'resend this channel’s undeliverable messages; if both `ids` and `channel` are omitted, all channels are included',
+        'resend only this channel’s undelivered messages; omit both `ids` and `channel` to resend all undelivered messages',
       ),
   })
   .refine(({ ids, channel }) => ids === undefined || channel === undefined, {
@@ -220,7 +220,7 @@ export const notificationChannelSchema = z.object({
     )
     .optional()
     .describe(
-      'the status of each server, if the channel sends to several; `away` is set if the last request to that server failed',
+      'the status of each server, if the channel has more than one; `away` is set if the last request to that server failed',
     ),
 })
 export type NotificationChannel = z.infer<typeof notificationChannelSchema>
@@ -384,7 +384,7 @@ export const ALERT_ROUTES = {
     method: 'POST',
     path: '/api/v1/deliveries/replay',
     on: 'socket',
-    description: 'Requeues undeliverable messages (dead letters).',
+    description: 'Requeues undelivered messages that expired or were rejected.',
     body: replayRequest,
     response: alertChangeResponse,
     refusalStatus: 409,

@@ -37,7 +37,7 @@ export const disarmRequest = z.strictObject({
     .max(30 * DAY_MS)
     .optional()
     .describe(
-      're-arm after this many milliseconds, even if a crash occurs in the meantime; if omitted, the node’s watchdog stays disarmed',
+      'the delay in milliseconds before automatic re-arming, which happens even after a crash; if omitted, the node’s watchdog stays disarmed',
     ),
   mode: z.enum(['freeze', 'ignore']).default('freeze').describe('how HA treats its services while it is disarmed'),
   acceptsQuorumLoss: z.boolean().default(false),
@@ -148,7 +148,7 @@ export const AUDIT_ROUTES = {
     path: '/api/v1/nodes/:node/watchdog/disarm',
     on: 'socket',
     description:
-      'Temporarily disarms HA in the node’s cluster, or permanently disarms the node’s watchdog. Responds once the operation has started or been refused.',
+      'Temporarily disarms HA in the node’s cluster, or permanently disarms the node’s watchdog. Responds as soon as the operation starts or is refused.',
     body: disarmRequest,
     response: nodeWatchdogResponse,
     refusalStatus: 409,

@@ -32,10 +32,7 @@ export const checkResultSchema = z.object({
         subject: subjectSchema,
         sentence: z.string(),
         firstStep: z.string().describe('the recommended first troubleshooting step'),
-        suppressedBy: z
-          .string()
-          .optional()
-          .describe('why the problem is currently expected and does not raise an alert'),
+        suppressedBy: z.string().optional().describe('why the alert for this problem is currently suppressed'),
       }),
     )
     .describe('the problems that the check found'),

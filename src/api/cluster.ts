@@ -42,7 +42,7 @@ export const guestSchema = z.object({
   down: z
     .boolean()
     .optional()
-    .describe('true if the guest should be running but is not, unless it is exempted by a tag or by planned work'),
+    .describe('true if the guest should be running but is not; a tag or planned work can exempt a guest'),
   template: z.boolean(),
   tags: z.array(z.string()),
   lock: z.string().optional(),

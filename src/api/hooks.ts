@@ -11,7 +11,7 @@ export const genericAlertSchema = z
     status: z
       .enum(['firing', 'resolved', 'notice'])
       .default('notice')
-      .describe('a `notice` is sent once; `firing` lasts until the same alert is posted as `resolved`'),
+      .describe('a `notice` is sent once; a `firing` alert stays active until it is posted again as `resolved`'),
     title: z.string().min(1).max(255).optional().describe('the alert name, used if `labels` has no `alertname`'),
     labels: stringMapSchema.optional().describe('string labels that identify the alert and determine its routing'),
     severity: z
@@ -101,7 +101,7 @@ export const HOOK_ROUTES = {
     method: 'POST',
     path: '/hooks/generic',
     description:
-      'Receives one alert from a script or program, in the watchdog’s own format. The response lists invalid fields, but the alert is still accepted if it has a name.',
+      'Receives one alert from a script or program, in the watchdog’s own format. Any alert that has a name is accepted, and invalid fields are listed in the response.',
     body: genericAlertSchema,
     response: hookResponse,
   },

@@ -14,12 +14,12 @@ const instanceSchema = z.object({
   problems: z.array(z.string()),
   differences: z
     .array(z.string())
-    .describe('the settings that differ between the listed instance and the responding instance'),
+    .describe('the settings that differ from those of the instance that served the request'),
 })
 export type Instance = z.infer<typeof instanceSchema>
 
 export const instancePairSchema = z.object({
-  name: z.string().describe('the name of the responding instance'),
+  name: z.string().describe('the name of the instance that served the request'),
   role: z.enum(['leader', 'follower', 'detached']),
   leader: z.object({ name: z.string(), url: z.string().optional(), since: pastTimeSchema.optional() }).optional(),
   etcdError: z.string().optional().describe('why etcd is unavailable'),

@@ -37,7 +37,7 @@ export const deviceStatusSchema = z.object({
   identityOk: z.boolean().optional().describe('whether the device’s identity matches the one recorded on first use'),
   pinned: z.object({ deviceId: z.string(), model: z.string(), since: pastTimeSchema }).optional(),
   lastError: codedErrorSchema.optional(),
-  faults: z.array(codedErrorSchema).optional().describe('device faults that make the hosts’ outlets unreliable'),
+  faults: z.array(codedErrorSchema).optional().describe('faults on the device’s outlets that are assigned to hosts'),
 })
 export type Device = z.infer<typeof deviceStatusSchema>
 
@@ -84,8 +84,10 @@ export const powerRequestSchema = z.object({
   goal: z.enum(['on', 'off', 'cycle', 'hands-off']),
   blocks: z.array(z.string()),
   made: pastTimeSchema,
-  ends: futureTimeSchema.optional().describe('when the request expires; missing if it lasts until it is released'),
-  renewed: z.boolean().describe('whether the request expires unless its owner renews it'),
+  ends: futureTimeSchema
+    .optional()
+    .describe('when the power request expires; missing if it stays active until released'),
+  renewed: z.boolean().describe('whether the power request must be renewed periodically to stay active'),
 })
 export type PowerRequest = z.infer<typeof powerRequestSchema>
 
@@ -110,7 +112,7 @@ const switchOrderSchema = z
     untilMs: z
       .union([durationMsSchema, z.literal('release')])
       .optional()
-      .describe('required for `off`: how long the outlet stays off, or `release` for no limit'),
+      .describe('required for `off`: how long the outlet stays off, or `release` to keep it off indefinitely'),
   })
   .refine((order) => order.goal !== 'off' || order.untilMs !== undefined, {
     path: ['untilMs'],

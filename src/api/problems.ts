@@ -10,13 +10,13 @@ export const problemSchema = z.object({
   id: z.string().describe('an ID such as `host/pve3` that stays the same for as long as the problem persists'),
   kind: z.enum(PROBLEM_KINDS),
   severity: severitySchema.describe('the severity to display; planned work is always `info`'),
-  planned: z.boolean().describe('whether this is planned work that has neither failed nor taken longer than expected'),
+  planned: z.boolean().describe('true for planned work, unless it has failed or is overdue'),
   title: z.string(),
   detail: z.string().optional(),
   doing: z.string().optional().describe('what the watchdog is doing about the problem'),
   due: z
     .object({
-      what: z.string().describe('a short label for what is expected at that time, such as `back` or `ends`'),
+      what: z.string().describe('a short label for the expected event, such as `back` or `ends`'),
       at: futureTimeSchema,
     })
     .optional()

@@ -26,7 +26,7 @@ export const rebootVerdictSchema = z.object({
       }),
     )
     .describe('the log lines that show the cause'),
-  missing: z.array(z.string()).describe('unavailable evidence that could have narrowed down the cause'),
+  missing: z.array(z.string()).describe('missing evidence that would have helped to identify the cause'),
   couldBe: z.array(rebootCauseSchema).describe('other causes that are consistent with the same evidence'),
   before: rebootCauseSchema.optional().describe('why the node was down before its power was cut'),
 })
@@ -43,7 +43,7 @@ export type Reboot = z.infer<typeof rebootSchema>
 export const rebootsResponse = z.object({
   cluster: z.string(),
   node: z.string(),
-  host: z.string().optional().describe('the configured host name of the node'),
+  host: z.string().optional().describe('the node’s host name in the watchdog’s configuration'),
   reboots: z.array(rebootSchema).describe('newest first'),
 })
 export type RebootsResponse = z.infer<typeof rebootsResponse>
@@ -62,7 +62,7 @@ export const REBOOT_ROUTES = {
     path: '/api/v1/nodes/:node/reboots',
     on: 'socket',
     description:
-      'Why a Proxmox node rebooted. `:node` is its name, `CLUSTER/NODE` (with %2F), or its configured host name. ' +
+      'Explains why a Proxmox node rebooted. `:node` is the node name, `CLUSTER/NODE` (with the slash encoded as %2F), or the configured host name. ' +
       'If the newest reboot has not been analysed yet, this request analyses it, which may take a few seconds.',
     query: rebootsQuery,
     response: rebootsResponse,

@@ -51,7 +51,7 @@ export const ROUTES = {
     method: 'GET',
     path: '/api/v1/hosts/:host',
     on: 'both',
-    description: 'The probe results, safety checks and next planned step of one host.',
+    description: 'Returns a host’s probe results, safety guards and next planned step.',
     response: hostReportSchema,
   },
   events: {

@@ -11,10 +11,10 @@ export const healthSchema = z.object({
   live: z.boolean().describe('whether the probe loop is running and the state can be written'),
   ready: z.boolean().describe('whether the watchdog is live and has finished probing the hosts for the first time'),
   reasons: z.array(z.string()).describe('the reasons why the watchdog is not live or not ready'),
-  loopLagMs: z.number().describe('the delay between the scheduled and actual start of the last run of the probe loop'),
+  loopLagMs: z.number().describe('how late the most recent probe loop iteration started'),
   lastRound: pastTimeSchema.optional(),
   rounds: z.int().describe('how many times the probe loop has run since startup'),
-  lateRounds: z.int().describe('how many runs of the probe loop started late or were skipped'),
+  lateRounds: z.int().describe('how many probe loop iterations started late or were skipped'),
   storeWritable: z.boolean(),
   proved: selfCheckSchema.optional().describe('the self-check result that is reported in outgoing heartbeats'),
   alerting: alertingSummarySchema.optional().describe('the health of the alerting system'),
@@ -28,7 +28,7 @@ export const probeStatusSchema = z.object({
     .describe('which layer of the host must be running for this probe to get a response'),
   says: z.enum(['life', 'silence', 'probe-broken']).optional(),
   detail: z.string().optional(),
-  noSuchName: z.boolean().optional().describe('whether the host’s address is a name that does not resolve'),
+  noSuchName: z.boolean().optional().describe('true if the hostname could not be resolved because it does not exist'),
   asked: pastTimeSchema.optional(),
   durationMs: z.number().optional(),
 })
@@ -52,7 +52,7 @@ export const hostStatusSchema = z.object({
       id: z.string(),
       started: pastTimeSchema,
       cycles: z.int(),
-      wouldCycles: z.int().describe('power cycles that were only reported because of dry-run mode'),
+      wouldCycles: z.int().describe('the number of power cycles that were reported but not performed in dry-run mode'),
       recovered: pastTimeSchema.optional(),
     })
     .optional(),
@@ -89,7 +89,7 @@ export const hostStatusSchema = z.object({
     })
     .optional()
     .describe(
-      'the last test or real recovery that brought the host back; omitted if there has been none with the host’s current outlets',
+      'the host’s last successful recovery, from a test or a real outage; omitted if it has never been recovered using its current outlets',
     ),
   runsHere: z.boolean(),
   watchedOnly: z.boolean().describe('true if the host has no power device'),
@@ -127,7 +127,7 @@ export const statusResponse = z.object({
   started: pastTimeSchema,
   configuration: z.string().describe('the path of the configuration file, or `environment`'),
   mode: z.enum(['dry-run', 'act']).describe('the mode in effect'),
-  dryRunForced: z.string().optional().describe('why dry-run is in effect although the configured mode is `act`'),
+  dryRunForced: z.string().optional().describe('why the watchdog is in dry-run mode even though `act` is configured'),
   round: z.object({ number: z.int(), intervalMs: z.number(), started: pastTimeSchema.optional() }),
   health: healthSchema,
   pair: instancePairSchema

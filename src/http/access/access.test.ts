@@ -174,7 +174,7 @@ describe('acting', () => {
       ['acknowledge', 11, 'web:anna', ''],
       ['drill', 'phone'],
     ])
-    expect(served.recorded).toEqual(['web:anna requested a drill (channel phone).'])
+    expect(served.recorded).toEqual(['web:anna requested a notification drill (channel phone).'])
   })
 
   it('every change records its caller, either in `by` or in a separate event', () => {
