@@ -67,7 +67,9 @@ const passingStories: ProofStories = {
     const night = open().proved(1, 'pve1').prove().reaches('pve1', 'rebooting')
     const look = night.inspect.bind(night)
     night.inspect = (wanted) =>
-      JSON.parse(JSON.stringify(look(wanted)).replace('"holding":[', '"holding":["pve1","x"],"was":['))
+      JSON.parse(
+        JSON.stringify(look(wanted)).replace('"nodesHoldingWatchdog":[', '"nodesHoldingWatchdog":["pve1","x"],"was":['),
+      )
     expect(night.ends('ha-not-released').cuts).toEqual([])
   },
 
