@@ -112,7 +112,9 @@ class DocumentConverter {
     const target = this.#anchors.get(name)
     if (target !== undefined && !this.#nodesInProgress.has(target)) return target
     const message =
-      target === undefined ? 'the alias (*name) has no anchor (&name) before it' : 'the alias is inside its own anchor'
+      target === undefined
+        ? 'the alias (*name) refers to an anchor (&name) that has not been defined yet'
+        : 'the alias (*name) refers to a value that contains the alias itself'
     this.errors.push({ offset, path, message })
     return undefined
   }

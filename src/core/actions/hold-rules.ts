@@ -190,7 +190,7 @@ export const installingPackagesRule = (scope: 'always' | 'unless-paused'): HoldR
 /** An update of any host blocks the action, because an update also migrates guests to and from other hosts. */
 export const anyHostUpdateRule: HoldRule = {
   code: 'updating',
-  conditionText: 'A rolling update is in progress on any host.',
+  conditionText: 'At least one host is being updated or tested.',
   check(state) {
     const update = Object.values(state.requests).find(({ purpose }) => purpose === 'update')
     return update && `Host ${update.target} is being ${activeUpdateRun(state)?.isProof ? 'tested' : 'updated'}.`
@@ -221,7 +221,7 @@ export const powerFailureRule = (code: string, sentence = 'A power failure is in
 export const hostPowerFailureRule: HoldRule<'ups-on-battery'> = {
   code: 'ups-on-battery',
   conditionText:
-    'A power failure is in progress. This no longer applies once mains power is restored and the host is back up.',
+    'A power failure is in progress. The action is blocked until mains power is restored and the host is back up.',
   check(state, { host = '' }, now) {
     if (!isPowerFailure(state, now)) return undefined
     if (isAnyUpsOnBattery(state, now))
@@ -251,7 +251,7 @@ export const upsUnknownRule: HoldRule<'ups-unknown'> = {
     const names = upsesInUnknownState(state, now)
     if (names.length === 0) return undefined
     const responds = names.length === 1 ? 'it responds' : 'they respond'
-    return `The state of UPS ${formatList(names)} is unknown, so a power failure cannot be ruled out until ${responds} or enough time has passed for the batteries to run out.`
+    return `The state of UPS ${formatList(names)} is unknown. A power failure cannot be ruled out until ${responds} or enough time has passed for the batteries to run out.`
   },
 }
 

@@ -65,7 +65,7 @@ export const AUDIT_CODES = {
   },
   'quorum-lost': {
     severity: 'critical',
-    impact: 'Without quorum nothing can be changed, and nodes with active HA reset themselves.',
+    impact: 'Without quorum, the cluster configuration is read-only, and nodes with active HA reset themselves.',
   },
   'next-loss-fences': {
     severity: 'critical',
@@ -73,7 +73,7 @@ export const AUDIT_CODES = {
   },
   'next-loss-costs-quorum': {
     severity: 'warning',
-    impact: 'Without quorum no guest can be started or moved and nothing can be changed.',
+    impact: 'Without quorum, guests cannot be started or migrated, and the cluster configuration is read-only.',
   },
   'votes-missing': {
     severity: 'warning',
@@ -116,7 +116,7 @@ export const AUDIT_CODES = {
   'one-channel': { severity: 'warning', impact: 'If the only notification channel fails, you will get no alerts.' },
   'nobody-outside': {
     severity: 'warning',
-    impact: 'If the watchdog or its network fails, alerts stop, and everything appears to be healthy.',
+    impact: 'If the watchdog or its network fails, you will get no alerts and everything will appear to be healthy.',
   },
   'no-drill': { severity: 'warning', impact: 'A channel that has not been tested recently may have stopped working.' },
   'drill-failed': { severity: 'critical', impact: 'Real alerts may not be delivered either.' },
@@ -127,7 +127,7 @@ export const AUDIT_CODES = {
   },
   'node-without-endpoint': {
     severity: 'info',
-    impact: 'The watchdog cannot compare the cluster state on this node with what the other nodes report.',
+    impact: 'The watchdog cannot compare this node’s cluster status with what the other nodes report.',
   },
   'certificate-unchecked': {
     severity: 'warning',

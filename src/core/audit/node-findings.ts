@@ -62,10 +62,10 @@ function openDeviceFinding(
 ): AuditFinding {
   const { node } = facts
   const idleText = hasHaServices
-    ? 'HA is idle there'
+    ? 'HA is idle on that node'
     : hasClient === false
       ? 'HA does not use it'
-      : 'no client was seen'
+      : 'no connected client was detected'
   const usageText =
     hasClient === true ? 'only the HA manager uses it (the manager releases it when quorum is lost)' : idleText
   return createFinding(
@@ -125,7 +125,7 @@ function watchdogMuxMissingFindings(
   const isMuxStopped = unit === undefined ? journal?.mux === 'ended' : unit.pid === 0
   if (!isMuxStopped || !hasHaServices) return []
   const masked = /^masked/.test(unit?.enabled ?? '')
-  const sentence = `watchdog-mux on ${node} is not running${masked ? ' and is masked' : ''}, but HA manages services.`
+  const sentence = `watchdog-mux on ${node} is not running${masked ? ' and is masked' : ''}, but the cluster has HA resources.`
   return [
     createFinding(
       'mux-missing',

@@ -36,7 +36,7 @@ export function buildMissingHeartbeatAlert(
   const intervalText =
     intervalMs === undefined
       ? 'Its heartbeat interval is not known yet.'
-      : `One is expected every ${formatDurationText(intervalMs)}.`
+      : `A heartbeat is expected every ${formatDurationText(intervalMs)}.`
   return buildHeartbeatAlert(expectation, HEARTBEAT_MISSING_ALERT, nowMs - silenceMs, {
     summary: `${name} has stopped sending heartbeats`,
     description: `No heartbeat from ${senderDisplayName(name, record)} for ${silenceText}. ${intervalText} The sender is down or cannot reach this watchdog, and may be unable to send its own alerts.`,

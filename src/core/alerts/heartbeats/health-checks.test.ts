@@ -30,17 +30,17 @@ describe('failing health checks', () => {
   test.each<[HealthCheckName, string, Partial<HealthFacts>]>([
     [
       'rounds',
-      'No probe round has finished for 1 min 31 s; one is due every 30 s.',
+      'No host check has finished for 1 min 31 s; checks should run every 30 s.',
       { rounds: { intervalMs: 30_000, lastFinishedMs: NOW - 91_000, skippedRounds: 0 } },
     ],
     [
       'rounds',
-      'No probe round has finished since startup; one is due every 30 s.',
+      'No host check has finished since startup; checks should run every 30 s.',
       { startedMs: NOW - 91_000, rounds: { intervalMs: 30_000, skippedRounds: 0 } },
     ],
     [
       'rounds',
-      '2 consecutive probe rounds were skipped because a probe is stuck.',
+      '2 consecutive host checks were skipped because a probe is stuck.',
       { rounds: { intervalMs: 30_000, lastFinishedMs: NOW - 80_000, skippedRounds: 2 } },
     ],
     [
@@ -87,12 +87,12 @@ describe('failing health checks', () => {
     ],
     [
       'drill',
-      'No alert delivery drill has succeeded for 2 d 1 h; one is due every 24 h.',
+      'No alert delivery drill has succeeded for 2 d 1 h; drills should run every 24 h.',
       { drill: { intervalMs: DAY, expectedSinceMs: 0, last: { atMs: NOW - 49 * 60 * MINUTE, ok: true, failed: [] } } },
     ],
     [
       'drill',
-      'No alert delivery drill has succeeded for 3 d 0 h; one is due every 24 h.',
+      'No alert delivery drill has succeeded for 3 d 0 h; drills should run every 24 h.',
       { drill: { intervalMs: DAY, expectedSinceMs: NOW - 3 * DAY } },
     ],
     ['receivers', 'Alerts cannot be sent: no notification channel is configured.', { hasChannels: false }],
@@ -135,7 +135,7 @@ describe('right after the start', () => {
     expect(prove(fresh)).toEqual({
       isHealthy: false,
       isStartingUp: true,
-      reasons: ['The first probe round since startup has not finished yet.'],
+      reasons: ['The first host check since startup has not finished yet.'],
     })
     expect(prove(fresh, ['store'])).toMatchObject({ isHealthy: true, isStartingUp: false })
   })

@@ -70,7 +70,7 @@ export function evaluateHealth(
   const isStartingUp =
     enabledChecks.includes('rounds') && facts.rounds !== undefined && lastRoundMs(facts) === undefined
   return isStartingUp
-    ? { isHealthy: false, isStartingUp, reasons: ['The first probe round since startup has not finished yet.'] }
+    ? { isHealthy: false, isStartingUp, reasons: ['The first host check since startup has not finished yet.'] }
     : { isHealthy: true, isStartingUp, reasons }
 }
 
@@ -87,11 +87,11 @@ const CHECKS: Readonly<Record<HealthCheckName, (facts: HealthFacts, nowMs: numbe
     const ageMs = nowMs - (lastMs ?? startedMs)
     if (ageMs > MAX_ROUND_AGE_INTERVALS * rounds.intervalMs) {
       const since = lastMs === undefined ? 'since startup' : `for ${formatDurationText(ageMs)}`
-      return [`No probe round has finished ${since}; one is due every ${formatDurationText(rounds.intervalMs)}.`]
+      return [`No host check has finished ${since}; checks should run every ${formatDurationText(rounds.intervalMs)}.`]
     }
     // One skipped probe round is harmless, but two in a row mean that a probe is stuck.
     return rounds.skippedRounds > 1
-      ? [`${rounds.skippedRounds} consecutive probe rounds were skipped because a probe is stuck.`]
+      ? [`${rounds.skippedRounds} consecutive host checks were skipped because a probe is stuck.`]
       : []
   },
   store: ({ storeWritable }) =>
@@ -131,7 +131,7 @@ const CHECKS: Readonly<Record<HealthCheckName, (facts: HealthFacts, nowMs: numbe
     const ageMs = nowMs - (last?.atMs ?? expectedSinceMs)
     if (ageMs <= MAX_DRILL_AGE_INTERVALS * intervalMs) return []
     return [
-      `No alert delivery drill has succeeded for ${formatDurationText(ageMs)}; one is due every ${formatDurationText(intervalMs)}.`,
+      `No alert delivery drill has succeeded for ${formatDurationText(ageMs)}; drills should run every ${formatDurationText(intervalMs)}.`,
     ]
   },
   receivers: ({ hasChannels }) =>

@@ -61,7 +61,7 @@ describe('a sender whose heartbeats stop', () => {
     })
     expect(alert?.fingerprint).toBe(computeFingerprint(alert?.labels ?? {}))
     expect(alert?.annotations.description).toBe(
-      'No heartbeat from site for 15 min. One is expected every 5 min. The sender is down or cannot reach this watchdog, and may be unable to send its own alerts.',
+      'No heartbeat from site for 15 min. A heartbeat is expected every 5 min. The sender is down or cannot reach this watchdog, and may be unable to send its own alerts.',
     )
     const back = recordHeartbeat(SITE, quiet, HEALTHY, past(50 * MINUTE))
     expect(back.missing).toBeUndefined()

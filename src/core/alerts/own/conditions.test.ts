@@ -48,7 +48,7 @@ const EXAMPLES: readonly Example[] = [
       rig.record('pve2', { outage: outage(rig) })
       return rig.host('pve2', { verdict: 'down', failures: 3, refusals: held.refusals })
     },
-    why: 'No reply in 3 rounds (icmp: 0.4 ms and https:8006: HTTP 200). It will not be power-cycled for now: Paused by root.',
+    why: 'No reply after 3 failed checks (icmp: 0.4 ms and https:8006: HTTP 200). It will not be power-cycled for now: Paused by root.',
     end: (rig) => rig.host('pve2', { verdict: 'up' }),
     over: 'pve2 is responding again after 20 min (2 power cycles).',
   },
@@ -72,7 +72,7 @@ const EXAMPLES: readonly Example[] = [
     name: 'ProxmoxHostUnknown',
     labels: host,
     begin: (rig) => rig.host('pve2', { verdict: 'unknown', unknownRounds: 3 }),
-    why: 'Its probes have been inconclusive for 3 rounds',
+    why: 'Its probes have been inconclusive for 3 checks',
     end: (rig) => rig.host('pve2', { verdict: 'up', unknownRounds: 0 }),
     over: 'Its probes are conclusive again: pve2 is up.',
   },
@@ -111,7 +111,7 @@ const EXAMPLES: readonly Example[] = [
       rig.plan({ phase: 'all-on', onFailureReported: true, turningOnSince: rig.now }, [
         { step: 'turning-on', offCommittedAt: rig.now, lastError: { code: 'timeout', sentence: 'No reply.' } },
       ]),
-    why: 'The watchdog turned off outlet strip/1 and has been trying to restore power for 0 s: No reply. The watchdog keeps trying.',
+    why: 'The watchdog turned off outlet strip/1 and has been trying to restore power for 0 s: No reply. The watchdog will keep trying, but you should turn the power on by hand.',
     end: (rig) => rig.change((draft) => draft.put('operations', 'plan-1', undefined)),
     over: 'All outlets for pve2 are confirmed to be on.',
   },
@@ -251,7 +251,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => rig.device({ identityOk: false }),
     why: 'It does not identify itself as 8006AF01, so its outlets will not be switched.',
     end: (rig) => rig.device({ identityOk: true }),
-    over: 'strip has the expected identity.',
+    over: 'The identity of strip now matches the saved one.',
   },
   {
     name: 'WatchdogSelfIsolated',
@@ -287,7 +287,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => round(rig, { brokenChannels: ['icmp'] }),
     why: 'Hosts that use this probe will not be power-cycled until it works again.',
     end: (rig) => round(rig, { brokenChannels: [] }),
-    over: 'The probe icmp is working again.',
+    over: 'The icmp probe is working again.',
   },
   {
     name: 'WatchdogConfigurationRefused',

@@ -76,7 +76,7 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
     summary: (_context, device) => `The identity of the power device ${device} has changed`,
     describe: (context, device) =>
       `It does not identify itself as ${context.state.pins[device]?.deviceId ?? 'the expected device'}, so its outlets will not be switched. If it was replaced, run proxmox-watchdog devices accept ${device}.`,
-    describeResolution: (_context, device) => `${device} has the expected identity.`,
+    describeResolution: (_context, device) => `The identity of ${device} now matches the saved one.`,
   },
   OutletCannotRecover: outletFaultCondition(
     ['outlet-unreadable', 'outlet-locked', 'outlet-auto-off'],

@@ -55,7 +55,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     summary: (_context, host) => `${host} is down`,
     describe(context, host) {
       const { now } = getHostState(context, host)
-      return `No reply in ${formatCount(now?.failures ?? 0, 'round')} (${describeProbeResults(now)}). ${describeRecovery(context, host)}`.trim()
+      return `No reply after ${formatCount(now?.failures ?? 0, 'failed check')} (${describeProbeResults(now)}). ${describeRecovery(context, host)}`.trim()
     },
     describeResolution(context, host, record) {
       const { now } = getHostState(context, host)
@@ -98,9 +98,9 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     }),
     summary: (_context, host) => `The state of ${host} is unknown`,
     describe: (context, host) =>
-      `Its probes have been inconclusive for ${formatCount(getHostState(context, host).now?.unknownRounds ?? 0, 'round')} (${describeProbeResults(getHostState(context, host).now)}). It will not be power-cycled while its state is unknown.`,
+      `Its probes have been inconclusive for ${formatCount(getHostState(context, host).now?.unknownRounds ?? 0, 'check')} (${describeProbeResults(getHostState(context, host).now)}). It will not be power-cycled while its state is unknown.`,
     describeResolution: (context, host) =>
-      `Its probes are conclusive again: ${host} is ${getHostState(context, host).now?.verdict ?? 'being watched'}.`,
+      `Its probes are conclusive again: ${host} is ${getHostState(context, host).now?.verdict ?? 'being monitored'}.`,
   },
   ProxmoxPowerCycleFailed: {
     hasInputChanged: (before, after, host) =>

@@ -46,7 +46,8 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
       return `${formatOutletSubject(operation)} being turned off for ${formatDurationText(operation.holdMs)}${count}${describeRequester(context, operation)}: ${operation.reason}.`
     },
     describeResolution(context, target) {
-      const message = operationEndMessage(context, target) ?? `The power cycle of ${targetDisplayName(target)} is over.`
+      const message =
+        operationEndMessage(context, target) ?? `The power cycle of ${targetDisplayName(target)} has finished.`
       const abortReason = Object.values(context.previousState.operations).find(
         (operation) => operation.target === target,
       )?.aborted
@@ -82,10 +83,10 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
         operation.turningOnSince === undefined
           ? ''
           : ` for ${formatDurationText(context.elapsedMs(operation.turningOnSince))}`
-      return `The watchdog turned off ${formatOutletList(pendingOutlets)} and has been trying to restore power${since}: ${errorMessage} The watchdog keeps trying. Turn it on by hand.`
+      return `The watchdog turned off ${formatOutletList(pendingOutlets)} and has been trying to restore power${since}: ${errorMessage} The watchdog will keep trying, but you should turn the power on by hand.`
     },
     describeResolution(context, subject) {
-      if (subject.startsWith(ORPHANED_OUTLET_PREFIX)) return 'No outlet is waiting to be turned on any more.'
+      if (subject.startsWith(ORPHANED_OUTLET_PREFIX)) return 'There are no more outlets waiting to be turned on.'
       const operation = context.findActiveOperation(subject)
       if (operation?.kind === 'off')
         return `${targetDisplayName(subject)} will stay off as requested: ${operation.reason}.`

@@ -75,13 +75,13 @@ export const siteConditions: Record<SiteAlertName, Condition> = {
       if (brokenChannels.includes(probe)) return 'holds'
       return round === 0 ? 'unsure' : 'over'
     },
-    summary: (_context, probe) => `The probe ${probe} is not working`,
+    summary: (_context, probe) => `The ${probe} probe is not working`,
     describe({ state }, probe) {
       const affectedHost = Object.values(state.hostsNow).find(({ latest }) => latest[probe]?.says === 'probe-broken')
       const detail = affectedHost?.latest[probe]?.detail
       return `${detail === undefined ? '' : `Error: ${detail}. `}Hosts that use this probe will not be power-cycled until it works again.`
     },
-    describeResolution: (_context, probe) => `The probe ${probe} is working again.`,
+    describeResolution: (_context, probe) => `The ${probe} probe is working again.`,
   },
   WatchdogConfigurationRefused: raisedCondition(
     'A new configuration was rejected',
@@ -114,7 +114,7 @@ function ensureFullStop(text: string): string {
 export const observedConditions: Record<ObservedAlertName, Condition> = {
   ...checkConditions,
   WatchdogChannelFailing: raisedCondition(
-    (channel) => `The channel ${channel} is not accepting messages`,
+    (channel) => `Notification channel ${channel} is not accepting messages`,
     'The channel is accepting messages again.',
   ),
   WatchdogDeadLetters: raisedCondition(

@@ -97,7 +97,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => read(rig, { loginRefused: 'upsd at nut:3493 refuses the password.' }),
     why: 'upsd at nut:3493 refuses the password. The NUT primary does not know about the hosts',
     end: (rig) => read(rig, {}),
-    over: 'UPS rack accepts the watchdog’s LOGIN.',
+    over: 'The watchdog is now logged in to UPS rack.',
   },
   {
     name: 'UpsReplaceBattery',
@@ -191,7 +191,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => outage(rig, { step: 'starting', lateReported: true }),
     why: 'Every start method was tried.',
     end: (rig) => outage(rig, { step: 'on' }),
-    over: 'Normal recovery now takes over for pve2.',
+    over: 'The normal recovery rules now apply to pve2.',
   },
 ]
 

@@ -83,7 +83,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     summary: (_context, ups) => `UPS ${ups} may cut the power before the hosts have shut down`,
     describe: ({ state }, ups) =>
       `${state.upsNow[ups]?.reading.loginRefused ?? ''} The NUT primary does not know about the hosts, and may cut the power while they are running.`,
-    describeResolution: (_context, ups) => `UPS ${ups} accepts the watchdog’s LOGIN.`,
+    describeResolution: (_context, ups) => `The watchdog is now logged in to UPS ${ups}.`,
   },
   UpsReplaceBattery: upsProblemCondition(
     'replace-battery',
@@ -152,7 +152,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     describe: (context, host) =>
       lastEventMessage(context, 'power-node-not-back', host) ?? 'Every start method was tried. Start the host by hand.',
     describeResolution: (context, host) =>
-      lastEventMessage(context, 'power-node-back', host) ?? `Normal recovery now takes over for ${host}.`,
+      lastEventMessage(context, 'power-node-back', host) ?? `The normal recovery rules now apply to ${host}.`,
   },
 }
 
