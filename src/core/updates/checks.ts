@@ -102,7 +102,7 @@ function quorumBlockers(state: State, { clusterState, node: { node } }: HostCont
   // The quorum margin assumes that the QDevice runs outside the cluster. If it runs on this node, the QDevice's votes
   // are lost together with the node's vote.
   if (clusterState.qdeviceNode === node && margin.presentVotes - 1 - margin.qdeviceVotes < margin.neededVotes) {
-    const sentence = `${node} runs the QDevice of its own cluster, so the cluster would lose quorum without it. Move the QDevice to another machine.`
+    const sentence = `${node} runs the cluster’s QDevice, so the cluster would lose quorum while the node is down. Move the QDevice to another machine.`
     return [{ code: 'quorum-cost', sentence, lasting: true }]
   }
   return waitIf(

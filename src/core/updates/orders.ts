@@ -117,7 +117,7 @@ export function createOutletTestRun(
   if (result.ok || result.code !== 'unknown-host') return result
   const reason =
     findHostPolicy(state, host) === undefined
-      ? `There is no host ${host}.`
+      ? `There is no host named ${host}.`
       : `${host} must be a Proxmox node with SSH access, and be included in updates.hosts.`
   return failure(
     'unknown-host',

@@ -56,7 +56,8 @@ export function batteryEnergyWh({ units }: PowerOutage): number | undefined {
 export function summarizeOutage(outage: PowerOutage): string {
   const { startedAt, endedAt, mainsBackAt, units, hosts } = outage
   const upsSummaries = Object.values(units).map(({ unit, onBatteryMs, earlierMs = 0, lowestChargePercent }) => {
-    const lowestChargeText = lowestChargePercent === undefined ? '' : `, down to ${Math.round(lowestChargePercent)} %`
+    const lowestChargeText =
+      lowestChargePercent === undefined ? '' : ` (lowest charge ${Math.round(lowestChargePercent)} %)`
     return `${unit} was on battery for ${formatDurationText(onBatteryMs + earlierMs)}${lowestChargeText}`
   })
   const shutDownHosts = Object.values(hosts).filter(({ shutdownAt }) => shutdownAt !== undefined)

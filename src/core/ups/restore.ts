@@ -24,7 +24,7 @@ const REPLICATE_TIMEOUT_MS = 20_000
 const REPLICATION_CATCH_UP_MS = 30 * 60_000
 
 const MAINS_UNCONFIRMED_MESSAGE =
-  'No UPS reports that mains is back, but it must be, because the batteries could not have lasted this long. The machine that runs upsd may be off.'
+  'No UPS reports mains power, but the batteries could not have lasted this long, so power must be back. The machine that runs upsd may be off.'
 
 /** Switches between the shutdown and restore phases as mains power fails and returns. */
 export function trackMainsState(edit: OutageEditor): void {
@@ -230,7 +230,7 @@ function reportStuck(edit: OutageEditor, missing: readonly HostProgress[]): void
   ]
   edit.report(
     'power-return-stuck',
-    `The cluster is not fully back: ${stuck.length === 0 ? 'replication has not caught up' : formatList(stuck.slice(0, 8))}. The watchdog will keep trying.`,
+    `The cluster has not fully recovered: ${stuck.length === 0 ? 'replication has not caught up' : formatList(stuck.slice(0, 8))}. The watchdog will keep trying.`,
   )
 }
 

@@ -40,7 +40,10 @@ function reportUrgentShutdown(edit: OutageEditor): void {
     if (outage.urgent?.code === urgency.triggerCode) return
     edit.set({ urgent: { at: now, code: urgency.triggerCode, sentence: urgency.sentence } })
     const prefix = outage.dryRun ? 'In act mode, all remaining hosts would be' : 'All remaining hosts are being'
-    return edit.report('power-outage-urgent', `${prefix} shut down now, in order: ${urgency.sentence}.`)
+    return edit.report(
+      'power-outage-urgent',
+      `${prefix} shut down now, in the planned order, because ${urgency.sentence}.`,
+    )
   }
 }
 
@@ -127,7 +130,7 @@ function beginStage(
   if (due.triggerCode === 'budget' && stage.plan.afterMs !== undefined) {
     edit.report(
       'power-stage-moved',
-      `Stage ${stage.name} begins earlier than the configured ${formatDurationText(stage.plan.afterMs)}: ${due.sentence}.`,
+      `Stage ${stage.name} is starting before its configured delay of ${formatDurationText(stage.plan.afterMs)} has passed: ${due.sentence}.`,
     )
   }
   if (edit.outage.dryRun) {

@@ -36,7 +36,7 @@ export function describeDependencies(
     const suffix = owner.isRestartedByHa
       ? ', and would be unavailable until HA restarts it'
       : hasSpare
-        ? ', but another one is available'
+        ? ', but another name server is available'
         : ''
     const sentence = `${owner.title} ${ROLE_DESCRIPTIONS[kind](name)}${suffix}.`
     if (suffix !== '') return [{ topic: 'watchdog', severity: 'info', sentence }]

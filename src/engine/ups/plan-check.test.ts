@@ -64,6 +64,6 @@ test('a rehearsal fails for a UPS that would not supply power during a failure',
   expect(await rehearsed(site)).toContainEqual({
     about: 'rack',
     result: 'failed',
-    sentence: 'It is on bypass: a power failure would cut its load at once.',
+    sentence: 'It is on bypass: its hosts would lose power immediately in a power failure.',
   })
 })

@@ -119,7 +119,7 @@ const EXAMPLES: readonly Example[] = [
     name: 'UpsBypass',
     labels: ups,
     begin: (rig) => read(rig, { status: ['BYPASS'] }),
-    why: 'It is on bypass: a power failure would cut its load at once. Its status is BYPASS.',
+    why: 'It is on bypass: its hosts would lose power immediately in a power failure. Its status is BYPASS.',
     end: (rig) => read(rig, {}),
     over: 'The UPS is no longer on bypass.',
   },

@@ -130,7 +130,7 @@ function awaitHostStart(editor: UpdateRunEditor, host: HostPolicy, sshError = ''
   const { name, bootGraceMs } = host
   const { cut, wokenAt } = editor.proof
   if (isKeptOffOnRequest(state, host))
-    return editor.waitWithoutDeadline('switched-off', `${name} is being kept off on request.`)
+    return editor.waitWithoutDeadline('switched-off', `${name} is being kept off by a power-off request.`)
   const isOverdue = editor.isDeadlineExceeded(editor.host.since, bootGraceMs)
   const lastReplyAt = state.hostsNow[name]?.lastLifeAt
   const hasReplied = lastReplyAt !== undefined && isReached(cut?.onAt ?? editor.host.since, lastReplyAt)
@@ -181,7 +181,7 @@ function concludeRecoveryTest(editor: UpdateRunEditor, observation: UpdateObserv
   if (trouble !== undefined) return editor.finishTest(false, trouble.code, trouble.sentence)
   const { outlets, wokenAt, times } = editor.proof
   if (wokenAt !== undefined) {
-    const sentence = `${host} did not boot within its bootGrace, and came back only after Wake-on-LAN was tried. ${FIRMWARE_ADVICE} If it is just slow, raise its bootGrace.`
+    const sentence = `${host} did not boot within its bootGrace, and came back only after Wake-on-LAN was tried. ${FIRMWARE_ADVICE} If the host just boots slowly, increase its bootGrace.`
     return editor.finishTest(false, 'no-boot', sentence)
   }
   if (times.bootMs === undefined && !hasBootedInTime(editor, observation)) {

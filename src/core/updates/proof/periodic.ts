@@ -51,7 +51,7 @@ export function findTestSkipReason(
   )
   return autostartGuests.length === 0
     ? undefined
-    : `It starts ${formatList(autostartGuests.map((guest) => guest.name))} at boot, so it is not free of guests.`
+    : `It starts ${formatList(autostartGuests.map((guest) => guest.name))} at boot, so the test would cut power to running guests.`
 }
 
 /**

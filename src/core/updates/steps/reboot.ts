@@ -170,7 +170,7 @@ function handleHostUnreachable(editor: UpdateRunEditor, rebootProgress: RebootPr
   if (since === undefined || !editor.isDeadlineExceeded(since, policy.rebootDeadlineMs)) {
     return editor.wait('booting', `${host} is rebooting.`)
   }
-  const overdueMessage = `${host} is not back ${formatDurationText(policy.rebootDeadlineMs)} after its ${rebootProgress.cycles > 0 ? 'power cycle' : 'reboot'}`
+  const overdueMessage = `${host} is still not back ${formatDurationText(policy.rebootDeadlineMs)} after its ${rebootProgress.cycles > 0 ? 'power cycle' : 'reboot'}`
   const hostPolicy = findHostPolicy(draft.state, host)
   if (draft.state.hostsNow[host]?.verdict === 'up') {
     return editor.stop('ssh', `${overdueMessage}: it responds to probes, but not to SSH. ${sshError}`)

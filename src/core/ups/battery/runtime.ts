@@ -150,7 +150,7 @@ export function findShutdownUrgency(
     }
   }
   if (computeHostBattery(state, policy, outage, hostPlan, now)?.isLow !== true) return undefined
-  return { triggerCode: 'low-battery', sentence: `the battery of ${formatList(hostPlan.units)} is low` }
+  return { triggerCode: 'low-battery', sentence: `the battery is low on UPS ${formatList(hostPlan.units)}` }
 }
 
 /**

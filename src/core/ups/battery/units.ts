@@ -191,7 +191,7 @@ export const UPS_PROBLEMS: Readonly<Record<UpsProblem, UpsProblemDefinition>> = 
   bypass: {
     code: 'ups-bypass',
     isPresent: ({ status }) => status.includes('BYPASS') && !status.includes('OB'),
-    describe: () => 'is on bypass: a power failure would cut its load at once',
+    describe: () => 'is on bypass: its hosts would lose power immediately in a power failure',
   },
   off: {
     code: 'ups-off',

@@ -258,7 +258,7 @@ function leaveGuestToNode(editor: OutageEditor, guest: GuestProgress): void {
   editor.setGuest(guestKey(guest), { ...guest, step: 'left' })
   const guestLabel = `${guestTitle(guest.name, guest.guest)} on ${guest.node}`
   if (guest.stopAskedAt === undefined) {
-    const sentence = `${guestLabel} will stop with its node: there was no time left to shut it down first.`
+    const sentence = `${guestLabel} will be stopped when its node shuts down: there was no time left to shut the guest down first.`
     return editor.report('power-guest-left', sentence)
   }
   const guestStatus = trustedGuestState(editor, guest)

@@ -161,7 +161,7 @@ function recordReleaseFailed(editor: OutageEditor, name: string, reason: string)
   const durationSuffix = haSince === undefined ? '' : ` within ${formatDurationText(elapsedMs(haSince, editor.now))}`
   editor.report(
     'power-ha-refused',
-    `HA in cluster ${name}${serviceList} could not be disarmed${durationSuffix}: ${asClause(reason)}. Nodes will shut down all at once, unless the remaining nodes keep quorum.`,
+    `HA in cluster ${name}${serviceList} could not be disarmed${durationSuffix}: ${asClause(reason)}. Nodes will shut down together, unless the remaining nodes would keep quorum.`,
   )
   return 'refused'
 }

@@ -163,7 +163,7 @@ function isDeferredForQuorum(
     const sentence =
       ha === 'refused'
         ? `Stage ${stage.name} is delayed until the last stage: HA in cluster ${host.cluster} is still armed, and ${quorumRisk}.`
-        : `Stage ${stage.name} will wait up to ${formatDurationText(msUntilLrmsIdle(editor, host.cluster))} for every LRM in cluster ${host.cluster} to release its watchdog, or until the last stage: ${quorumRisk}.`
+        : `Stage ${stage.name} will wait until HA releases the node watchdogs in cluster ${host.cluster} (up to ${formatDurationText(msUntilLrmsIdle(editor, host.cluster))}) or the last stage begins, because ${quorumRisk}.`
     editor.setStage(host.stage, { deferred: sentence })
     editor.report('power-stage-deferred', sentence)
   }
@@ -232,7 +232,7 @@ function describeGuestOutcome(editor: OutageEditor, { host }: HostProgress): str
   const guests = editor.listHostGuests(host)
   const skippedGuests = guests.filter(({ step }) => step === 'left').map(({ name }) => name)
   if (skippedGuests.length > 0) return `, which will also stop ${formatList(skippedGuests)}`
-  return guests.some(({ step }) => step === 'stopped') ? ': its guests are down' : ''
+  return guests.some(({ step }) => step === 'stopped') ? ' now that its guests have stopped' : ''
 }
 
 /**

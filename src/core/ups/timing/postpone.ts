@@ -105,7 +105,8 @@ function refusalIfStageInProgress({ stages, dryRun }: PowerOutage): CodedFailure
 function refusalIfBatteryUnreliable(upcoming: readonly UpcomingStage[], isNew: boolean): CodedFailure | undefined {
   for (const { state, policy, outage, host, now } of upcoming.flatMap(({ queries }) => queries)) {
     const urgency = findShutdownUrgency(state, policy, outage, host.hostPlan, now)
-    if (urgency !== undefined) return failure(urgency.triggerCode, `There is no time to wait: ${urgency.sentence}.`)
+    if (urgency !== undefined)
+      return failure(urgency.triggerCode, `The shutdown cannot be postponed: ${urgency.sentence}.`)
     for (const row of dischargingUpses(state, policy, host.hostPlan, now)) {
       const unit = findUpsUnitPolicy(policy, row.unit)
       const upsStatus = state.upsNow[row.unit]
