@@ -13,12 +13,11 @@ export const GUARDS = {
     'The node may only have lost its IP address, so the watchdog is waiting for the node’s network rescue service to restore it.',
   rebooting: 'The host recently stopped, rebooted or fenced itself, so the watchdog is waiting for it to boot.',
   'shut-down': 'The host was shut down cleanly or draws only standby power, so it may be off on purpose.',
-  'peers-see-it': 'The other nodes of the cluster still see this host as a member.',
-  'peers-unknown':
-    'The host is part of a Proxmox cluster, but no other node has recently provided a reliable report of its state.',
+  'peers-see-it': 'The other nodes still see this host as a cluster member.',
+  'peers-unknown': 'The host is in a Proxmox cluster, but no other node can currently confirm its state.',
   'ha-transition': 'HA is already fencing a node, or recovering or migrating a service.',
   'quorum-cost': 'The host may still be contributing a vote, and the cluster would lose quorum without it.',
-  'split-brain-risk': 'The nodes of the cluster disagree about which nodes are members.',
+  'split-brain-risk': 'The nodes disagree about cluster membership.',
   'storage-hold': 'A storage that the host depends on is down, or Ceph is not clean.',
   'task-running': 'The host is running a task that must not be interrupted.',
   'cycle-in-flight':
@@ -28,7 +27,7 @@ export const GUARDS = {
   unmapped: 'No power device is configured for the host, so the watchdog only monitors it.',
   'mapping-suspect': 'The host may not be plugged into its configured outlet. Verify the outlet mapping first.',
   'outlet-name-mismatch':
-    'The configured outlet is named after another host on the power device, and has not been verified.',
+    'The power device labels the configured outlet with another host’s name, and the outlet has not been verified.',
   'outlet-missing': 'The power device does not have the configured outlet.',
   'identity-mismatch': 'The power device’s identity does not match the one recorded on first use.',
   'runs-here': 'The watchdog runs on this host, so it could not turn the power back on.',
@@ -100,7 +99,7 @@ export const EVENT_CODES = {
     'critical',
     'The watchdog turned off an outlet on a power device that is no longer configured. Turn the outlet on manually.',
   ],
-  'pair-leading': ['info', 'This instance has become the leader without replacing another one.'],
+  'pair-leading': ['info', 'This instance has become the leader. It did not take over from another instance.'],
   'pair-failover': ['warning', 'This instance has taken over from another leader.'],
   'pair-stepped-down': ['warning', 'This instance is no longer the leader.'],
   'pair-detached': [
@@ -138,7 +137,7 @@ export const EVENT_CODES = {
   'cycle-abandoned': ['info', 'A power operation was cancelled before any outlet was switched.'],
   'cycle-cut-short': ['warning', 'A power operation was interrupted, and its outlets are being turned back on.'],
   'cycle-failed': ['critical', 'A power cycle could not be carried out.'],
-  'cycle-fallback': ['warning', 'A power operation has switched to the host’s fallback power device.'],
+  'cycle-fallback': ['warning', 'A power operation is now using the host’s fallback power device.'],
   'wake-on-lan-sent': ['info', 'Wake-on-LAN packets are being sent to a host that was powered on.'],
   'wake-on-lan-failed': ['warning', 'A Wake-on-LAN packet could not be sent.'],
   'cycle-limit': [
@@ -146,7 +145,7 @@ export const EVENT_CODES = {
     'A host has reached its power cycle limit. The watchdog will not try again until the lockout is cleared.',
   ],
   'lockout-cleared': ['info', 'A host’s power cycle lockout was cleared.'],
-  'switched-off': ['warning', 'An outlet was turned off on request.'],
+  'switched-off': ['warning', 'An outlet was turned off as requested.'],
   'switched-on': ['info', 'An outlet was turned on as requested.'],
   'on-failed': ['critical', 'An outlet that the watchdog turned off could not be turned back on. Turn it on manually.'],
   'on-overdue': ['critical', 'An outlet is still off although it should be on by now. Turn it on manually.'],
@@ -163,7 +162,7 @@ export const EVENT_CODES = {
   'mapping-unproven': ['warning', 'A test power cycle could not confirm which outlet powers the host.'],
   'outlet-name-mismatch': [
     'critical',
-    'A host’s outlet is named after another host on the power device. The outlet will not be used for recovery until the mismatch is resolved.',
+    'The power device labels a host’s outlet with another host’s name. The outlet will not be used for recovery until the mismatch is resolved.',
   ],
   'outlet-missing': ['critical', 'The outlet configured for a host does not exist on the power device.'],
   'person-switched-off': [
@@ -234,7 +233,7 @@ export const EVENT_CODES = {
   ],
   'power-stage-deferred': [
     'critical',
-    'A shutdown stage is delayed until the final stage, because it would make the other nodes fence themselves.',
+    'A shutdown stage has been deferred to the final stage, because running it now would cause the other nodes to fence themselves.',
   ],
   'power-stage-postponed': ['warning', 'An operator has postponed a shutdown stage.'],
   'power-postponement-ended': [
@@ -268,7 +267,7 @@ export const EVENT_CODES = {
   'power-mains-back': ['info', 'Mains power is back, and the watchdog is waiting for it to stabilize.'],
   'power-mains-unsaid': [
     'warning',
-    'No UPS reports that mains power is back, but the batteries cannot have lasted this long. The watchdog will try to start the hosts that were shut down.',
+    'Mains power is assumed to be back: no UPS has confirmed it, but the batteries could not have lasted this long. The watchdog will try to start the hosts that were shut down.',
   ],
   'power-returning': [
     'warning',
@@ -309,7 +308,7 @@ export const EVENT_CODES = {
   'guest-recovering': ['warning', 'A hung VM is being reset.'],
   'guest-recovery-failed': ['warning', 'An attempt to reset a hung VM failed or could not be confirmed.'],
   'guest-order': ['info', 'An operator requested that a guest be started or resumed.'],
-  'guest-order-failed': ['warning', 'A guest could not be started or resumed at an operator’s request.'],
+  'guest-order-failed': ['warning', 'An operator’s request to start or resume a guest failed.'],
   'guest-started': ['info', 'The watchdog started a guest that had not started when its node booted.'],
   'guest-not-started': [
     'warning',

@@ -452,7 +452,7 @@ spec:
             severity: warning
           annotations:
             summary: ZFS pool {{ $labels.pool }} on {{ $labels.node }} has errors
-            description: A ZFS pool has read, write or checksum errors, damaged data, or a scrub that found errors. Run zpool status -v on the node to see which disks and files are affected.
+            description: A ZFS pool has read, write or checksum errors or damaged data, or its last scrub found errors. Run zpool status -v on the node to see which disks and files are affected.
             runbook_url: docs/runbook.md#pvezfserrors
         - alert: PveBackupRunningLong
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveBackupRunningLong"})

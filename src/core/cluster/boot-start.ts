@@ -70,7 +70,7 @@ export function evaluateBootStart(
   // The `startall` task did not run or ended early, for example because quorum was missing. Rely instead on what the
   // watchdog has observed since the node booted.
   if (!boot.onbootGuestIds.includes(guest.id))
-    return unwantedVerdict('it was only moved to this node or set to start at boot after the node had booted')
+    return unwantedVerdict('it was moved to this node or set to start at boot after the node had already booted')
   const nodes = [...new Set(tasks.map(({ node }) => node))].filter((node) => !isComplete || node !== guest.node)
   const truncatedNode = nodes.find((node) => !isTaskListCompleteSince(node, sinceS, tasks))
   return truncatedNode === undefined ? { kind: 'missed' } : unsureVerdict(truncatedListReason(truncatedNode))

@@ -193,7 +193,7 @@ function reportHostChanges(
   if (after.unknownRounds === threshold) {
     draft.report(
       'host-unknown',
-      `The state of ${host.name} has been unknown for ${formatCount(threshold, 'check')}: ${describeEvidence(results)}.`,
+      `The state of ${host.name} could not be determined in the last ${formatCount(threshold, 'check')}: ${describeEvidence(results)}.`,
       eventFields,
     )
   }

@@ -43,7 +43,7 @@ function checkSeenByOtherInstance({ state, host, purpose }: GuardContext): strin
   const names = Object.entries(getRoundState(state).pair?.vantages ?? {}).flatMap(([name, hosts]) =>
     isResponding(hosts[host.name]) ? [name] : [],
   )
-  return names.length === 0 ? undefined : `${host.name} still responds to ${formatList(names)}.`
+  return names.length === 0 ? undefined : `${host.name} is still responding to probes from ${formatList(names)}.`
 }
 
 /** Returns the number of other watchdog instances that have recently probed a host. */

@@ -23,7 +23,7 @@ function checkRequestAge({ state, ownOperation, now }: GuardContext): string | u
   const madeAt = state.requests[ownOperation.request.id]?.madeAt ?? ownOperation.createdAt
   const ms = elapsedSinceMs(state, madeAt, now)
   if (ms <= MAX_OPERATOR_REQUEST_AGE_MS) return undefined
-  return `The power cut was requested ${formatDurationText(ms)} ago and could not be carried out in time. Repeat the request if you still want it.`
+  return `The power cut was requested ${formatDurationText(ms)} ago and could not be carried out in time. If you still want to cut the power, repeat the request.`
 }
 
 /**
@@ -40,8 +40,8 @@ function checkRecoveryTestCut(context: GuardContext): string | undefined {
   if (run.paused !== undefined || run.abortedBy !== undefined) return 'The recovery test was paused or aborted.'
   if (proof.cut?.epoch !== getMeta(state).epoch) return `The watchdog has restarted since it checked ${host.name}.`
   if (ownOperation.level !== 0 || ownOperation.mappingHash !== proof.mappingHash)
-    return 'These outlets are not the ones that the recovery test checked.'
+    return 'The outlets to be switched differ from the ones that the recovery test checked.'
   if (proof.evidence === undefined || (proof.evidence === 'proven' && !arePrimaryOutletsProven(state, host)))
-    return `It is no longer certain that these outlets power ${host.name}.`
+    return `The watchdog can no longer confirm that the configured outlets power ${host.name}.`
   return checkRequestAge(context)
 }

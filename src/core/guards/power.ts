@@ -228,9 +228,9 @@ function checkCycleLimit({ state, now, record, ownOperation }: GuardContext): st
   const { maxCyclesPerOutage, maxCyclesPerDay } = state.policy
   const cycles = record.outage?.cycles ?? 0
   if (cycles >= maxCyclesPerOutage)
-    return `${formatCount(cycles, 'power cycle')} did not help, and the limit for one outage has been reached.`
+    return `${formatCount(cycles, 'power cycle')} did not help, and the per-outage limit has been reached.`
   const recentCycles = countCyclesInLastDay(state, record, now)
   if (recentCycles >= maxCyclesPerDay)
-    return `The host has reached the daily limit, with ${formatCount(recentCycles, 'power cycle')} in the last 24 hours.`
+    return `The host has been power-cycled ${formatCount(recentCycles, 'time')} in the last 24 hours and has reached the daily limit.`
   return undefined
 }

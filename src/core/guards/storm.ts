@@ -75,7 +75,7 @@ function checkMassFailure(context: GuardContext): string | undefined {
  * message.
  */
 const buildStormMessage = memoizeByIdentity((summary: UnresponsiveSummary) => ({
-  sentence: `${describeUnresponsive(summary)}. A shared cause, such as the network, is likely.`,
+  sentence: `${describeUnresponsive(summary)}. This suggests a shared cause, such as a network failure.`,
 }))
 
 function describeUnresponsive({ names, limit }: UnresponsiveSummary): string {

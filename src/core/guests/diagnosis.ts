@@ -44,7 +44,7 @@ export function diagnoseVmWatchdog(facts: WatchdogFacts): Diagnosis {
 }
 
 export function pausedVmAdvice(vmid: number): string {
-  return `The watchdog expired and paused the VM. To restart the VM, run this on its node: qm reset ${vmid} && qm resume ${vmid}`
+  return `The VM was paused when its watchdog expired. To restart the VM, run this on its node: qm reset ${vmid} && qm resume ${vmid}`
 }
 
 function explainMissingDriver(inspection: GuestInspection | undefined): string {
@@ -97,5 +97,5 @@ export function explainUnsafeHangTest(facts: WatchdogFacts): string | undefined 
   if (verdict !== 'fed') return sentence
   const action = facts.settings.current?.action
   if (action !== 'reset') return `Its watchdog’s action is ${action}, so the VM would not restart after a hang.`
-  return facts.inspection === undefined ? `The agent cannot run commands. ${facts.error}` : undefined
+  return facts.inspection === undefined ? `The guest agent cannot run commands. ${facts.error}` : undefined
 }

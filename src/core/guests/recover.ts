@@ -121,7 +121,7 @@ function findMultipleHangsHold({ guest, model, guestStates, policy, now }: Recov
   ]
   return {
     code: 'several-hang',
-    sentence: `${formatList(names)} stopped responding too, which suggests a storage problem.`,
+    sentence: `${formatList(names)} also stopped responding, which suggests a storage problem.`,
   }
 }
 

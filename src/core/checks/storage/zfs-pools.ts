@@ -212,7 +212,7 @@ const poolDegraded: CheckAlert = {
 const poolErrors: CheckAlert = {
   severity: 'warning',
   subjectKind: ['node', 'pool'],
-  description: 'A ZFS pool has read, write or checksum errors, damaged data, or a scrub that found errors.',
+  description: 'A ZFS pool has read, write or checksum errors or damaged data, or its last scrub found errors.',
   firstStep: 'Run zpool status -v on the node to see which disks and files are affected.',
   forMs: 0,
   keepFiringMs: 0,
@@ -260,7 +260,7 @@ export const zfsPools: Check = {
         buildMetricSamples(listZfsPools(context), (pool) => [{ node: pool.node, pool: pool.name }, isHealthy(pool)]),
     },
     proxmox_watchdog_cluster_zfs_pool_has_errors: {
-      help: 'Whether the ZFS pool has error counters above zero, damaged data, or a scrub that found errors.',
+      help: 'Whether the ZFS pool has nonzero error counters or damaged data, or its last scrub found errors.',
       labels: ['node', 'pool'],
       samples: (context) =>
         buildMetricSamples(listZfsPools(context), (pool) => [
