@@ -69,7 +69,7 @@ function headerLines(): string[] {
     '# `proxmox-watchdog config schema > proxmox-watchdog.schema.json` enables completion and validation in editors.',
     '',
     '# dry-run only reports the power cycles that would have happened. Once you have verified the outlets',
-    '# (`proxmox-watchdog outlets verify HOST`) and had a night without false alarms, change it to act.',
+    '# (`proxmox-watchdog outlets verify HOST`) and run for a night without false alarms, set the mode to act.',
     'mode: dry-run',
     '',
     '# Metrics, state and alerts can be read on this port without a login. 127.0.0.1 allows only local access. Use this',
@@ -99,7 +99,7 @@ function referenceLines(gateway: string | undefined): string[] {
 function powerDeviceLines({ name, driver, section, model, outletNumberingHint, outlets }: InitialDevice): string[] {
   const lastOutlet = outlets.at(-1)?.outlet ?? ''
   const outletLines = [
-    `    # These outlets were found.${outletNumberingHint === undefined ? '' : ` ${outletNumberingHint}`}`,
+    `    # The outlets found on this device are listed below.${outletNumberingHint === undefined ? '' : ` ${outletNumberingHint}`}`,
     ...outlets.map((outlet) => `    #   ${describeOutlet(outlet)}`),
     '    # List any outlet that must never be switched automatically, or that may draw more than 150 W:',
     '    # outlets:',
@@ -116,7 +116,7 @@ function powerDeviceLines({ name, driver, section, model, outletNumberingHint, o
 
 function settingLines({ key, value, example, comment }: ConfigSectionKey): string[] {
   const isSecret = isRecord(value) && 'env' in value
-  const commentText = comment ?? (isSecret ? `or { file: PATH }; never the ${key} itself` : undefined)
+  const commentText = comment ?? (isSecret ? `or { file: PATH }; do not write the ${key} here` : undefined)
   const commentSuffix = commentText === undefined ? '' : `   # ${commentText}`
   if (value !== undefined)
     return [

@@ -25,8 +25,7 @@ export function compileMatcher(name: string, operator: Operator, value: string):
     }
   }
   const expression = compileGoRegExp(value)
-  if (!expression.ok)
-    return { ok: false, sentence: `its regular expression is not valid in Go: ${expression.sentence}` }
+  if (!expression.ok) return { ok: false, sentence: `invalid Go regular expression: ${expression.sentence}` }
   const { test, minVersion } = expression
   return {
     ok: true,

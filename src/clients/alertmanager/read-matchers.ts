@@ -16,7 +16,7 @@ export function parseMatcherEntries(list: YamlEntry, collector: FindingCollector
   return list.items().flatMap((entry) => {
     // Alertmanager reads null as an empty string, which contains no matchers.
     const text = entry.value === null ? '' : entry.text()
-    const parsed = text === undefined ? { ok: false as const, sentence: 'it is not a string' } : parseMatchers(text)
+    const parsed = text === undefined ? { ok: false as const, sentence: 'expected a string' } : parseMatchers(text)
     if (!parsed.ok) {
       reportInvalidMatcher(entry, parsed.sentence, collector)
       return [NEVER_MATCHES]
@@ -32,7 +32,7 @@ export function parseLegacyMatchers(entry: YamlEntry, operator: Operator, collec
   return entry.fields().map(([name, value]) => {
     const isMissing = operator === '=~' && value.value === null
     const compiled = isMissing
-      ? { ok: false as const, sentence: 'its regular expression is missing' }
+      ? { ok: false as const, sentence: 'expected a regular expression' }
       : compileMatcher(name, operator, value.text() ?? '')
     if (!compiled.ok) {
       reportInvalidMatcher(value, compiled.sentence, collector)

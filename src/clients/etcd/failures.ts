@@ -40,7 +40,7 @@ const KNOWN_ETCD_ERRORS: readonly (readonly [RegExp, EtcdErrorCode, string])[] =
   [
     /CommonName/,
     'login-refused',
-    'With authentication enabled, etcd accepts only a client certificate without a common name.',
+    'The client certificate must not have a common name (CN) when etcd authentication is enabled.',
   ],
   [
     /too many operations/,

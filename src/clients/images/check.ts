@@ -133,7 +133,9 @@ async function checkReference(
       'The registry’s tag list is incomplete: the current tag is missing from it.',
     possibleUpdateTag &&
       `${possibleUpdateTag} has a higher version number, but may be another variant or an unrelated tag rather than an update.`,
-    tagList === undefined && pinnedDigest === undefined && 'The image’s tag is not a version, and no digest is pinned.',
+    tagList === undefined &&
+      pinnedDigest === undefined &&
+      'The image’s tag is not a version number, and no digest is pinned.',
   ]
   return {
     state: 'exists',

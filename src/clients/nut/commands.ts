@@ -66,7 +66,7 @@ export async function forceShutdown(unit: NutUpsSettings, timeoutMs: number): Pr
   return {
     ok: true,
     code: 'done',
-    sentence: `Forced shutdown is set on ${unit.name}: all its clients will shut down now.`,
+    sentence: `Set the forced shutdown (FSD) flag on ${unit.name}. All its NUT clients will now shut down.`,
   }
 }
 

@@ -169,7 +169,7 @@ export class NutConnection {
   }
 
   #failProtocol(): void {
-    this.#closeWith(failure('broken', `The server at ${this.server} is not upsd.`))
+    this.#closeWith(failure('broken', `The server at ${this.server} is not a NUT server (upsd).`))
   }
 
   #closeWith(reason: NutOutcome<never>): void {

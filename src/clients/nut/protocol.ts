@@ -85,12 +85,12 @@ export type NutOutcome<T> = Result<{ value: T }, CodedFailure<NutFailure>>
 
 const FAILURES_BY_ERROR: Readonly<Record<string, readonly [NutFailure, string]>> = {
   'ACCESS-DENIED': ['access-denied', 'rejected the user name or password, or the user lacks permission'],
-  'USERNAME-REQUIRED': ['access-denied', 'requires a user'],
+  'USERNAME-REQUIRED': ['access-denied', 'requires a user name'],
   'PASSWORD-REQUIRED': ['access-denied', 'requires a password'],
-  'INVALID-USERNAME': ['access-denied', 'rejects this user'],
-  'INVALID-PASSWORD': ['access-denied', 'rejects this password'],
+  'INVALID-USERNAME': ['access-denied', 'rejected the user name'],
+  'INVALID-PASSWORD': ['access-denied', 'rejected the password'],
   'UNKNOWN-UPS': ['unknown-ups', 'has no UPS with this name'],
-  'DATA-STALE': ['data-stale', 'has stale data: its driver is not receiving updates from the UPS'],
+  'DATA-STALE': ['data-stale', 'has stale data: the driver is not receiving updates from the UPS'],
   'DRIVER-NOT-CONNECTED': ['driver-not-connected', 'is not connected to the UPS driver'],
   'FEATURE-NOT-CONFIGURED': ['not-supported', 'has no certificate, so TLS is not available'],
   'FEATURE-NOT-SUPPORTED': ['not-supported', 'was built without encryption'],

@@ -292,7 +292,7 @@ test('calls that an older version does not support fail only their own sections'
   expect(await each.watch.runAction({ do: 'quiet-ha', method: 'disarm', mode: 'freeze' })).toMatchObject({
     ok: false,
     code: 'not-supported',
-    sentence: expect.stringMatching(/5\.1\.3 or later, which pve1 \(Proxmox VE 7\.4-17\) does not have/),
+    sentence: expect.stringMatching(/5\.1\.3 or later, but pve1 \(Proxmox VE 7\.4-17\) has an older version/),
   })
   expect(each.servers[0]?.receivedRequests.filter(({ method }) => method === 'POST')).toEqual([])
 })

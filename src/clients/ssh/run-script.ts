@@ -183,7 +183,7 @@ function findKeyProblem(keyFile: string, errorOutput: string): string | undefine
   } catch (error) {
     return (error as NodeJS.ErrnoException).code === 'ENOENT'
       ? `the private key ${keyFile} does not exist`
-      : `the watchdog's user cannot read the private key ${keyFile}. \`proxmox-watchdog config check\` shows how to fix that`
+      : `the watchdog's user cannot read the private key ${keyFile}. \`proxmox-watchdog config check\` shows how to fix the permissions`
   }
   const isUnusable = /Load key .*: (?:invalid format|error in libcrypto|incorrect passphrase)/.test(errorOutput)
   return isUnusable ? `${keyFile} is not a valid private key or is protected by a passphrase` : undefined

@@ -52,17 +52,17 @@ function checkOutletAddressing(
   if (declaration === undefined) return []
   const { outlet, names, hub } = declaration.getAddressing(device.rawSettings)
   if (hub !== undefined && hub.toLowerCase() === host.address?.toLowerCase()) {
-    const message = `${ref.device} is reached through ${hub}, which is this host, so the host could not be turned back on after a power-off`
+    const message = `${ref.device} is controlled through this host (${hub}), so it would be impossible to turn the host back on after a power-off`
     return [{ path: [...ref.path, 'device'], message }]
   }
   const outletPath = [...ref.path, 'outlet']
   if (outlet === 'required' && ref.outlet === '') {
     const example = names?.[0] ?? 0
-    const message = `\`outlet\` is required: ${ref.device} has outlets; for example, write { device: ${ref.device}, outlet: ${example} }`
+    const message = `\`outlet\` is required for ${ref.device}; for example, write { device: ${ref.device}, outlet: ${example} }`
     return [{ path: ref.path, message }]
   }
   if (outlet === 'none' && ref.outlet !== '') {
-    return [{ path: outletPath, message: `${ref.device} is a single switch without outlets; remove \`outlet\`` }]
+    return [{ path: outletPath, message: `${ref.device} has no individual outlets; remove \`outlet\`` }]
   }
   if (names === undefined || names.includes(ref.outlet)) return []
   const suggestion = closestMatch(ref.outlet, names)
@@ -97,7 +97,7 @@ function checkFallbackWithoutPower({ power, fallback, path, name }: HostOutline)
   return [
     {
       path: [...path, 'fallback'],
-      message: `${name ?? 'this host'} has a fallback but no \`power\` to fall back from; rename \`fallback\` to \`power\``,
+      message: `${name ?? 'this host'} has a fallback but no primary power device; rename \`fallback\` to \`power\``,
     },
   ]
 }

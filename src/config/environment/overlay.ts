@@ -86,8 +86,8 @@ class EnvironmentOverlay {
     const needsStrip = definedNames.some((name) => name in KASA_KEYS) || (hosts?.includes('@') ?? false)
     for (const name of needsStrip ? KASA_VARIABLES : []) if (!definedNames.includes(name)) missing.add(name)
     for (const name of missing) {
-      const example = name === 'HOSTS' ? ', such as pve1=192.168.1.105@0' : ''
-      const message = `is not set${example}; without a configuration file, it is required in addition to ${definedNames.join(', ')}`
+      const example = name === 'HOSTS' ? '; for example, set HOSTS to pve1=192.168.1.105@0' : ''
+      const message = `is not set; without a configuration file, it is required in addition to ${definedNames.join(', ')}${example}`
       this.#addProblem(name, message)
     }
   }

@@ -15,8 +15,8 @@ type Variable = {
 export const ENVIRONMENT_VARIABLES = [
   {
     name: 'MODE',
-    configKey: '`mode` (only if there is no file)',
-    description: '`dry-run` only reports what would be switched; `act` switches power. Default: `act`.',
+    configKey: '`mode` (only without a configuration file)',
+    description: '`dry-run` only reports power operations; `act` performs them. Default: `act`.',
     example: 'dry-run',
   },
   {
@@ -41,7 +41,8 @@ export const ENVIRONMENT_VARIABLES = [
   {
     name: 'KASA_PASSWORD',
     configKey: '`password` of the kasa device',
-    description: 'Password of the TP-Link account. It is read from the variable at each use and never shown.',
+    description:
+      'Password of the TP-Link account. The variable is read each time the password is needed, and its value is never displayed.',
     example: '(secret)',
   },
   {

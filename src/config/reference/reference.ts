@@ -35,7 +35,7 @@ A file with an error is rejected as a whole. \`proxmox-watchdog reload\` and \`S
 configuration stays active. \`stateDirectory\`, \`history\`, \`log\`, \`pair\`, the HTTP listener and environment variables take effect only after a restart.
 
 **duration**: a number with a unit, such as \`500ms\`, \`30s\`, \`10m\`, \`2h\`, \`90d\` or \`1h30m\`.
-**secret**: \`{ env: NAME }\` or \`{ file: PATH }\`, never the value itself. It is read at each use and never shown.
+**secret**: \`{ env: NAME }\` or \`{ file: PATH }\`, never the value itself. It is read on each use and never displayed.
 Byte order marks and surrounding line breaks are ignored. Leading and trailing spaces are kept in a password
 but removed from a token or URL. \`config check\` reports secrets that look wrong.`
 

@@ -75,7 +75,7 @@ function describeRange({ minimum, maximum }: JsonSchema): string {
   const low = minimum !== undefined && minimum > -MAX_SHOWN_LIMIT ? minimum : undefined
   const high = maximum !== undefined && maximum < MAX_SHOWN_LIMIT ? maximum : undefined
   if (low !== undefined && high !== undefined) return `, ${low} to ${high}`
-  return low === undefined ? '' : `, from ${low}`
+  return low === undefined ? '' : `, at least ${low}`
 }
 
 function pluralize(typeName: string): string {

@@ -49,7 +49,7 @@ export const droppedCriticalAlertsRisk: RiskRule = ({ alerting }): Risk[] => {
   return [
     {
       code: 'critical-to-nobody',
-      sentence: `Alerts that match ${joinNames(droppingRoutes)} are not sent to anyone, even if they are critical.`,
+      sentence: `Alerts that match ${joinNames(droppingRoutes)} will not be sent anywhere, even if they are critical.`,
       remedy: 'Add a receiver to the route, or limit the route with `severity: [info, warning]`.',
     },
   ]

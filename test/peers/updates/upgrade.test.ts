@@ -70,7 +70,13 @@ describe.skipIf(cannotBootProxmox)('upgrading a real Debian over SSH', () => {
       upgrade: { state: 'done' },
       packagesBusy: false,
       rebootReasons: [],
-      problems: [{ code: 'held', blocks: 'nothing', sentence: expect.stringContaining('pve1 has held on hold') }],
+      problems: [
+        {
+          code: 'held',
+          blocks: 'nothing',
+          sentence: expect.stringContaining('Held packages on pve1 will not be upgraded: held.'),
+        },
+      ],
     })
     expect(await versions('good held library')).toBe('2 1 2')
   })

@@ -51,8 +51,8 @@ function validateValue(entry: YamlEntry, type: string, collector: FindingCollect
     return collector.addError(
       entry,
       'malformed',
-      `${entryDisplayName(entry)} is not a single value.`,
-      'Set the key to a single value.',
+      `${entryDisplayName(entry)} must be a single value.`,
+      'Replace the list or map with one value.',
     )
   }
   const problem = VALUE_VALIDATORS[type]?.(text, entry)

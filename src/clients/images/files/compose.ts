@@ -69,11 +69,11 @@ export function findComposeImages(
   // compose.override.yaml), and one file can then override a service of another.
   const servicesByName = Map.groupBy(allServices, ({ path, service }) => join(dirname(path), service.name))
   const findUncertainty = (path: string, { name, image, base }: ComposeService) => {
-    if (base?.file && !files.has(resolve(path, '..', base.file))) return `${base.file} may build it`
+    if (base?.file && !files.has(resolve(path, '..', base.file))) return `${base.file} may build it locally`
     const others = servicesByName.get(join(dirname(path), name))?.filter((other) => other.path !== path) ?? []
     const replaces = (other: (typeof allServices)[number]) =>
       isLocal(other.path, other.service) || (!/\.override\./.test(path) && ![image, ''].includes(other.service.image))
-    return others.some(replaces) ? 'another Compose file in its folder builds or replaces it' : undefined
+    return others.some(replaces) ? 'another Compose file in the same folder builds or overrides it' : undefined
   }
   const listImageUses = (path: string, service: ComposeService): ImageUse[] => {
     const skip = builtImages.has(service.image) ? 'is built locally' : undefined

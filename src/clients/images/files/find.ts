@@ -134,7 +134,7 @@ function markUncertain(
     const uncertainties = [
       use.uncertaintyReason,
       builderFile && `${builderFile} builds or replaces it`,
-      builtImages.has(use.text) ? 'a Compose file builds it' : undefined,
+      builtImages.has(use.text) ? 'a Compose file builds it locally' : undefined,
       ...(use.defaultedVariables ?? []).map((name) => {
         const definingFile = filesByVariable.get(name)?.find((file) => file !== use.file)
         return definingFile && `${definingFile} sets ${name}`
@@ -196,7 +196,7 @@ function scanYamlFile(path: string, text: string, read: (path: string) => string
 function findChartUncertainty(path: string, read: (path: string) => string): string | undefined {
   const folder = dirname(path)
   if (!existsSync(join(folder, 'Chart.yaml'))) return undefined
-  if (existsSync(join(folder, '../../Chart.yaml'))) return 'the parent chart may replace it'
+  if (existsSync(join(folder, '../../Chart.yaml'))) return 'the parent chart may override it'
   const otherValuesFiles = listSearchableEntries(folder).filter(
     (name) => /values/i.test(name) && YAML_FILE_PATTERN.test(name) && name !== 'values.yaml',
   )
@@ -204,7 +204,7 @@ function findChartUncertainty(path: string, read: (path: string) => string): str
   const overridingFile = otherValuesFiles.find((name) =>
     /\b(?:tag|repository|registry):/.test(read(join(folder, name))),
   )
-  if (isDefault && overridingFile !== undefined) return `${overridingFile} may replace it`
+  if (isDefault && overridingFile !== undefined) return `${overridingFile} may override it`
   if (!isDefault && /registry: *["']?\w/i.test(read(join(folder, 'values.yaml'))))
     return 'values.yaml specifies a registry'
   const templates = join(folder, 'templates')
@@ -259,7 +259,7 @@ function applyKustomizations(files: ReadonlyMap<string, ParsedFile>): FoundImage
       file.kustomization?.setsImages ||
       patches.some(({ path }) => /\bimage\b|newTag/.test(readTextOrEmpty(path))) ||
       resolveResources(file).some(isImageComponent)
-    const uncertaintyReason = `${file.name} may replace it`
+    const uncertaintyReason = `${file.name} may override it`
     const inherited = resolveResources(file).flatMap((resource) =>
       isPatched && !isImageComponent(resource)
         ? build(resource).map((use) => ({ ...use, uncertaintyReason }))

@@ -34,7 +34,7 @@ export function classifyErrorResponse(
   }
   if (status >= 400 && status < 500) return errorResponse('rejected', `rejected the request (${status})`, detail)
   if (status >= 500) return classifyServerError(status, detail, method)
-  return errorResponse('malformed-answer', `returned status ${status}, which the Proxmox API never uses`, detail)
+  return errorResponse('malformed-answer', `returned unexpected HTTP status ${status}`, detail)
 }
 
 /** Parses `Permission check failed (/nodes/pve1, Sys.Modify)`, which may also list two privileges separated by `|`. */
@@ -57,9 +57,10 @@ function classifyServerError(status: number, detail: string, method: 'GET' | 'PO
     return errorResponse('no-quorum', 'could not save the change, probably because it has no quorum', detail)
   }
   if (/binary not installed|not (?:fully )?initiali[sz]ed|rados_connect failed - No such file/i.test(detail)) {
-    return errorResponse('not-supported', 'does not have this feature', detail)
+    return errorResponse('not-supported', 'does not have this feature installed or set up', detail)
   }
-  if (/migrated to rules/i.test(detail)) return errorResponse('not-supported', 'no longer has this feature', detail)
+  if (/migrated to rules/i.test(detail))
+    return errorResponse('not-supported', 'no longer supports this feature', detail)
   if (/hostname lookup .* failed|no such (?:cluster )?node|Configuration file .* does not exist/i.test(detail)) {
     return errorResponse('not-found', 'cannot find the node or guest', detail)
   }

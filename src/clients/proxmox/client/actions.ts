@@ -67,7 +67,7 @@ function checkDisarmSupport(cluster: ClusterClient): ClusterActionOutcome | unde
   const outdatedView = Object.values(cluster.views().views).find(({ ha }) => ha?.value.armed === 'unknown')
   if (outdatedView === undefined) return undefined
   const versionSuffix = outdatedView.version === undefined ? '' : ` (Proxmox VE ${outdatedView.version.value.version})`
-  const sentence = `Disarming HA through the API needs pve-ha-manager 5.1.3 or later, which ${outdatedView.node}${versionSuffix} does not have. It is included in Proxmox VE 9.2 and available as an update for 9.1.`
+  const sentence = `Disarming HA through the API requires pve-ha-manager 5.1.3 or later, but ${outdatedView.node}${versionSuffix} has an older version. Install the latest updates for Proxmox VE 9.1, or upgrade to 9.2.`
   return failure('not-supported', sentence)
 }
 

@@ -79,9 +79,11 @@ async function statusOf(exitstatus: string, log: readonly string[] | undefined) 
 
 test('a failed migration quotes its cause, and not the warnings that every migration logs', async () => {
   expect(await statusOf('migration problems', NOT_MOUNTED)).toBe(
-    `migration problems (its log says: "[pve2] unable to activate storage 'nas' - directory is expected to be a mount point but is not mounted: '/mnt/nas'; online migrate failure - remote command failed with exit code 255")`,
+    `migration problems (task log: "[pve2] unable to activate storage 'nas' - directory is expected to be a mount point but is not mounted: '/mnt/nas'; online migrate failure - remote command failed with exit code 255")`,
   )
-  expect(await statusOf('migration aborted', SNAPSHOT)).toMatch(/says: "can't migrate local disk .* snapshot exists;/)
+  expect(await statusOf('migration aborted', SNAPSHOT)).toMatch(
+    /task log: "can't migrate local disk .* snapshot exists;/,
+  )
 })
 
 test('the cause of a failed task is found at the end of a long log', async () => {
@@ -91,7 +93,9 @@ test('the cause of a failed task is found at the end of a long log', async () =>
 
 test('a failed start quotes what QEMU printed', async () => {
   const status = 'start failed: QEMU exited with code 1'
-  expect(await statusOf(status, ["bridge 'vmbr1' does not exist", `TASK ERROR: ${status}`])).toMatch(/says: "bridge/)
+  expect(await statusOf(status, ["bridge 'vmbr1' does not exist", `TASK ERROR: ${status}`])).toMatch(
+    /task log: "bridge/,
+  )
 })
 
 test('only the task status is reported if its log adds nothing or cannot be read', async () => {

@@ -234,7 +234,7 @@ export async function explainTask(
     if (lines === undefined) break
     if (lines.length < LOG_PAGE_LINES) {
       const reason = extractFailureReason([...previous, ...lines], status)
-      return reason === undefined ? status : `${status} (its log says: "${reason}")`
+      return reason === undefined ? status : `${status} (task log: "${reason}")`
     }
     previous = lines
   }

@@ -99,7 +99,7 @@ function parseUpgradeStatus(node: string, report: ScriptReport): UpgradeUnit {
     }
     case 'done': {
       const files = report.all('changed-file')
-      const sentence = `The upgrade includes a new version of ${formatShortNameList(files)}, which you had modified on ${node}. The version not in use is saved as .dpkg-dist (the package's version) or .dpkg-old (your version).`
+      const sentence = `The upgrade includes a new version of ${formatShortNameList(files)}, which you had modified on ${node}. If your version was kept, the new one is saved as .dpkg-dist; otherwise yours is saved as .dpkg-old.`
       return files.length === 0 ? { state } : { state, sentence }
     }
     case 'failed': {

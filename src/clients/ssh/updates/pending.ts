@@ -60,7 +60,7 @@ function findPackageRemovalProblems(node: string, report: ScriptReport): HostPro
 function findInterfaceRenameProblems(node: string, report: ScriptReport, kernel: string): HostProblem[] {
   const series = (release = '') => release.split('.', 2).join('.')
   if (!report.has('unpinned') || series(kernel) === series(report.get('running'))) return []
-  const sentence = `Kernel ${series(kernel)} may rename ${formatShortNameList(report.all('unpinned'))} and leave ${node} without a network. Pin the names first, with pve-network-interface-pinning or a systemd .link file.`
+  const sentence = `Kernel ${series(kernel)} may rename ${formatShortNameList(report.all('unpinned'))} and leave ${node} without network access. Pin the interface names first with pve-network-interface-pinning or a systemd .link file.`
   return [{ code: 'interface-names', blocks: 'nothing', sentence }]
 }
 

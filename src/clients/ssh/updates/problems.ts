@@ -53,7 +53,7 @@ const HOST_PROBLEM_RULES: readonly HostProblemRule[] = [
     blocks: 'upgrade',
     explain: (node, report) =>
       hasUnattendedUpgrades(report) &&
-      `unattended-upgrades is enabled on ${node} and could restart its services while another host is down. Turn it off with 'dpkg-reconfigure unattended-upgrades'.`,
+      `unattended-upgrades is enabled on ${node} and could restart services there while another host is down. Turn it off with 'dpkg-reconfigure unattended-upgrades'.`,
   },
   {
     code: 'balancer',
@@ -76,7 +76,7 @@ const HOST_PROBLEM_RULES: readonly HostProblemRule[] = [
     blocks: 'nothing',
     explain: (node, report) =>
       report.has('held') &&
-      `${node} has ${formatShortNameList(report.all('held'))} on hold. Held packages are not upgraded; 'apt-mark unhold' releases them.`,
+      `Held packages on ${node} will not be upgraded: ${formatShortNameList(report.all('held'))}. Release them with 'apt-mark unhold'.`,
   },
 ]
 
@@ -96,7 +96,7 @@ function explainDkmsProblem(node: string, report: ScriptReport): string | false 
   const lines = report.all('dkms')
   const next = report.get('next')
   if (lines.some((line) => line.startsWith('Error!'))) {
-    return `'dkms status' fails on ${node}, so kernel ${next} may lack drivers. Run it there and fix what it reports.`
+    return `'dkms status' fails on ${node}, so kernel ${next} may be missing drivers. Run the command there and fix what it reports.`
   }
   const listInstalledModules = (kernel: string | undefined) =>
     lines
