@@ -243,7 +243,7 @@ export class DeviceQueues {
 }
 
 function describeDriverError(device: string, error: unknown): string {
-  return `The driver of ${device} failed: ${error instanceof Error ? error.message : String(error)}`
+  return `The driver for ${device} failed: ${error instanceof Error ? error.message : String(error)}`
 }
 
 function toCoreReading({ state, watts, alias, faults }: OutletReading, at: Instant): TimedOutletReading {

@@ -65,7 +65,8 @@ async function readKeyPair(
   { certificateFile, keyFile }: TlsFiles,
   currentPair?: KeyPair,
 ): Promise<Result<{ pair: KeyPair }, CertificateFailure>> {
-  const unusable = (reason: string) => failure('certificate-unusable', `http.tls cannot be used: ${reason}.`)
+  const unusable = (reason: string) =>
+    failure('certificate-unusable', `Cannot use the certificate configured in http.tls: ${reason}.`)
   try {
     const pair = { cert: await readFile(certificateFile, 'utf8'), key: await readFile(keyFile, 'utf8') }
     if (pair.cert === currentPair?.cert && pair.key === currentPair.key) return { ok: true, pair: currentPair }

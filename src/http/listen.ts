@@ -212,10 +212,10 @@ async function removeStaleSocket(path: string): Promise<ServerListenResult | und
   if (probeError === 'ENOENT') return undefined
   if (probeError !== 'ECONNREFUSED') {
     const reason =
-      probeError === undefined ? 'another process is listening on it' : `it could not be checked (${probeError})`
+      probeError === undefined ? 'another process is listening on it' : `a test connection failed (${probeError})`
     return failure(
       'socket-in-use',
-      `The control socket ${path} is in use: ${reason}. Each watchdog needs its own state directory.`,
+      `The control socket ${path} ${probeError === undefined ? 'is' : 'may be'} in use: ${reason}. Each watchdog needs its own state directory.`,
     )
   }
   try {

@@ -87,7 +87,7 @@ test('a full storage stops the run without checking for backups', async (context
 
 test.each([
   [101, 'does not have the auto-rollback tag'],
-  [100, 'runs the watchdog itself'],
+  [100, 'The watchdog itself runs in'],
 ])('guest %i is never rolled back: it %s', async (vmid, words) => {
   const point = await protect(vmid)
   expect(point).toMatchObject({ ok: true, rollsBack: false, runsWatchdog: vmid === 100 })

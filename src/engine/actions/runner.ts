@@ -116,7 +116,7 @@ export class ActionRunner implements Actions {
 
   async #send({ cluster, request, target, limitMs }: Action, signal: AbortSignal): Promise<ActionResult> {
     const watch = this.#deps.watches().find((candidate) => candidate.cluster === cluster)
-    const notConfiguredResult = failedResult('not-configured', `No Proxmox cluster is configured for ${cluster}.`)
+    const notConfiguredResult = failedResult('not-configured', `No Proxmox cluster named ${cluster} is configured.`)
     switch (request.do) {
       case 'on-node':
         return this.#runOnNode(cluster, request.node, request.act, signal)

@@ -60,8 +60,12 @@ export class GuestCommands implements GuestWatchdogs {
     }))
     if (!status.ok || !order.inside || status.value.verdict === 'fed') return status
     const setupFailure = (reason: string) =>
-      failure('refused', `The watchdog device is configured, but the guest could not be set up to feed it. ${reason}`)
-    if (status.value.inside === undefined) return setupFailure(status.value.trouble ?? 'It must be a running Linux VM.')
+      failure(
+        'refused',
+        `The watchdog device is configured, but the service that feeds it could not be set up in the guest. ${reason}`,
+      )
+    if (status.value.inside === undefined)
+      return setupFailure(status.value.trouble ?? 'The guest must be a running Linux VM.')
     const result = await monitor.deps.runAction('order', guest, { do: 'set-up-feeding' })
     if (result.outcome !== 'done') return setupFailure(result.sentence)
     const sentence = `${order.by} installed feed-i6300esb.service in ${formatGuestWithNode(guest)}.`

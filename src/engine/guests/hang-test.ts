@@ -55,7 +55,7 @@ export function findHangTestBlocker(
  * Deliberately hangs a VM's kernel, and verifies that the VM's watchdog resets it and is active again after the reboot.
  */
 export class HangTest {
-  progress: GuestWatchdogTest = { state: 'running', sentence: 'The guest is being checked.' }
+  progress: GuestWatchdogTest = { state: 'running', sentence: 'Checking the guest before the test.' }
   completion: Promise<void> = Promise.resolve()
   readonly #monitor: GuestMonitor
   readonly #guest: GuestModel
@@ -103,7 +103,7 @@ export class HangTest {
       if (signal.aborted)
         return this.#finishTest(
           'failed',
-          'was not monitored until the end of the test, because proxmox-watchdog was stopped or reloaded.',
+          'could not be monitored for the whole test because proxmox-watchdog was stopped or reloaded.',
         )
       boot = bootResult.ok ? bootResult.value : undefined
       if (!bootResult.ok || bootResult.value.id === before.id) continue
@@ -125,7 +125,7 @@ export class HangTest {
   #refuse(reason = ''): GuestWatchdogResult<never> {
     this.progress = {
       state: 'failed',
-      sentence: `The test of ${formatGuestWithNode(this.#guest)} was not started. ${reason}`,
+      sentence: `The hang test on ${formatGuestWithNode(this.#guest)} was not started. ${reason}`,
     }
     return failure('refused', this.progress.sentence)
   }

@@ -122,7 +122,7 @@ export class GuestRecovery {
       })
     }
     const resetCountText = `This is reset number ${stateWithReset.record.resets.length} in the last 24 hours.`
-    const sentence = `${formatGuestWithNode(guest)} is hung and is being reset: ${signs}, and it no longer responds to probes. ${resetCountText}`
+    const sentence = `${formatGuestWithNode(guest)} is hung and is being reset: ${signs}. It no longer responds to probes either. ${resetCountText}`
     this.#tracks.report(guest, { code: 'guest-recovering', sentence })
     const result = await this.#deps.runAction('guest-recovery', guest, { do: 'reset-vm' })
     if (result.outcome === 'done') {
@@ -146,7 +146,7 @@ export class GuestRecovery {
 
   #describeHang({ id }: GuestModel): string {
     const inactiveText = formatDurationText(inactiveMs(this.#tracks.getState(id), this.#deps.clock.now()))
-    return `its agent is not responding, it has had no disk or network activity for ${inactiveText}`
+    return `its guest agent is not responding and there has been no disk or network activity for ${inactiveText}`
   }
 
   #reportBlockedReset(guest: GuestModel, { code, sentence }: Hold): void {

@@ -172,7 +172,7 @@ export class DisarmRun {
       note: 'Asking HA to release the watchdogs.',
     }
     if (!this.#saveRow(requestedRow))
-      return this.#cancelDisarm(row, 'Disarming was cancelled: the state database cannot be written.')
+      return this.#cancelDisarm(row, 'Disarming was cancelled: the state database is not writable.')
     this.#addProgress(requestedRow.note)
     if (observation.trusted && observation.armedState === 'disarmed') return
     const result = await this.#perform('disarm', row, { do: 'quiet-ha', method: 'disarm', mode: row.mode })
@@ -195,7 +195,7 @@ export class DisarmRun {
   async #runNodeCommand(step: Extract<DisarmStep, { readonly do: 'act' }>, row: DisarmRow): Promise<void> {
     const isSaved = this.#saveRow({ ...row, muxModified: true, note: step.sentence })
     if (!isSaved && row.goal === 'disarmed')
-      return this.#cancelDisarm(row, 'Disarming was cancelled: the state database cannot be written.')
+      return this.#cancelDisarm(row, 'Disarming was cancelled: the state database is not writable.')
     this.#addProgress(step.sentence)
     const purpose = row.goal === 'disarmed' ? 'disarm' : 'order'
     const result = await this.#perform(purpose, row, { do: 'on-node', node: row.node, act: step.muxAction })

@@ -115,7 +115,7 @@ export class Election {
     // If the last etcd request succeeded, the timeout means that this process was suspended. In that case etcd is
     // queried again before an alert is raised.
     const wasSuspended = this.etcdError === undefined && (this.term !== undefined || this.#isSyncedWithLeader)
-    this.#stepDown(`etcd has not confirmed its leadership for ${formatDurationText(leaseMs)}.`)
+    this.#stepDown(`Its leadership has not been confirmed by etcd for ${formatDurationText(leaseMs)}.`)
     if (wasSuspended) {
       this.#leaderSeenMs = this.#nowMs()
       return
@@ -281,7 +281,7 @@ export class Election {
     const aheadMember = this.roster.others().find(({ ahead = 0 }) => ahead > term.transactionCount)
     if (aheadMember === undefined) return
     term.advanceTransactionCount(aheadMember.ahead ?? 0)
-    const uncertaintyReason = `etcd was emptied or restored from a backup: ${aheadMember.name} has seen changes that are now missing from it.`
+    const uncertaintyReason = `etcd was emptied or restored from a backup: ${aheadMember.name} has seen changes that etcd no longer has.`
     if (getMeta(this.#deps.state()).forcedDryRun === undefined) this.#reportState({ uncertaintyReason })
   }
 

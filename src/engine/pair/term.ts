@@ -187,7 +187,8 @@ export class LeadershipTerm {
   #handleConflict(entries: EtcdEntries): void {
     const count = parseHead(entries.get(HEAD_KEY))?.count ?? 0
     if (entries.get(LEADER_KEY) !== this.key) return this.#loseLeadership('Its etcd lease has expired.')
-    if (count <= this.transactionCount) return this.#loseLeadership('etcd has lost changes that it had confirmed.')
+    if (count <= this.transactionCount)
+      return this.#loseLeadership('etcd has lost changes that were already committed.')
     // An earlier transaction was applied although its response was lost. Its rows are still queued and will be written
     // again.
     this.#head = entries.get(HEAD_KEY)

@@ -131,7 +131,7 @@ export class PatchingService implements Patching {
     const { guest, points, patchingSnapshots } = found
     const { clock, ownAddresses } = this.#deps
     if (guest.running !== true)
-      return refuse(`${guest.name} is not running. If its address responds, another machine is using it.`)
+      return refuse(`${guest.name} is not running. Anything that responds at its address is a different machine.`)
     const isSelf = runsWatchdog(guest, ownAddresses())
     const snapshot = snapshotName(new Date(clock.now().wallMs).toISOString())
     const snapshotResult = await this.#runSnapshotAction(found, {
@@ -167,7 +167,7 @@ export class PatchingService implements Patching {
     if (!backup.ok) return refuse(`${failureMessage} ${backup.sentence}`)
     return {
       ok: true,
-      sentence: `Backup ${backup.volume} is fresh and verified.`,
+      sentence: `Backup ${backup.volume} is recent and verified.`,
       wayBack: `To restore its backup, run \`${restoreCommand(guest, backup.volume)}\` on ${guest.node}.`,
       rollsBack: false,
       runsWatchdog: isSelf,
@@ -178,7 +178,7 @@ export class PatchingService implements Patching {
     const { guest, patchingSnapshots } = found
     const { name } = guest
     if (!hasTag(guest, 'auto-rollback')) return refuse(`${name} does not have the auto-rollback tag.`)
-    if (runsWatchdog(guest, this.#deps.ownAddresses())) return refuse(`${name} runs the watchdog itself.`)
+    if (runsWatchdog(guest, this.#deps.ownAddresses())) return refuse(`The watchdog itself runs in ${name}.`)
     if (patchingSnapshots.at(-1) !== snapshot)
       return refuse(`${snapshot} is not the last snapshot taken before patching ${name}.`)
     const sentence = `${guestTitle(name, guest.id)} is being rolled back to snapshot ${snapshot}, because patching it failed.`

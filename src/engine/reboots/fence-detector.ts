@@ -70,7 +70,7 @@ export class FenceDetector {
   tick(): void {
     if (this.#warningSince === undefined || elapsedMs(this.#warningSince, this.#clock.now()) <= WARNING_TIMEOUT_MS)
       return
-    this.#clearWarning(`${this.#node.node}: its watchdog did not reset it.`)
+    this.#clearWarning(`${this.#node.node} was not reset by its watchdog.`)
   }
 
   /** Records that the node has rebooted, and clears any active fencing warning. */

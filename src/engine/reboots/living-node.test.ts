@@ -22,7 +22,7 @@ describe('a running node', () => {
     await bench.advance(20_000)
     expect(bench.messages.filter((line) => line.startsWith('fence pve1 true'))).toHaveLength(1)
     await bench.advance(5 * MINUTE)
-    expect(bench.messages.at(-1)).toBe('fence pve1 false: pve1: its watchdog did not reset it.')
+    expect(bench.messages.at(-1)).toBe('fence pve1 false: pve1 was not reset by its watchdog.')
   })
 
   it('no fencing warning is raised if the LRM holds no watchdog or only the manager lost its lock', async () => {

@@ -49,11 +49,11 @@ test('a rehearsal does not promise waking if no node will be running or no MAC a
 
 test('a rehearsal reports how a host is woken and what remains unverified', async () => {
   expect(await waysBack({ pve1: { ...wake, mac: MAC }, pve2: wake }, true)).toEqual([
-    `pve1 ok: The watchdog will wake it with a Wake-on-LAN packet to ${MAC}; only a real shutdown can prove that this works.`,
-    'pve2 ok: A running node of its cluster will wake it; only a real shutdown can prove that this works.',
+    `pve1 ok: The watchdog will start this host by sending a Wake-on-LAN packet to ${MAC}; this can only be tested with a real shutdown.`,
+    'pve2 ok: Another node in the cluster will start this host with Wake-on-LAN; this can only be tested with a real shutdown.',
   ])
   expect(await waysBack({ pve2: wake })).toEqual([
-    'pve2 hint: Proxmox may not know its MAC address for Wake-on-LAN. Set `mac` to be sure.',
+    'pve2 hint: Proxmox may not know this host’s MAC address for Wake-on-LAN. Set `mac` to be sure.',
   ])
 })
 

@@ -76,7 +76,7 @@ function checkUps({ state, clock, ups }: UpsPlanCheckDeps, policy: UpsPolicy, na
       ),
     )
   } else if (loggedInHosts.length < logins.length)
-    results.push(failedResult(name, 'The watchdog’s upsd login is missing for at least one host.'))
+    results.push(failedResult(name, 'The watchdog is not logged in to upsd on behalf of every host.'))
   else
     results.push(okResult(name, `The NUT primary will wait for ${formatList(loggedInHosts)} before it cuts the power.`))
   return results
@@ -119,14 +119,13 @@ function checkHa({ cluster, ha }: PowerPlanCluster): PlanCheckResult[] {
   const resourcesText = ha.services.length === 0 ? 'no resources' : formatList(ha.services.map(({ sid }) => sid))
   if (ha.way === 'none')
     return [hintResult(cluster, `HA (${resourcesText}) stays armed: ${ha.why ?? 'it cannot be disarmed'}.`)]
-  const haActionText =
-    ha.way === 'disarm'
-      ? 'will be disarmed'
-      : 'will be set to ignored, which leaves the watchdogs active for another ten minutes,'
+  const haActionText = ha.way === 'disarm' ? 'will be disarmed' : 'will be set to ignored'
+  const watchdogNote =
+    ha.way === 'disarm' ? '' : ' The HA watchdogs stay active for ten minutes after the resources are set to ignored.'
   return [
     okResult(
       cluster,
-      `HA (${resourcesText}) ${haActionText} before the first node shuts down, and armed again afterwards.`,
+      `HA (${resourcesText}) ${haActionText} before the first node shuts down, and armed again afterwards.${watchdogNote}`,
     ),
   ]
 }
@@ -194,14 +193,15 @@ function checkStartMethod(
 ): PlanCheckResult[] {
   if (method === 'firmware') return []
   if (method === 'wake') {
-    const caveat = 'only a real shutdown can prove that this works'
+    const caveat = 'this can only be tested with a real shutdown'
     if (mac !== undefined)
-      return [okResult(host, `The watchdog will wake it with a Wake-on-LAN packet to ${mac}; ${caveat}.`)]
+      return [okResult(host, `The watchdog will start this host by sending a Wake-on-LAN packet to ${mac}; ${caveat}.`)]
     if (restartMethod?.kind !== 'node') return []
     const nodes = Object.values(state.powerSites).flatMap((site) => site.nodes)
     const isWakeable = nodes.find((node) => node.host === host)?.wakeable === true
-    if (isWakeable) return [okResult(host, `A running node of its cluster will wake it; ${caveat}.`)]
-    return [hintResult(host, 'Proxmox may not know its MAC address for Wake-on-LAN. Set `mac` to be sure.')]
+    if (isWakeable)
+      return [okResult(host, `Another node in the cluster will start this host with Wake-on-LAN; ${caveat}.`)]
+    return [hintResult(host, 'Proxmox may not know this host’s MAC address for Wake-on-LAN. Set `mac` to be sure.')]
   }
   const refs = state.policy.hosts.find(({ name }) => name === host)?.levels[0] ?? []
   return refs.map(({ device, outlet }) => {
@@ -209,7 +209,7 @@ function checkStartMethod(
     if (deviceStatus?.reachable !== true) return failedResult(host, `Its power device ${device} is not responding.`)
     return okResult(
       host,
-      `Outlet ${outlet} of ${device} is ${deviceStatus.readings[outlet]?.state ?? 'reachable'} and can be used to start it.`,
+      `Outlet ${outlet} of ${device} is ${deviceStatus.readings[outlet]?.state ?? 'reachable'} and can be used to start this host.`,
     )
   })
 }

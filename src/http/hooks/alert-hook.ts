@@ -117,7 +117,8 @@ function buildHookReply(
   if (excess !== undefined && wereAlertsDropped(excess, count)) {
     return errorReply('too-large', describeOversizedBody(excess, count), 'too-large', { connection: 'close' })
   }
-  if (count === 0) return errorReply('bad-request', `${reasons.join('; ')}. It was forwarded as text.`, 'invalid')
+  if (count === 0)
+    return errorReply('bad-request', `${reasons.join('; ')}. The request body was forwarded as text.`, 'invalid')
   const oversizeReasons = excess === undefined ? [] : [describeOversizedBody(excess, count)]
   const body = { accepted: count, rejected, reasons: [...oversizeReasons, ...reasons] }
   return acceptedReply(body, ...(rejected === 0 ? [] : (['invalid'] as const)))

@@ -102,7 +102,7 @@ async function handleHookRequest(
   const method = incoming.method ?? ''
   if (!hook.methods.includes(method)) {
     if (isAuthorized && alerting !== undefined && !BODYLESS_METHODS.includes(method)) {
-      const reason = `The request used ${method}, so its body was not read: the method is wrong, or a redirect changed it`
+      const reason = `The request used ${method}, so its body was ignored. Either the sender used the wrong method or a redirect changed it`
       await hook.handleUnreadable?.(buildContext(Buffer.alloc(0)), reason, true)
     }
     const allow = hook.methods.join(', ')

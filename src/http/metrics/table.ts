@@ -121,7 +121,7 @@ const UPS_METRICS = {
   },
   proxmox_watchdog_power_failure: {
     type: 'gauge',
-    help: 'Whether a power failure is in the given phase: on-battery, or returning (mains power is back).',
+    help: 'Whether the current power failure is in the given phase: on-battery or returning (mains power is back).',
     labels: ['phase'],
   },
   proxmox_watchdog_power_failure_seconds: {
@@ -136,7 +136,7 @@ const UPS_METRICS = {
   },
   proxmox_watchdog_power_failure_host_step: {
     type: 'gauge',
-    help: 'Progress of the host through shutdown and restart in the current power failure: 1 for the current step, 0 for the others.',
+    help: 'The host’s shutdown and restart progress during the current power failure: 1 for the current step, 0 for the others.',
     labels: [...HOST_LABELS, 'step'],
   },
   proxmox_watchdog_power_failure_host_not_back: {
@@ -220,7 +220,7 @@ const FIXED_METRICS = {
   },
   proxmox_watchdog_host_recovery_proved_timestamp_seconds: {
     type: 'gauge',
-    help: 'Unix time at which a test or a real recovery last brought the host back; 0 if none has, and absent if the host has no power device.',
+    help: 'Unix time at which a power cycle (test or real) last brought the host back up; 0 if none has, and absent if the host has no power device.',
     labels: HOST_LABELS,
   },
   proxmox_watchdog_host_recovery_boot_seconds: {
@@ -245,7 +245,7 @@ const FIXED_METRICS = {
   },
   proxmox_watchdog_probe_success: {
     type: 'gauge',
-    help: 'Whether the last probe run got a response.',
+    help: 'Whether the probe got a response the last time it ran.',
     labels: PROBE_LABELS,
   },
   proxmox_watchdog_probe_duration_seconds: {
@@ -344,22 +344,22 @@ const FIXED_METRICS = {
   },
   proxmox_watchdog_loop_lag_seconds: {
     type: 'gauge',
-    help: 'Delay between the scheduled and actual start of the last round of host checks.',
+    help: 'Delay between the scheduled and actual start of the last check cycle.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_last_round_timestamp_seconds: {
     type: 'gauge',
-    help: 'Unix time at which the last round of host checks started, or 0 if none has started yet.',
+    help: 'Unix time at which the hosts were last checked, or 0 if they have not been checked yet.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_rounds_total: {
     type: 'counter',
-    help: 'Number of rounds of host checks since the process started.',
+    help: 'Number of host check cycles since the process started.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_rounds_late_total: {
     type: 'counter',
-    help: 'Number of rounds of host checks that started late or were skipped.',
+    help: 'Number of host check cycles that started late or were skipped.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_store_writable: {
@@ -454,7 +454,7 @@ const FIXED_METRICS = {
   },
   proxmox_watchdog_drill_leg_latency_seconds: {
     type: 'gauge',
-    help: 'Time taken to deliver the test alert from the last notification drill through the channel.',
+    help: 'Time the channel took to deliver the test alert in the last notification drill.',
     labels: ['channel'],
   },
   proxmox_watchdog_heartbeat_out_up: {

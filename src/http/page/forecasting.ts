@@ -15,7 +15,7 @@ import type { ForecastInput } from './plan.ts'
 function buildPowerPlan({ state, at }: ForecastInput): PowerPlan {
   const { ups } = state.policy
   const forecast = forecastOutage(state, at)
-  if (ups === undefined || forecast === undefined) throw new TypeError('a forecast needs a UPS')
+  if (ups === undefined || forecast === undefined) throw new TypeError('a forecast requires a UPS')
   return {
     title: formatForecastTitle(forecast),
     risks: [

@@ -466,7 +466,7 @@ export function moveToDeadLetters(tx: AlertTransaction, delivery: Delivery, code
       tx.effects.observe({
         code: 'dead-letter',
         channel,
-        sentence: `A message could not be delivered via ${channel} and was moved to the dead-letter queue: ${sentence}`,
+        sentence: `A message could not be sent via ${channel} and was added to the list of undelivered messages: ${sentence}`,
       }),
     )
   }
