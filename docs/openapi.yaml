@@ -2404,7 +2404,7 @@ paths:
                             result:
                               type: string
                               enum: [ not-updated, incomplete, updated, up-to-date ]
-                              description: "`incomplete` means that the host may have been changed and was not verified"
+                              description: the result of the host’s update; `incomplete` means that the host may have been changed but was not checked afterwards
                             packages: { type: number }
                             rebootReasons:
                               readOnly: true
@@ -2494,7 +2494,7 @@ paths:
                               result:
                                 type: string
                                 enum: [ not-updated, incomplete, updated, up-to-date ]
-                                description: "`incomplete` means that the host may have been changed and was not verified"
+                                description: the result of the host’s update; `incomplete` means that the host may have been changed but was not checked afterwards
                               packages: { type: number }
                               rebootReasons:
                                 readOnly: true
@@ -2668,7 +2668,7 @@ paths:
                 host: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$" }
                 byLoad: { description: "only check that the outlet’s power draw rises under CPU load, without cutting power", type: boolean }
                 drain: { description: "with `byLoad`: move the guests off the host first, as a recovery test always does", type: boolean }
-                acceptRisk: { description: "turn off an unverified outlet, accepting that another machine may lose power", type: boolean }
+                acceptRisk: { description: "turn off the outlet even if it is unverified, at the risk of cutting power to another machine", type: boolean }
               required: [ host ]
               additionalProperties: false
       responses:
@@ -2739,7 +2739,7 @@ paths:
                 host: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$" }
                 byLoad: { description: "only check that the outlet’s power draw rises under CPU load, without cutting power", type: boolean }
                 drain: { description: "with `byLoad`: move the guests off the host first, as a recovery test always does", type: boolean }
-                acceptRisk: { description: "turn off an unverified outlet, accepting that another machine may lose power", type: boolean }
+                acceptRisk: { description: "turn off the outlet even if it is unverified, at the risk of cutting power to another machine", type: boolean }
                 by: { type: string, pattern: "^[\\w.:@-]{1,64}$" }
               required: [ host, by ]
               additionalProperties: false

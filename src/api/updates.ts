@@ -34,7 +34,9 @@ const hostUpdateSchema = z.object({
   tookMs: z.number().optional().describe('how long the update took, once it has finished'),
   result: z
     .enum(['not-updated', 'incomplete', 'updated', 'up-to-date'])
-    .describe('`incomplete` means that the host may have been changed and was not verified'),
+    .describe(
+      'the result of the host’s update; `incomplete` means that the host may have been changed but was not checked afterwards',
+    ),
   packages: z.number().optional(),
   rebootReasons: messageListSchema,
   guests: z.array(guestPlacementSchema.extend({ step: z.enum(['leaving', 'away', 'back', 'left']) })),
@@ -155,7 +157,7 @@ export const recoveryTestOptionsSchema = z.strictObject({
   acceptRisk: z
     .boolean()
     .optional()
-    .describe('turn off an unverified outlet, accepting that another machine may lose power'),
+    .describe('turn off the outlet even if it is unverified, at the risk of cutting power to another machine'),
 })
 export const recoveryTestRequest = recoveryTestOptionsSchema.extend({ by: callerNameSchema })
 

@@ -421,14 +421,17 @@ export class RunningDaemon implements Daemon {
     if (!this.#engine.storeOk) reasons.push('The state cannot be written.')
     if (skippedRounds > 0)
       reasons.push(
-        skippedRounds === 1 ? 'A probe round was missed.' : `${skippedRounds} probe rounds in a row were missed.`,
+        skippedRounds === 1
+          ? 'A scheduled host check was missed.'
+          : `${skippedRounds} scheduled host checks in a row were missed.`,
       )
     const hasFinishedRound = round !== undefined && round.round > 0
     const { intervalMs } = this.#engine.state.policy
     const sinceMs = round === undefined ? 0 : this.now().monoMs - round.at.monoMs
-    if (sinceMs > MAX_SKIPPED_ROUNDS * intervalMs) reasons.push('No probe round has finished for three intervals.')
+    if (sinceMs > MAX_SKIPPED_ROUNDS * intervalMs)
+      reasons.push('No host check has finished in the last three probe intervals.')
     const live = reasons.length === 0
-    if (!hasFinishedRound) reasons.push('The first probe round has not finished yet.')
+    if (!hasFinishedRound) reasons.push('The first host check has not finished yet.')
     return {
       live,
       ready: live && hasFinishedRound,
@@ -518,7 +521,7 @@ export class RunningDaemon implements Daemon {
         listener(event)
       } catch (error) {
         // An exception in an event listener must not prevent the engine from running its side effects.
-        process.emitWarning(`A listener failed: ${getErrorMessage(error)}`)
+        process.emitWarning(`An event listener failed: ${getErrorMessage(error)}`)
       }
     }
     this.#alertService?.scheduleHealthCheck()

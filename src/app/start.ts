@@ -130,7 +130,7 @@ function stateDirectoryHint({ file, stateDirectory }: Configuration): string {
   const processUid = process.getuid?.()
   const localRunHint = 'To try the watchdog as an ordinary user, add `--state-directory ./state`.'
   if (owner === undefined || owner === processUid) return localRunHint
-  return `The directory belongs to user ${owner}, but the watchdog runs as user ${processUid}. For a container's volume, run \`chown -R ${processUid}:${process.getgid?.()}\`. ${localRunHint}`
+  return `The directory belongs to user ${owner}, but the watchdog runs as user ${processUid}. If it is a container volume, run \`chown -R ${processUid}:${process.getgid?.()}\` on it. ${localRunHint}`
 }
 
 function getOwnerUid(path: string): number | undefined {
@@ -161,7 +161,7 @@ function describeStateLoss(
   if (openReport.recovered !== undefined)
     return `${openReport.sentence ?? 'The state was corrupt.'} Nothing was deleted.`
   if (openReport.created === true && breadcrumbs.names().length > 0) {
-    return `The state database in ${stateDirectory} was lost, so a new one was created. Only the files that record which outlets the watchdog turned off were found.`
+    return `The state database in ${stateDirectory} was lost, so a new one was created. Only the outlet recovery files remain; they record which outlets the watchdog turned off.`
   }
   if (openReport.unreadable.length === 0) return undefined
   if (openReport.unreadable.length === 1)

@@ -27,7 +27,7 @@ export function setPassword(cli: Cli, name: string): Promise<Exit> {
     const passwordInput = await readNewPassword(directory, name)
     if (!passwordInput.ok) return passwordInput
     const changed = await manage.setPassword(directory, name, passwordInput.password)
-    if (changed.ok) cli.terminal.out(`${name} has a new password and is logged out everywhere.`)
+    if (changed.ok) cli.terminal.out(`Changed the password for ${name} and logged out all of their sessions.`)
     return changed
   })
 }

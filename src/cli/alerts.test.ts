@@ -37,7 +37,7 @@ describe('alerts', () => {
     expect((await ask('list', '--limit', '1')).out).not.toContain('HostDown')
     expect(alertListSchema.parse(await json('list')).alerts.map(({ id }) => id)).toEqual([12, 11, 9])
     alerting.incidents = []
-    expect((await ask('list')).out).toBe('No alert is firing.\n')
+    expect((await ask('list')).out).toBe('No alerts are firing.\n')
     expect((await ask('list', '--all')).out).toBe('No alerts have been recorded.\n')
   })
 
@@ -54,7 +54,7 @@ describe('alerts', () => {
     alerting.silenced = []
     expect((await ask('silences')).out).toBe('Nothing is silenced.\n')
     expect((await ask('dead')).out).toContain('not-found: it answered 404: Unknown Webhook')
-    expect((await ask('dead', '--channel', 'phone')).out).toBe('There are no dead letters (undeliverable messages).\n')
+    expect((await ask('dead', '--channel', 'phone')).out).toBe('There are no undelivered messages.\n')
     expect(deliveryListSchema.parse(await json('dead')).deliveries.map(({ id }) => id)).toEqual([22, 19])
   })
 
@@ -140,7 +140,7 @@ describe('alerts', () => {
     alerting.legs = LEGS.slice(0, 2)
     expect(await ask('test', '--channel', 'chat')).toMatchObject({
       code: 0,
-      out: expect.stringContaining('All 2 accepted the message.'),
+      out: expect.stringContaining('All 2 channels accepted the message.'),
     })
     expect(channelTestResponse.parse(await json('test')).ok).toBe(true)
     expect(await ask('test', '--channel', 'pager')).toMatchObject({

@@ -20,7 +20,7 @@ export async function listAlerts(
   const { all, limit } = options
   const query = { limit, status: all === true ? undefined : 'firing' }
   return printReply(cli, await found.client.call('alerts', { query }), options, ({ alerts }, canvas) => {
-    if (alerts.length === 0) return all === true ? 'No alerts have been recorded.' : 'No alert is firing.'
+    if (alerts.length === 0) return all === true ? 'No alerts have been recorded.' : 'No alerts are firing.'
     return alertsTable(alerts, canvas).join('\n')
   })
 }
@@ -50,9 +50,7 @@ export async function listDeadLetters(
   const channel = await canonicalName(found.client, 'channel', options.channel)
   const query = { state: 'dead', channel, limit }
   return printReply(cli, await found.client.call('deliveries', { query }), options, ({ deliveries }, canvas) =>
-    deliveries.length === 0
-      ? 'There are no dead letters (undeliverable messages).'
-      : deadLettersTable(deliveries, canvas).join('\n'),
+    deliveries.length === 0 ? 'There are no undelivered messages.' : deadLettersTable(deliveries, canvas).join('\n'),
   )
 }
 
@@ -171,7 +169,7 @@ function printChannelResults(
   if (json === true) terminal.out(JSON.stringify(reply.value, null, 2))
   else {
     const failedCount = legs.filter((result) => !result.ok).length
-    const subject = legs.length === 1 ? 'The channel' : `All ${legs.length}`
+    const subject = legs.length === 1 ? 'The channel' : `All ${legs.length} channels`
     const summary = failedCount === 0 ? `${subject} ${successText}.` : `${failedCount} of ${legs.length} failed.`
     const canvas = createCanvas(terminal)
     terminal.out([...drillResultsTable(legs, canvas), '', canvas.paint(ok ? 'green' : 'red', summary)].join('\n'))

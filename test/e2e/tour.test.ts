@@ -56,7 +56,7 @@ test.concurrent.for([
       const command = onTerminal(['--lab', number, ...screen.split(' ')], env)
       await command.ended
       // The lab keeps running after the tour, so its last alert may have ended by now.
-      expect(command.output(), screen).toMatch(screen === 'alerts list' ? /pve\d|^No alert is firing/ : /pve\d|ups/)
+      expect(command.output(), screen).toMatch(screen === 'alerts list' ? /pve\d|^No alerts are firing/ : /pve\d|ups/)
       shown.push(command.output())
     }
     // An escape sequence that was not recognised as a colour is printed as text.

@@ -20,7 +20,7 @@ export function describeSwitchedOutlets(
       `Outlet ${formatOutletName(outlet)}${outletLabelSuffix(outlet)} is ${[outlet.state, formatWatts(outlet.watts)].filter((part) => part !== '').join(', ')}.`,
   )
   if (host === undefined) return lines
-  if (outlets.length === 0) return [`${host.name} (${host.address}) is ${host.verdict}, and has no outlet.`]
+  if (outlets.length === 0) return [`${host.name} (${host.address}) is ${host.verdict} and has no outlet configured.`]
   return [...lines, ...describePoweredHost(host, goal)]
 }
 

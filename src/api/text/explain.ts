@@ -16,7 +16,7 @@ export function describeFailedRounds({ failures, failureThreshold, lastLife }: H
   const lastSeenText =
     lastLife === undefined ? 'no sign of life seen yet' : `last sign of life ${formatDurationText(lastLife.agoMs)} ago`
   if (failures === 0) return [lastSeenText]
-  return [`${lastSeenText}; no reply for ${formatCount(failures, 'check')} (down after ${failureThreshold})`]
+  return [`${lastSeenText}; ${formatCount(failures, 'failed check')} (considered down after ${failureThreshold})`]
 }
 
 /** Describes the outlets, power cycles and lockout of a host. `separator` joins the fields of each outlet's line. */

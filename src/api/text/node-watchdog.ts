@@ -24,7 +24,7 @@ function describeHaState({ armed, lrm, journal }: NodeWatchdogStatusResponse): s
     lrm === undefined
       ? ''
       : `; its LRM is ${lrm.state}${lrm.watchdog === 'unknown' ? '' : `, watchdog ${lrm.watchdog}`}`
-  const detail = journal?.crm === 'active' ? '; it opened the watchdog as the HA manager' : ''
+  const detail = journal?.crm === 'active' ? '; this node is the HA manager and has the watchdog open' : ''
   return `${armed === 'unknown' ? 'armed state unknown (requires pve-ha-manager 5.1.3 or later)' : armed}${lrmSuffix}${detail}`
 }
 

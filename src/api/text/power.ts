@@ -87,7 +87,8 @@ export const DEFAULT_REASON = 'by hand'
 function describePowerRequest({ goal, purpose, by, ends, reason }: PowerRequest): string {
   const reasonSuffix = reason === '' || reason === DEFAULT_REASON ? '' : `: ${reason}`
   // The end time is omitted, because the power failure plan keeps renewing its requests.
-  if (purpose === 'ups') return `${goal === 'hands-off' ? 'controlled' : goal} by the power failure plan${reasonSuffix}`
+  if (purpose === 'ups')
+    return `${goal === 'hands-off' ? 'controlled' : `power ${goal} requested`} by the power failure plan${reasonSuffix}`
   if (purpose === 'update' && goal === 'hands-off' && reason.endsWith(' test'))
     return `out of service for ${reason} (requested by ${by})`
   const label = goal === 'hands-off' ? (PAUSE_LABELS_BY_PURPOSE[purpose] ?? purpose) : goal

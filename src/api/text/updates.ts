@@ -26,7 +26,7 @@ export function describeUpdateSchedule({
   if (windows.length === 0) return `${startMode}.`
   const windowText =
     opens === undefined ? 'A window is open now.' : `The next window opens in ${formatEstimate(opens.inMs)}.`
-  return `${startMode}, and run ${formatList(windows)}. ${windowText}`
+  return `${startMode} and can run ${formatList(windows)}. ${windowText}`
 }
 
 /** Formats an estimated duration, rounded to whole minutes. */
@@ -107,7 +107,7 @@ export function describeUpdateStart(hosts: string): string {
 
 export function describeUpdateAbort(force: boolean): string {
   return force
-    ? 'The update will end immediately without cleaning up. You must deal with HA maintenance, moved guests and any running upgrade yourself.'
+    ? 'The update will be aborted immediately without cleaning up. You will have to turn off HA maintenance mode, move guests back and check on any running upgrade yourself.'
     : 'The current host will be put back into service, and no more hosts will be updated. Installed packages are not rolled back.'
 }
 

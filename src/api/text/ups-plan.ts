@@ -1,5 +1,5 @@
 import { sanitizeLine } from '../../core/escape.ts'
-import { formatDurationText, formatList } from '../../core/format.ts'
+import { formatCount, formatDurationText, formatList } from '../../core/format.ts'
 import type { Forecast, ForecastCluster, ForecastTimelineEntry } from '../../core/plan/ups/types.ts'
 import type { StagePolicy } from '../../core/state/ups-policy.ts'
 
@@ -45,7 +45,7 @@ export function describeClusterForecast({ ha, why, stages }: ForecastCluster): s
   const quorumLossStage = stages.find(({ leftVotes, neededVotes }) => leftVotes > 0 && leftVotes < neededVotes)
   const lines: string[] = []
   if (quorumLossStage !== undefined) {
-    const votes = `${quorumLossStage.leftVotes} of ${quorumLossStage.neededVotes} required votes left`
+    const votes = `${formatCount(quorumLossStage.leftVotes, 'vote')} left, ${quorumLossStage.neededVotes} needed`
     lines.push(`Quorum is lost after stage ${quorumLossStage.stage} (${formatList(quorumLossStage.hosts)}): ${votes}.`)
   }
   if (ha !== 'nothing-managed')

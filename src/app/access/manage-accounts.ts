@@ -62,7 +62,7 @@ function addAccount(directory: string, account: Omit<Account, 'createdMs'>): Sto
 }
 
 function noSuchAccount(kind: AccountKind, name: string) {
-  return failure('missing', `There is no ${kind} called ${name}; \`${kind}s list\` shows the names.`)
+  return failure('missing', `There is no ${kind} called ${name}. Run \`${kind}s list\` to see all ${kind}s.`)
 }
 
 /** Returns an error if the user name or password is invalid, and undefined otherwise. */

@@ -89,8 +89,8 @@ export class AlertService {
       checkHealth: () => this.checkHealth(),
       name: getSenderName(configuration),
       onFailureChange: (name, failure) => {
-        if (failure === undefined) log('info', `The heartbeat ${name} is being delivered again.`)
-        else log('warn', `The heartbeat ${name} cannot be sent: ${failure.sentence}`)
+        if (failure === undefined) log('info', `Heartbeat ${name} is working again.`)
+        else log('warn', `Could not send heartbeat ${name}: ${failure.sentence}`)
       },
     })
     this.path = new AlertPath({

@@ -21,7 +21,7 @@ describe('loadConfiguration', () => {
     expect(sentence({ file: gone, env: {} })).toBe(`${gone}: the configuration cannot be read: there is no such file`)
     expect(sentence({ file: folder, env: {} })).toBe(`${folder}: the configuration cannot be read: it is a folder`)
     expect(sentence({ env: { PROXMOX_WATCHDOG_CONFIG: gone, HOSTS: 'a=1.2.3.4' } })).toBe(
-      `${gone}: the configuration named by PROXMOX_WATCHDOG_CONFIG cannot be read: there is no such file`,
+      `${gone}: the configuration specified by PROXMOX_WATCHDOG_CONFIG cannot be read: there is no such file`,
     )
   })
 

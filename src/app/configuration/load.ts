@@ -26,7 +26,8 @@ export function loadConfiguration({ file, text, env }: LoadOptions): LoadResult 
   addServiceEnvironment(located.file, env)
   const result = readConfigurationFile(located.file)
   if (result.ok) return load({ file: located.file, text: result.text, env }, REGISTRIES)
-  const originSuffix = located.kind === 'named' && located.source !== '--config' ? ` named by ${located.source}` : ''
+  const originSuffix =
+    located.kind === 'named' && located.source !== '--config' ? ` specified by ${located.source}` : ''
   const message = `the configuration${originSuffix} cannot be read: ${result.sentence}`
   return { ok: false, problems: [{ file: located.file, path: '', message }] }
 }

@@ -239,7 +239,7 @@ async function runTourAndWait(
 
 const SUGGESTED_COMMANDS = [
   ['status --watch', 'show the live status'],
-  ['explain pve2', 'show why the watchdog does or does not act'],
+  ['explain pve2', 'show whether the host would be power-cycled, and why'],
   ['lab hang pve2', 'hang a host; also try wedge, cut-net and heal'],
   ['lab strip offline', 'disconnect the power strip; undo with lab strip online'],
   ['cluster', 'show nodes, quorum, HA and guests; then try lab partition pve1'],

@@ -100,10 +100,10 @@ function printTourSummary(
     `  ${HUNG_HOST} was declared down ${formatDurationText(eventTimeMs('host-down') - hungAt)} after it hung, having failed ${state.policy.failureThreshold} checks in a row.`,
   )
   narrator.printWithoutTimestamp(
-    `  Its outlet was verified off ${formatDurationText(eventTimeMs('outlets-off') - eventTimeMs('host-down'))} later, and stayed off for ${formatDurationText(state.policy.offHoldMs)}.`,
+    `  Its outlet was confirmed to be off ${formatDurationText(eventTimeMs('outlets-off') - eventTimeMs('host-down'))} later, and stayed off for ${formatDurationText(state.policy.offHoldMs)}.`,
   )
   narrator.printWithoutTimestamp(
-    `  It responded again ${formatDurationText(eventTimeMs('host-recovered') - eventTimeMs('cycle-done'))} after its outlet was verified on.`,
+    `  It responded again ${formatDurationText(eventTimeMs('host-recovered') - eventTimeMs('cycle-done'))} after its outlet was confirmed to be on.`,
   )
   narrator.printWithoutTimestamp(
     `  Total time to recovery: ${formatDurationText(eventTimeMs('host-recovered') - hungAt)} of simulated time, ${formatDurationText((eventTimeMs('host-recovered') - hungAt) / clock.pace)} of real time.`,

@@ -22,7 +22,7 @@ export function usersCommand(cli: Cli): Command {
     )
   users
     .command('password')
-    .description('set a new password, and log the user out everywhere')
+    .description('change a user’s password and log out all of their sessions')
     .argument('<name>')
     .action(async (name: string) => cli.setExitStatus(await (await loadAccountActions()).setPassword(cli, name)))
   return addRemoveAndListCommands(users, cli, 'user')

@@ -17,9 +17,9 @@ export function alertmanagerCommand(cli: Cli): Command {
   alertmanager
     .command('check')
     .description(
-      'read an alertmanager.yml, list its problems, and print the receiver to paste; exits with 0 if no alerts would be lost',
+      'check an alertmanager.yml for problems and print a receiver definition to paste into it; exits with 0 if no alerts would be lost',
     )
-    .argument('<file>', 'the alertmanager.yml; - for standard input')
+    .argument('<file>', 'the path to alertmanager.yml, or - for standard input')
     .option('--relay-a <url>', 'the URL that Alertmanager uses to reach this watchdog')
     .option('--relay-b <url>', 'the URL of the second watchdog')
     .option('--dead-man <alertname>', 'the name of the always-firing heartbeat alert', 'Watchdog')
