@@ -91,7 +91,7 @@ describe('connecting a cluster', () => {
     ])
     expect(exit).toBe('ok')
     expect(output).toContain('.99:8006 refused the connection. Check the address')
-    expect(output).toMatch(/pve3: .* It will be monitored anyway/)
+    expect(output).toMatch(/pve3: .* The node will be monitored anyway/)
     expect(site.written().proxmox[0].endpoints[2]).toEqual({
       node: 'pve3',
       url: `https://${site.address('pve3')}:8006`,
@@ -128,7 +128,7 @@ describe('connecting a cluster', () => {
     }
     const { exit } = await site.setup(undefined, options, [
       ['What else', ['power']],
-      ['searches the network', ENTER],
+      ['search the network', ENTER],
       ['Address of the device', ENTER],
       ['User name for upsd', ENTER],
       ['Use this power failure plan', ENTER],

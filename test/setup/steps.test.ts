@@ -129,11 +129,11 @@ describe('setup power', () => {
       site.text().replace('- { name: pve1,', '- { name: pve1, power: [{ device: old, outlet: 1 }],') + other,
     )
     await site.setup('power', {}, [
-      ['searches the network', ENTER],
+      ['search the network', ENTER],
       ['Which one', ENTER],
       ...strip(site).slice(2),
       ['plugged into', ENTER],
-      ['pve1 already has old', 'fallback'],
+      ['pve1 is already powered by old', 'fallback'],
       ['never be switched', ENTER],
       WRITE,
     ])

@@ -195,7 +195,7 @@ export function drillResultsTable(results: readonly DrillChannelResult[], canvas
     { title: 'CHANNEL' },
     { title: 'RESULT' },
     { title: 'LATENCY', alignRight: true },
-    { title: 'PROOF' },
+    { title: 'DELIVERY' },
     { title: 'REMARKS', isFreeText: true },
   ]
   const rows = results.map(({ channel, ok, proof, latencyMs, sentence }): Cell[] => [

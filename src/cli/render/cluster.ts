@@ -77,7 +77,7 @@ function readErrorLines(failures: readonly ClusterReadFailure[], { paint, column
     const sections = group.flatMap(({ section }) => section ?? [])
     const tooManyToList = sections.length > MAX_LISTED_SECTIONS
     const sectionsText =
-      sections.length === 0 ? '' : ` (${tooManyToList ? `${sections.length} parts` : sections.join(', ')})`
+      sections.length === 0 ? '' : ` (${tooManyToList ? `${sections.length} sections` : sections.join(', ')})`
     const ages = group.flatMap(({ lastReadAgeMs }) => lastReadAgeMs ?? [])
     const lastReadText = ages.length === 0 ? 'never read' : `last read ${formatDurationText(Math.max(...ages))} ago`
     const text = `${sanitizeLine(node)}${sectionsText}: ${paint('yellow', code)}, ${lastReadText}: ${sanitizeLine(sentence)}`
@@ -176,7 +176,7 @@ function nodeNotes(node: ClusterNode): string[] {
     node.haState === undefined || node.haState === 'online' ? '' : `HA: ${node.haState}`,
     node.rebootRequired === true ? 'reboot required' : '',
     (node.updatesPending ?? 0) > 0 ? formatCount(node.updatesPending ?? 0, 'update') : '',
-    Math.abs(node.clockOffsetS ?? 0) >= 1 ? `clock ${node.clockOffsetS?.toFixed(1)} s off` : '',
+    Math.abs(node.clockOffsetS ?? 0) >= 1 ? `clock off by ${node.clockOffsetS?.toFixed(1)} s` : '',
   ].filter((text) => text !== '')
 }
 
@@ -265,9 +265,9 @@ function taskTable({ tasks }: Cluster, canvas: Canvas): string[] {
   const columns = [
     { title: 'NODE' },
     { title: 'TASK' },
-    { title: 'ABOUT' },
+    { title: 'TARGET' },
     { title: 'BY', dropPriority: 1 },
-    { title: 'FOR', alignRight: true },
+    { title: 'AGE', alignRight: true },
   ]
   const rows = tasks.map(({ node, type, id, user, started }) => [
     node,

@@ -24,7 +24,7 @@ export function renderGuestWatchdog(status: GuestWatchdogResponse, { paint, colu
     device: deviceText(status.device),
     pending: pending && `${pending.device ? deviceText(pending.device) : 'removal'}. ${pending.sentence}`,
     inside: guestDriverText(status),
-    resets: `${resets.watchdog} by its watchdog, ${resets.probable} probable, ${resets.recovery} by recovery`,
+    resets: `${resets.watchdog} by its watchdog, ${resets.probable} probably by its watchdog, ${resets.recovery} by guest recovery`,
   })
   const lines = rows.flatMap(([label, text]) =>
     text === undefined ? [] : [wrap(`  ${label.padEnd(9)}${sanitizeLine(text)}`, columns, ' '.repeat(11))],

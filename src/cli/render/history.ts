@@ -93,8 +93,8 @@ function missingDataNotes({ reaches, firstDataS, missing, lines }: History): str
       ? []
       : [
           firstDataS === undefined
-            ? 'Proxmox has no data from that far back.'
-            : `Proxmox has no data from that far back: its data begins at ${formatShortTime(new Date(firstDataS * 1000).toISOString())}.`,
+            ? 'Proxmox has no data for the start of this time range.'
+            : `Proxmox has no data before ${formatShortTime(new Date(firstDataS * 1000).toISOString())}.`,
         ]
   return [...rangeNotes, ...missing]
 }

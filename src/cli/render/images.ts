@@ -44,7 +44,7 @@ export function renderImages({ images, skipped, unread }: ImageReport, showAll: 
       : `${formatCount(images.length, 'image')}: ${exists.length} found, ${missing.length} missing, ${unknown.length} unknown.`,
     outdated.length > 0 && `${formatCount(outdated.length, 'has', 'have')} an update.`,
     withUnknownUpdates.length > 0 && `Could not check ${formatCount(withUnknownUpdates.length, 'image')} for updates.`,
-    unread.length > 0 && `${formatCount(unread.length, 'source')} could not be read.`,
+    unread.length > 0 && `Could not scan ${formatCount(unread.length, 'source')}.`,
     skipped.length > 0 && `${skipped.length} skipped${showAll ? '' : ' (see --all)'}.`,
   ]
   return [...lines, '', summary.filter(Boolean).join(' ')].join('\n').trimStart()

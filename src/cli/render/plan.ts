@@ -17,7 +17,7 @@ export function renderPlan(plan: Plan, canvas: Canvas): string {
   if (healthyHosts.length > 0)
     lines.push(labelledLine(paint('green', 'healthy'), 'healthy  ', healthyHosts.join(', '), canvas))
   lines.push('', paint('bold', 'Next step'))
-  if (plan.tells.length === 0 && plan.does.length === 0) lines.push('  No events and no actions.')
+  if (plan.tells.length === 0 && plan.does.length === 0) lines.push('  No events or actions.')
   for (const { severity, sentence } of plan.tells) lines.push(indentedLine('event', `${severity}: ${sentence}`, canvas))
   for (const sentence of plan.does) lines.push(indentedLine('action', `${sentence}.`, canvas))
   if (plan.againInMs !== undefined && plan.againInMs < 1000) lines.push('  Another step follows immediately.')

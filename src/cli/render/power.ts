@@ -84,7 +84,7 @@ export function operationLines(operation: Operation, { paint, columns }: Canvas)
       formatOutletName(outlet),
       outlet.step,
       formatWatts(outlet.watts),
-      outlet.attempts > 1 ? `try ${outlet.attempts}` : '',
+      outlet.attempts > 1 ? `attempt ${outlet.attempts}` : '',
       outlet.deviceTimer === undefined
         ? ''
         : `the device’s timer will turn it on ${formatTimeUntil(outlet.deviceTimer.inMs)} at the latest`,

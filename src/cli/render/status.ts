@@ -153,7 +153,7 @@ const HOST_COLUMNS = [
   { title: 'CYCLES', alignRight: true, dropPriority: 2 },
   { title: 'OUTLETS', dropPriority: 1 },
   { title: 'POWER', alignRight: true, dropPriority: 3 },
-  { title: 'PROVED', alignRight: true, dropPriority: 3 },
+  { title: 'VERIFIED', alignRight: true, dropPriority: 3 },
 ] as const
 
 function renderHostTable(status: Status, canvas: Canvas): string[] {

@@ -20,7 +20,7 @@ import { type Style, sanitizeLine } from '../text/paint.ts'
 import { renderTable, wrap } from '../text/table.ts'
 
 const TONE_STYLES = { ok: 'green', unknown: 'dim', warning: 'yellow', critical: 'red' } as const
-const NO_RUNS_MESSAGE = 'No update has run yet. `proxmox-watchdog updates plan` shows what one would do.'
+const NO_RUNS_MESSAGE = 'No update has run yet. To preview one, run `proxmox-watchdog updates plan`.'
 const RESUME_OR_ABORT_HINT =
   'Continue with `proxmox-watchdog updates resume`, or cancel it with `proxmox-watchdog updates abort`.'
 const MAX_LISTED_PACKAGES = 8
@@ -110,5 +110,5 @@ function packageLines(packages: NonNullable<UpdatePlan['hosts'][number]['package
   if (showAll || packages.length === 0) return packages.map(({ name, from = 'new', to }) => `${name} ${from} -> ${to}`)
   const names = packages.slice(0, MAX_LISTED_PACKAGES).map(({ name }) => name)
   const hiddenCount = packages.length - names.length
-  return [`Packages: ${names.join(', ')}${hiddenCount > 0 ? ` and ${hiddenCount} more (--packages)` : ''}`]
+  return [`Packages: ${names.join(', ')}${hiddenCount > 0 ? ` and ${hiddenCount} more (see --packages)` : ''}`]
 }

@@ -24,7 +24,7 @@ export function renderWhatIf({ host, lines, unseen }: WhatIfResponse, { paint, c
 
 export function renderWhatIfList(hosts: readonly WhatIfResponse[], { paint, columns }: Canvas): string {
   const [worst] = hosts
-  if (worst === undefined) return 'No host is configured.'
+  if (worst === undefined) return 'No hosts are configured.'
   const width = hosts.reduce((widest, { host }) => Math.max(widest, host.length), 0)
   const rows = hosts.map(({ host, severity, summary, unseen }) => {
     const text = `  ${sanitizeLine(host).padEnd(width)}  ${sanitizeLine(summary)}${unseen.length > 0 ? ' Not everything was checked.' : ''}`

@@ -10,10 +10,7 @@ export async function setUpActMode(session: SetupSession): Promise<{ readonly is
   const { dialogue, draft } = session
   const status = await createSessionClient(session).call('status')
   if (!status.ok) {
-    throw new SetupAbortedError(
-      status.exit,
-      `The watchdog must be running to report what has been verified. ${status.sentence}`,
-    )
+    throw new SetupAbortedError(status.exit, `This step requires a running watchdog. ${status.sentence}`)
   }
   const gaps = (status.value.unprotected ?? []).filter(({ code }) => code !== 'dry-run')
   const adaptCommand = (command: string) => {
@@ -22,7 +19,7 @@ export async function setUpActMode(session: SetupSession): Promise<{ readonly is
   }
   const lines = gaps.map(({ sentence, command }) => `${sentence}\n    ${adaptCommand(command)}`)
   if (gaps.length > 0) dialogue.print('warning', ['Not yet verified or protected:', ...lines].join('\n'))
-  else dialogue.print('good', 'Every outlet is verified, and you will be notified.')
+  else dialogue.print('good', 'All outlets are verified, and notifications are set up.')
   if (session.configuration().mode === 'act') dialogue.print('plain', 'The watchdog is already in act mode.')
   else
     dialogue.print(

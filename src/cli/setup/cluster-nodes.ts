@@ -81,7 +81,7 @@ export async function synchronizeNodes(session: SetupSession, cluster: Connected
     session.nextCommands.set('setup power', `assigns an outlet to ${formatList(addedNodes)}`)
   }
   if (settings !== undefined && addedNodes.length > 0 && before.ups !== undefined) {
-    session.nextCommands.set('setup ups', `shuts ${formatList(addedNodes)} down in a power failure`)
+    session.nextCommands.set('setup ups', `adds ${formatList(addedNodes)} to the power failure plan`)
   }
   const departedEndpoints = configuredEndpoints.filter(
     ({ node }) => node !== undefined && !survey.nodes.some(({ name }) => name === node),
@@ -269,7 +269,7 @@ function reportEndpoint(
   } else if (endpoint.connectionError !== undefined) {
     dialogue.print(
       'warning',
-      `${name}: ${endpoint.connectionError} It will be monitored anyway, and will count as down until it responds.${online ? addressHint : ''}`,
+      `${name}: ${endpoint.connectionError} The node will be monitored anyway, and will be considered down until it responds.${online ? addressHint : ''}`,
     )
   } else if (typeof endpoint.trust === 'object') {
     const reason = 'Its certificate was pinned because no trusted CA can verify it for this address.'

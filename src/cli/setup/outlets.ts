@@ -115,7 +115,7 @@ async function askForMapping(
   if (!dialogue.canPrompt) {
     throw new SetupAbortedError(
       'usage',
-      'Cannot ask which outlet powers which host without a terminal. Specify them with --outlet HOST=OUTLET.',
+      'Cannot ask which outlet powers which host without a terminal. Assign the outlets with --outlet HOST=OUTLET.',
     )
   }
   if (hasProposal && (await dialogue.confirm('Is each host plugged into the outlet shown?', true))) return proposal
@@ -218,7 +218,7 @@ async function addOutlet(session: SetupSession, host: string, device: string, ou
     draft.entries(levelPath(level)).some((entry) => entry.device === device),
   )
   if (existingLevel !== undefined) return draft.append(levelPath(existingLevel), ref)
-  const question = `${host} already has ${formatList([...new Set(primaryDevices)])}. What is ${device} for?`
+  const question = `${host} is already powered by ${formatList([...new Set(primaryDevices)])}. What is the role of ${device}?`
   const flagRole = OUTLET_ROLE_CHOICES.find(({ value }) => value === options.outletRole)?.value
   const role =
     primaryDevices.length === 0

@@ -60,13 +60,13 @@ async function chooseDevice(session: SetupSession): Promise<SetupResult<{ target
   const { dialogue } = session
   const isScripted = dialogue.has('device')
   if (!dialogue.canPrompt && !dialogue.hasAny(...OPTIONAL_STEPS.power)) return { ok: true }
-  let input = await dialogue.text('Address of the strip, plug, PDU or BMC (Enter searches the network)', {
+  let input = await dialogue.text('Address of the strip, plug, PDU or BMC (Enter to search the network)', {
     option: 'device',
   })
   if (input === '' && !isScripted) {
     const found = await searchForDevice(session)
     if (found !== undefined) return { ok: true, target: found }
-    input = await dialogue.text('Address of the device (Enter skips this step)')
+    input = await dialogue.text('Address of the device (Enter to skip this step)')
   }
   if (input === '') return { ok: true }
   const drivers = Object.values(REGISTRIES.drivers)

@@ -19,7 +19,7 @@ export type ConfirmedNode = { readonly endpoint: TrustedEndpoint; readonly finge
  * certificate. Credentials must only be sent through this endpoint.
  */
 export async function confirmNode(session: SetupSession): Promise<SetupResult<ConfirmedNode>> {
-  const input = await session.dialogue.text('Address of one Proxmox node (Enter skips this step)', {
+  const input = await session.dialogue.text('Address of one Proxmox node (Enter to skip this step)', {
     option: 'address',
   })
   if (input === '') throw new StepSkippedError()

@@ -47,7 +47,7 @@ export async function setUpWebUi(session: SetupSession): Promise<void> {
     if (!hasLogin)
       throw new SetupAbortedError(
         'usage',
-        'The web page has no logins, so nobody would be able to log in. Create one with --page-password-file.',
+        'Network access to the web page requires a login. Create one with --page-password-file.',
       )
     // Require a login for read access too. Otherwise, anyone on the network could read the cluster's state through the
     // API.

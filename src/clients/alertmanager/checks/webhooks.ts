@@ -22,7 +22,7 @@ export const checkSendResolved: Check = (model) =>
           'send-resolved-off',
           entry.get('send_resolved'),
           {
-            sentence: `The ${kind} integration in ${receiver.name} is not notified when an alert is resolved.`,
+            sentence: `The ${kind} integration in ${receiver.name} does not send a notification when an alert resolves.`,
             impact: isRelay
               ? 'The relay will treat the alert as firing forever, and will keep escalating it and sending reminders.'
               : 'Recipients cannot tell whether a problem has been fixed.',
