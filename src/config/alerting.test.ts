@@ -169,8 +169,8 @@ describe('alerting risks', () => {
     )
     const secrets = missing.filter(({ code }) => code === 'secret-missing')
     expect(secrets.map(({ sentence }) => sentence)).toEqual([
-      'The webhook of chat is missing: the environment variable CHAT is not set.',
-      'The url of hc is missing: the environment variable NO_SUCH is not set.',
+      'The webhook for chat is missing: the environment variable CHAT is not set.',
+      'The url for hc is missing: the environment variable NO_SUCH is not set.',
     ])
   })
 })

@@ -27,12 +27,12 @@ export function auditUpdateSettings(parsed: ParsedFile): ConfigFinding[] {
     if (hosts.indexOf(host) < index) return [{ path, message: `${host} is listed twice` }]
     return sshHosts.includes(host)
       ? []
-      : [{ path, message: `${host} is updated over SSH; add \`ssh\` to its cluster under \`proxmox\`` }]
+      : [{ path, message: `updating ${host} requires SSH access; add \`ssh\` to its cluster under \`proxmox\`` }]
   })
   if (hosts.length === 0) {
     findings.push({
       path: ['updates'],
-      message: 'hosts are updated over SSH; add `ssh` to their cluster under `proxmox`',
+      message: 'rolling updates require SSH access to the hosts; add `ssh` to their cluster under `proxmox`',
     })
   } else if (canary !== undefined && !hosts.includes(canary.host)) {
     const path = ['updates', 'canary', 'host']

@@ -186,7 +186,7 @@ test('a reload keeps the client of an unchanged server', async () => {
 })
 
 test.each([
-  [`${ENTRY}, ${ENTRY}`, 'two Backup Servers named pbs'],
+  [`${ENTRY}, ${ENTRY}`, 'already a Backup Server named pbs'],
   [ENTRY.replace('https', 'http'), 'a URL such as'],
   [ENTRY.replace('!b', ''), 'a token ID such as'],
 ])('pbs: [%s] is refused', (entries, words) => {

@@ -24,7 +24,7 @@ export const noPowerDeviceRisk: RiskRule = ({ hosts, mode }) => {
   return [
     {
       code: 'nothing-to-cycle',
-      sentence: 'The mode is act, but no host has a power device: hosts are only monitored.',
+      sentence: 'The mode is act, but no host has a power device, so hosts will only be monitored.',
       remedy: 'Add `power` to each host that should be power-cycled.',
     },
   ]
@@ -76,7 +76,7 @@ export const weakProbesRisk: RiskRule = ({ hosts }) => {
       : [
           {
             code: 'kernel-only' as const,
-            sentence: `The probes of ${joinHostNames(kernelOnlyHosts)} only check that the kernel is running: a host whose services have hung would look healthy.`,
+            sentence: `The probes for ${joinHostNames(kernelOnlyHosts)} only check that the kernel is running: a host whose services have hung would look healthy.`,
             remedy: 'Add a probe that tests a service, such as `https` (Proxmox, port 8006) or `tcp` with a banner.',
           },
         ]),
@@ -173,7 +173,7 @@ export const referenceIsHostRisk: RiskRule = ({ references, hosts }) => {
     return [
       {
         code: 'reference-is-host',
-        sentence: `The reference ${reference.name} is the host ${host.name}: if that host fails, the watchdog will assume that its own network is down.`,
+        sentence: `The reference target ${reference.name} points to host ${host.name}: if that host fails, the watchdog will assume that its own network is down.`,
         remedy: 'Choose a reference that is not power-cycled, such as the gateway.',
       },
     ]
@@ -201,7 +201,7 @@ function soleEndpointRisks({ proxmox, hosts }: Configuration): Risk[] {
       .filter((host) => canBePowerCycled(host) && entry.endpoints.every((endpoint) => isEndpointOf(endpoint, host)))
       .map(({ name }) => ({
         code: 'never-recovered',
-        sentence: `${name} is the only API endpoint of cluster ${entry.cluster}. If it hangs, no other node can confirm that, so it will not be power-cycled unless it is the only node.`,
+        sentence: `${name} is the only API endpoint of cluster ${entry.cluster}. If it hangs, the watchdog cannot confirm the failure with another node and will not power-cycle it (except in a single-node cluster).`,
         remedy: 'Add the other nodes to the cluster’s `endpoints` under `proxmox`.',
       }))
   })

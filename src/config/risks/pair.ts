@@ -16,7 +16,7 @@ export const unprotectedEtcdRisk: RiskRule = ({ pair }) => {
   return [
     {
       code: 'etcd-open',
-      sentence: `etcd at ${unprotectedUrl} is used without ${hasCredentials ? 'encryption' : 'a login or a client certificate'}: anyone who can write to it can make the watchdog switch outlets.`,
+      sentence: `The watchdog connects to etcd at ${unprotectedUrl} without ${hasCredentials ? 'encryption' : 'a login or a client certificate'}: anyone who can write to etcd can make the watchdog switch outlets.`,
       remedy: 'Use https with `pair.tls` or `pair.login`, as described in docs/pair.md.',
     },
   ]
@@ -32,7 +32,7 @@ export const etcdShutdownRisk: RiskRule = ({ pair, ups }) => {
     {
       code: 'plan-needs-etcd',
       sentence:
-        'The power failure plan needs etcd for every step: it cannot continue once a majority of the etcd members is shut down.',
+        'The power failure plan needs etcd for every step: it cannot continue once a majority of the etcd members have been shut down.',
       remedy:
         'Run a majority of the etcd members and one watchdog instance on machines that the plan does not shut down.',
     },

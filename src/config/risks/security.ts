@@ -37,7 +37,7 @@ export const missingSecretRisk: RiskRule = (configuration, { revealSecrets = fal
         return []
       } catch (error) {
         if (!(error instanceof SecretMissing)) throw error
-        const sentence = `The ${path} of ${name} is missing: ${error.message}.`
+        const sentence = `The ${path} for ${name} is missing: ${error.message}.`
         const envHint = 'env' in secret.source ? ` as a line \`${secret.source.env}=...\`, without \`export\`` : ''
         const remedy = `Set it on the watchdog’s machine, in the systemd unit or its environment file${envHint}.`
         return [{ code: 'secret-missing', sentence, remedy }]
@@ -59,7 +59,7 @@ export const malformedSecretRisk: RiskRule = (configuration, { revealSecrets = f
       return [
         {
           code: problem.isUsable ? 'secret-blank' : 'secret-unusable',
-          sentence: `The ${path} of ${name} in ${sourceName} ${problem.description}.`,
+          sentence: `The ${path} for ${name} in ${sourceName} ${problem.description}.`,
           remedy: problem.remedy,
         },
       ]

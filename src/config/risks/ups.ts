@@ -46,6 +46,6 @@ export const noStartMethodRisk: RiskRule = (configuration, { ownAddresses }) => 
   return [...computeRestartMethods(ups, hosts, clusters).values()].flatMap((restartMethod) => {
     if (restartMethod.kind !== 'nothing') return []
     const { sentence, remedy } = restartMethod
-    return [{ code: 'no-way-back' as const, sentence: `After a power failure ${sentence}`, remedy }]
+    return [{ code: 'no-way-back' as const, sentence: `After a power failure, ${sentence}`, remedy }]
   })
 }

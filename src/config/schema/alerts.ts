@@ -111,7 +111,7 @@ export const alertsSchema = section({
     .max(MAX_ENTRIES)
     .prefault([])
     .describe(
-      'Rules that mute alerts while another alert is firing. The alert for a dead host always inhibits alerts about its guests and services. While that alert is silenced, it does not inhibit `Pve...` alerts.',
+      'Rules that mute alerts while another alert is firing. The alert for a dead host always inhibits alerts about its guests and services. A silenced dead-host alert does not inhibit `Pve...` alerts.',
     ),
   groupWaitMs: duration(0, DAY_MS)
     .prefault('10s')

@@ -42,9 +42,11 @@ export function channelSchema(channels: Registries['channels']) {
   })
   const urlChannelSchema = z.strictObject({
     ...commonKeys(),
-    type: z.literal(URL_CHANNEL_TYPE).describe('The URL scheme selects the integration.'),
+    type: z
+      .literal(URL_CHANNEL_TYPE)
+      .describe('Configures the channel from a URL, whose scheme selects the notification service.'),
     url: secret('token').describe(
-      'The whole channel as one URL, such as `discord://TOKEN@ID`, `ntfy://HOST/TOPIC`, `telegram://TOKEN@telegram?chats=ID`, `gotify://HOST/TOKEN`, `pushover://shoutrrr:TOKEN@USER`, `slack://hook:A-B-C@webhook`, `smtp://USER:PASSWORD@HOST/?from=A&to=B`. The URL contains credentials, so it is treated as a secret.',
+      'All of the channel’s settings as a single URL, such as `discord://TOKEN@ID`, `ntfy://HOST/TOPIC`, `telegram://TOKEN@telegram?chats=ID`, `gotify://HOST/TOKEN`, `pushover://shoutrrr:TOKEN@USER`, `slack://hook:A-B-C@webhook`, `smtp://USER:PASSWORD@HOST/?from=A&to=B`. The URL contains credentials, so it is treated as a secret.',
     ),
   })
   return z.discriminatedUnion('type', [urlChannelSchema, ...variants] as never)

@@ -20,7 +20,7 @@ export function heartbeatSchema(heartbeats: Registries['heartbeats']) {
       every: duration(12_000, DAY_MS)
         .prefault('60s')
         .describe(
-          'Interval between heartbeats. Services accept at most five per minute. For `uptime-kuma`, use the monitor’s heartbeat interval; three heartbeats are sent per interval, because Uptime Kuma has no grace period.',
+          'Interval between heartbeats. Must be at least `12s`, because of the services’ rate limits. For `uptime-kuma`, use the monitor’s heartbeat interval; three heartbeats are sent per interval, because Uptime Kuma has no grace period.',
         ),
     })
   })
@@ -36,7 +36,7 @@ const expectedHeartbeatSchema = section({
     ),
   graceMs: duration(0, 30 * DAY_MS)
     .optional()
-    .describe('How late a heartbeat may be. Default: twice the period, at least `90s`.'),
+    .describe('How late a heartbeat may be. Default: twice the expected interval, but at least `90s`.'),
   alert: z
     .array(matcherSchema())
     .min(1)
@@ -61,7 +61,7 @@ export function deadmanSchema(probes: Registries['probes']) {
       .array(
         section({
           name: entryName().describe('The name used for this address in messages.'),
-          address: networkAddress().describe('A public address of the monitored site.'),
+          address: networkAddress().describe('A public hostname or IP address at the monitored site.'),
           probes: probeListSchema(probes, ['https']).describe('The probes to run against this address.'),
         }),
       )

@@ -19,7 +19,7 @@ const outletListSchema = () =>
         device: z.string().min(1).describe('Name of a power device.'),
         outlet: outletIdSchema()
           .optional()
-          .describe('The outlet on that device. Omit it for a device that is a single switch, such as a BMC.'),
+          .describe('The outlet on the power device. Omit it for a device that is a single switch, such as a BMC.'),
       }),
     )
     .max(MAX_POWER_SUPPLIES)

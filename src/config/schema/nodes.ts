@@ -25,10 +25,10 @@ const targetListSchema = (target: z.ZodString, description: string) =>
   z.array(target).max(MAX_BOOT_GATE_TARGETS).prefault([]).describe(description)
 
 const bootGateSchema = section({
-  storages: targetListSchema(entryName(), 'Proxmox storages that must be active.'),
+  storages: targetListSchema(entryName(), 'Proxmox storages that must be active before guests start.'),
   urls: targetListSchema(
     z.string().refine(isPlainUrl, 'expected an http:// or https:// URL without spaces or credentials'),
-    'URLs that must respond with status 2xx, 401 or 403.',
+    'URLs that must respond with status 2xx, 401 or 403 before guests start.',
   ),
   truenas: targetListSchema(
     z
@@ -37,15 +37,18 @@ const bootGateSchema = section({
         (text) => isNetworkAddress(text) || (isPlainUrl(text) && /^https?:\/\/[^/?#]+\/?$/.test(text)),
         'expected an address or a URL without a path, such as https://nas:444',
       ),
-    'TrueNAS systems whose API must be up. Each entry is an address or a URL without a path.',
+    'TrueNAS systems whose API must be up before guests start. Each entry is an address or a URL without a path.',
   ),
-  nfs: targetListSchema(networkAddress(), 'Servers that must accept connections on port 2049.'),
-  iscsi: targetListSchema(networkAddress(), 'Servers that must accept connections on port 3260.'),
+  nfs: targetListSchema(networkAddress(), 'NFS servers that must accept connections on port 2049 before guests start.'),
+  iscsi: targetListSchema(
+    networkAddress(),
+    'iSCSI servers that must accept connections on port 3260 before guests start.',
+  ),
   ports: targetListSchema(
     z.string().refine(isHostAndPort, 'expected an address with a port, such as nas:445'),
-    'Other TCP ports that must be open, as `HOST:PORT`.',
+    'Other TCP ports that must be open before guests start, as `HOST:PORT`.',
   ),
-  intervalMs: duration(1_000, MINUTE_MS).prefault('2s').describe('Delay between attempts.'),
+  intervalMs: duration(1_000, MINUTE_MS).prefault('2s').describe('Delay between readiness checks.'),
   timeoutMs: duration(1_000, 60 * MINUTE_MS)
     .prefault('5m')
     .describe('The maximum time that a node waits at boot. After that, its guests start anyway and an alert fires.'),
@@ -102,10 +105,10 @@ export const nodesSchema = section({
     .min(1, 'expected at least one host')
     .optional()
     .describe('The hosts on which the node package is installed. By default, every host of a cluster under `proxmox`.'),
-  bootGate: bootGateSchema.prefault({}).describe('What must be ready before a node starts its guests at boot.'),
-  networkRescue: networkRescueSchema
+  bootGate: bootGateSchema
     .prefault({})
-    .describe('Restores the IP address of a network bridge that has lost its address.'),
+    .describe('Storage and services that must be ready before a node starts its guests at boot.'),
+  networkRescue: networkRescueSchema.prefault({}).describe('Restores a network bridge’s IP address if it is lost.'),
   networkCards: networkCardsSchema
     .prefault({})
     .describe('Prevents network cards such as the e1000e from hanging, and resets them if they do.'),

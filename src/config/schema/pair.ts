@@ -40,7 +40,7 @@ export const pairSchema = section({
   tls: etcdTlsSchema
     .optional()
     .describe('Certificates for https endpoints. Relative paths are resolved from the configuration file’s directory.'),
-  login: etcdLoginSchema.optional().describe('Credentials, if etcd has authentication enabled.'),
+  login: etcdLoginSchema.optional().describe('Credentials for etcd, if authentication is enabled.'),
   leaseMs: duration(2_000, 300_000)
     .prefault('15s')
     .describe(

@@ -40,7 +40,7 @@ export const pbsSchema = z
   .superRefine((servers, context) => {
     for (const [index, { name }] of servers.entries()) {
       if (servers.findIndex((other) => other.name === name) === index) continue
-      context.addIssue({ code: 'custom', path: [index], message: `there are two Backup Servers named ${name}` })
+      context.addIssue({ code: 'custom', path: [index], message: `there is already a Backup Server named ${name}` })
     }
   })
   .prefault([])

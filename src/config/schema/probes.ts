@@ -30,7 +30,7 @@ function probeEntrySchema(probes: Registries['probes']): z.ZodType<ProbeEntry> {
   const withSettingsSchema = z
     .strictObject(shape)
     .refine((entry) => Object.keys(entry).length === 1, {
-      error: 'each list entry must contain exactly one probe kind',
+      error: 'each list entry must contain exactly one probe type',
       // Skip this check if the entry already has an error, so that an unknown kind of probe is not reported twice.
       when: ({ issues }) => issues.length === 0,
     })

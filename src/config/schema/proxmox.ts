@@ -28,7 +28,10 @@ const sshSchema = section({
     .regex(/^[a-z_][a-z0-9_-]{0,31}$/, 'expected a username')
     .default('root')
     .describe('The SSH user.'),
-  keyFile: z.string().startsWith('/', 'expected an absolute path').describe('The private key, without a passphrase.'),
+  keyFile: z
+    .string()
+    .startsWith('/', 'expected an absolute path')
+    .describe('Path to the SSH private key. The key must not have a passphrase.'),
   port: port().default(22).describe('TCP port of sshd.'),
 })
   .optional()
@@ -39,7 +42,7 @@ const sshSchema = section({
 const clusterSchema = section({
   cluster: entryName()
     .default('default')
-    .describe('Name of the cluster. It must match the `cluster` key of the hosts that are its nodes.'),
+    .describe('Name of the cluster. It must match the `cluster` key of each host in the cluster.'),
   endpoints: z
     .array(endpointSchema)
     .min(1, 'expected at least one endpoint')
@@ -98,7 +101,7 @@ export const guestsSchema = section({
     .enum(['none', 'read', 'manage'])
     .default('none')
     .describe(
-      'The privileges for VM watchdog devices that `proxmox role` grants and `audit` checks. `read`: read files in VMs. ' +
+      'Which privileges `proxmox role` grants, and `audit` checks, for working with VM watchdog devices. `read`: read files in VMs. ' +
         '`manage`: also add the device and run commands in VMs (docs/guest-watchdogs.md).',
     ),
   recover: z
@@ -114,7 +117,7 @@ export const guestsSchema = section({
       .describe('How long a VM must be unresponsive before it is reset.'),
     bootGraceMs: duration(MINUTE_MS, DAY_MS)
       .prefault('10m')
-      .describe('How long a VM may take to boot before it can be reset.'),
+      .describe('How long a VM is given to boot. It will not be reset during this time.'),
     maxResetsPerOutage: z
       .int()
       .min(1)

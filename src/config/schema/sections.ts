@@ -19,7 +19,7 @@ export const stateDirectorySchema = z
   .min(1)
   .default(DEFAULT_STATE_DIRECTORY)
   .describe(
-    'The directory for the state, the control socket and the records of outlets that are off. It must survive a reboot. Relative paths are resolved from the configuration file’s directory. Default: systemd’s STATE_DIRECTORY.',
+    'The directory where the watchdog keeps its state, its control socket and a record of the outlets that are off. It must persist across reboots. Relative paths are resolved from the configuration file’s directory. Default: systemd’s STATE_DIRECTORY.',
   )
 
 export const logSchema = section({
@@ -38,7 +38,7 @@ export const roundsSchema = section({
   intervalMs: duration(100, HOUR_MS)
     .prefault('30s')
     .describe(
-      'How often the hosts are probed, measured from start to start. Must be longer than every probe’s timeout.',
+      'How often the hosts are probed, measured from the start of one check to the start of the next. Must be longer than every probe’s timeout.',
     ),
   failureThreshold: z
     .int()
@@ -93,7 +93,9 @@ export const recoverySchema = section({
     ),
   onWedged: wedgedActionSchema
     .default('alert')
-    .describe('What to do if a host’s kernel responds but its services do not: `alert` only, or `cycle`.'),
+    .describe(
+      'What to do if a host’s kernel responds but its services do not: `alert` only sends an alert, and `cycle` power-cycles the host.',
+    ),
   heldAlertAfterMs: duration(0, MAX_TIMER_MS)
     .prefault('15m')
     .describe('An alert fires if a safety guard blocks the power cycle of a dead host for longer than this.'),
@@ -108,7 +110,7 @@ export const recoverySchema = section({
   stormCanaryAfterMs: duration(0, MAX_TIMER_MS)
     .prefault('30m')
     .describe(
-      'If too many hosts stop responding at once although the network is healthy, one of them is power-cycled as a test after this time.',
+      'If too many hosts stop responding at once while the network is healthy, one of them is power-cycled as a test after this time.',
     ),
 })
   .prefault({})

@@ -102,10 +102,10 @@ export const updatesSchema = section({
   proveRecoveryAfterMs: duration(DAY_MS, 3_650 * DAY_MS)
     .optional()
     .describe(
-      'How often to test the recovery of each host, such as `180d`. If a test is due, an update that reboots the host also power-cycles it once before its guests return (docs/proving-recovery.md). Default: never.',
+      'How often to test the recovery of each host, such as `180d`. If a test is due, an update that reboots the host also power-cycles it once before its guests are moved back (docs/proving-recovery.md). Default: never.',
     ),
   waitDeadlineMs: deadlineSchema('45m').describe(
-    'How long an update may be blocked by a backup, a lock, Ceph or an alert before it stops.',
+    'How long an update waits for a backup, a lock, Ceph or an alert before giving up.',
   ),
   migrationDeadlineMs: deadlineSchema('1h').describe('Timeout for each guest migration.'),
   upgradeDeadlineMs: deadlineSchema('1h').describe('Timeout for upgrading a host’s packages. dpkg is never killed.'),

@@ -28,7 +28,11 @@ const upsUnitSchema = section(
         'Credentials for upsd. Without them, the primary upsmon does not wait for the hosts and may cut the power while they shut down.',
       ),
     tls: tlsSchema().optional(),
-    nominalWatts: z.number().positive().optional().describe('The rated load in watts, if the UPS does not report it.'),
+    nominalWatts: z
+      .number()
+      .positive()
+      .optional()
+      .describe('The UPS’s power rating in watts. Needed only if the UPS does not report it.'),
     deadMs: duration(5_000, 10 * MINUTE_MS)
       .prefault('15s')
       .describe(
@@ -48,7 +52,9 @@ const poweredHostSchema = section({
   onBatteryWhen: z
     .enum(['any', 'all'])
     .default('any')
-    .describe('Whether a host with several UPSes counts as on battery when any of them is, or only when all are.'),
+    .describe(
+      'For a host with several UPSes: whether it is considered to be on battery when `any` of them is on battery, or only when `all` of them are.',
+    ),
   shutdownBy: z
     .array(z.enum(['api', 'ssh']))
     .max(2)
@@ -137,13 +143,15 @@ export const upsSchema = section(
       .describe('Shutdown timeout for guests that have no `down=` in their Proxmox startup settings.'),
     guestDeadlineMs: duration(10_000, HOUR_MS)
       .prefault('5m')
-      .describe('After this time a node is shut down even if guests are still running.'),
+      .describe(
+        'How long to wait for a node’s guests to shut down. After that, the node is shut down even if guests are still running.',
+      ),
     nodeDownMs: duration(5_000, HOUR_MS)
       .prefault('2m')
       .describe('A node’s estimated shutdown time, used until the actual time has been measured.'),
     nodeDeadlineMs: duration(30_000, HOUR_MS)
       .prefault('5m')
-      .describe('A node that has not shut down after this time is reported.'),
+      .describe('How long to wait for a node to shut down before reporting a problem.'),
     haDeadlineMs: duration(10_000, HOUR_MS)
       .prefault('2m')
       .describe(
