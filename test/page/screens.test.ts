@@ -72,7 +72,7 @@ test('the script for graphs is fetched when a host is opened, and draws all four
   const pve1 = link(card(page, 'Hosts'), 'pve1')
   await pve1.waitFor()
   await Promise.all([page.waitForRequest(/assets\/plot-.*\.js$/), pve1.click()])
-  for (const name of ['Response time', 'Power drawn', 'CPU', 'Memory']) {
+  for (const name of ['Response time', 'Power draw', 'CPU', 'Memory']) {
     await card(page, 'Graphs').getByRole('img', { name }).locator('canvas').waitFor()
   }
   await Promise.all([page.waitForRequest(/history\?range=week$/), page.getByRole('radio', { name: 'week' }).check()])
@@ -148,7 +148,7 @@ test.each([
   ['#/hosts/%E0%A4%A', 'no host called'],
   ['#/guest/main%2Fqemu%2F999', 'There is no guest'],
   ['#/alerts/99999', /no alert/i],
-  ['#/nowhere', 'no such page'],
+  ['#/nowhere', 'Page not found'],
 ])('an old or broken link such as %s shows an explanation', async (where, says) => {
   const page = await visit(where)
   await shows(main(page), says)

@@ -94,7 +94,7 @@ test('a frozen guest cannot be resumed while its storage is full, and is resumed
 
 test('a power failure counts down to each stage, and notification failures are shown above it', async () => {
   const page = await visit('', SCREENS.narrow)
-  const [banner, undelivered] = [card(page, 'Power failure'), card(page, 'Notification trouble')]
+  const [banner, undelivered] = [card(page, 'Power failure'), card(page, 'Notification problems')]
   const secondsLeft = async () => {
     const parts = (await page.getByRole('timer').innerText()).split(':')
     return parts.reduce((sum, part) => sum * 60 + Number(part), 0)

@@ -139,7 +139,7 @@ function buildModeSection(status: Status): OverviewSections['mode'] {
   if (holds.length > 0) return { state: 'paused', sentence: 'Recovery of all hosts is paused.', resumable }
   return {
     state: 'armed',
-    sentence: 'A host that stops responding is power-cycled automatically, if that is safe.',
+    sentence: 'A host that stops responding is power-cycled automatically when it is safe to do so.',
     resumable,
   }
 }
@@ -149,11 +149,11 @@ function toDisarmRequestRow(
   now: Instant,
 ): OverviewSections['requests'][number] {
   const id = `node-watchdog ${cluster}/${node}`
-  if (goal === 'armed') return { id, sentence: `The watchdog of ${node} is being armed again. ${note}` }
+  if (goal === 'armed') return { id, sentence: `The node watchdog on ${node} is being re-armed. ${note}` }
   const duration = rearmAt === undefined ? 'permanently' : `for another ${formatDurationText(msUntilDue(rearmAt, now))}`
   return {
     id,
-    sentence: `The watchdog of ${node} is disarmed ${duration} (requested by ${by}). ${note}`,
+    sentence: `The node watchdog on ${node} is disarmed ${duration} (requested by ${by}). ${note}`,
     end: { order: 'arm', cluster, node },
   }
 }

@@ -128,7 +128,7 @@ test.each<[RouteName, Action, string]>([
   ['endSilence', { order: 'end-silence', id: 3 }, 'a=b (created by cli:root)'],
   ['drill', { order: 'drill' }, 'test alert'],
   ['disarmNodeWatchdog', { order: 'disarm', node: 'pve1', forMs: HOUR }, 'disarmed for 1 h'],
-  ['armNodeWatchdog', { order: 'arm', node: 'pve1' }, 'armed again'],
+  ['armNodeWatchdog', { order: 'arm', node: 'pve1' }, 'will be re-armed'],
   ['rehearseUps', { order: 'rehearse' }, 'Nothing will be shut down'],
   ['upsForce', { order: 'force-shutdown', ups }, 'even on mains'],
 ])('the preview for %s changes nothing, and returns a request that the route accepts', async (name, action, words) => {

@@ -117,7 +117,7 @@ function refusedPreview(code: string, sentence: string): PreviewDetails {
 
 function previewAcknowledge({ alerting }: Daemon, alert: number): PreviewDetails {
   const incident = alerting?.getIncident(alert)?.incident
-  if (incident === undefined) return refusedPreview('unknown-alert', `There is no alert ${alert}.`)
+  if (incident === undefined) return refusedPreview('unknown-alert', `There is no alert with ID ${alert}.`)
   const summary = asClause(getAlertSummary(incident))
   if (incident.status !== 'firing') return refusedPreview('not-firing', `“${summary}” has already been resolved.`)
   if (incident.acknowledged !== undefined) {
@@ -154,7 +154,7 @@ function previewSilence({ alerting }: Daemon, texts: readonly string[], forMs: n
 function previewEndSilence({ alerting }: Daemon, silenceId: number): PreviewDetails {
   const found = alerting?.silences().find((silence) => silence.id === silenceId)
   if (found === undefined)
-    return refusedPreview('unknown-silence', `There is no silence ${silenceId}, or it has expired.`)
+    return refusedPreview('unknown-silence', `Silence ${silenceId} does not exist or has expired.`)
   const description = `The silence for ${found.matchers.join(' and ')} (created by ${found.by})`
   return { will: [`${description} will end. You will be notified of matching alerts that are still firing.`] }
 }
@@ -183,7 +183,7 @@ async function previewDisarm(daemon: Daemon, request: DisarmRequest): Promise<Pr
   const refusal = await watchdogs.findDisarmBlocker(request)
   return {
     will: [
-      `The watchdog of ${request.node} will be disarmed ${forMs === undefined ? 'permanently' : `for ${formatDurationText(forMs)}, and then armed again`}.`,
+      `The node watchdog on ${request.node} will be disarmed ${forMs === undefined ? 'permanently' : `for ${formatDurationText(forMs)} and then re-armed`}.`,
     ],
     against: [formatDisarmWarning(request.node, forMs === undefined)],
     refused: refusal && { code: refusal.code, sentence: refusal.sentence },
@@ -194,11 +194,11 @@ async function previewDisarm(daemon: Daemon, request: DisarmRequest): Promise<Pr
 function previewArm(daemon: Daemon, name: NodeSelector): PreviewDetails {
   const progress = daemon.nodeWatchdogs?.()?.getProgress(name)
   if (progress === undefined)
-    return refusedPreview('no-such-node', `The name ${name.node} does not match exactly one Proxmox node.`)
+    return refusedPreview('no-such-node', `The Proxmox node name ${name.node} is unknown or ambiguous.`)
   const { row } = progress
   return {
     will: [
-      `The watchdog of ${name.node} will be armed again. If HA is in use, the node will reset itself if it loses quorum.`,
+      `The node watchdog on ${name.node} will be re-armed. If HA is in use, the node will reset itself if it loses quorum.`,
     ],
     against:
       row?.goal === 'disarmed' ? [`It was disarmed by ${row.by}${row.reason ? `: ${asClause(row.reason)}` : ''}.`] : [],

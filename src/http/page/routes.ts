@@ -53,7 +53,7 @@ export function addPageApi(app: Hono, { daemon, onInternalError, closeSignal }: 
   app.get(PAGE_PATHS.history, (context) => {
     const host = context.req.param('host')
     if (findHostPolicy(daemon.state(), host) === undefined)
-      return errorResponse(context, 'no-such-host', `There is no host ${host}.`)
+      return errorResponse(context, 'no-such-host', `There is no host named ${host}.`)
     const { range = 'hour' } = context.req.query()
     const spanMs = new Map(Object.entries(GRAPH_RANGES)).get(range)
     if (spanMs === undefined)

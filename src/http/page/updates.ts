@@ -130,7 +130,9 @@ function previewStart(daemon: Daemon, action: UpdateAction & { order: 'plan-upda
   const { only = policy.hosts, securityOnly = policy.securityOnly } = action
   if (action.order === 'plan-update') {
     return {
-      will: [`\`apt-get update\` and the checks will run on ${abbreviateNames(only)}. Nothing will be installed.`],
+      will: [
+        `\`apt-get update\` and the pre-update checks will run on ${abbreviateNames(only)}. Nothing will be installed.`,
+      ],
     }
   }
   const [hold] = listActiveHolds(state, 'update-order', {}, daemon.now())
@@ -139,8 +141,8 @@ function previewStart(daemon: Daemon, action: UpdateAction & { order: 'plan-upda
   return {
     will: [
       describeUpdateStart(abbreviateNames(only)),
-      `It will install ${securityOnly ? 'security updates only' : 'all updates'}, starting ${waitsForWindow ? 'when the next window opens' : 'now'}.`,
-      'All hosts will be checked before any changes are made. Use Plan to see the results of those checks first.',
+      `${securityOnly ? 'Only security updates' : 'All updates'} will be installed, starting ${waitsForWindow ? 'when the next update window opens' : 'now'}.`,
+      'All hosts will be checked before any changes are made. To preview the results of these checks, click Plan.',
     ],
     against: [
       ...(policy.unmovableGuests === 'shut-down'

@@ -174,7 +174,7 @@ function writeScrapeMetrics({ views, now }: ScrapeData, text: MetricText): void 
   text.startFamily(
     'pve_scrape_section_age_seconds',
     'gauge',
-    'Time since this type of data was last fetched from the node.',
+    'Time since each section of Proxmox data was last fetched from the node.',
   )
   for (const view of views) {
     for (const section of SECTIONS) {
@@ -187,7 +187,7 @@ function writeScrapeMetrics({ views, now }: ScrapeData, text: MetricText): void 
   text.startFamily(
     'pve_scrape_section_error',
     'gauge',
-    'Set to 1 while fetching this type of data fails, with the error code as a label.',
+    'Set to 1 for each section of Proxmox data that could not be fetched, with the error code as a label.',
   )
   for (const { node, errors } of views) {
     for (const [section, { code }] of Object.entries(errors) as [Section, ReadError][]) {

@@ -158,8 +158,8 @@ export function ActionOptions({ action, onChange, refusalCode }: Props) {
                 label="HA services"
                 value={action.mode ?? 'freeze'}
                 options={[
-                  ['freeze', 'keep as they are'],
-                  ['ignore', 'release from HA'],
+                  ['freeze', 'freeze in current state'],
+                  ['ignore', 'release from HA control'],
                 ]}
                 onChange={(mode) => onChange({ ...action, mode })}
               />

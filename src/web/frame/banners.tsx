@@ -13,13 +13,13 @@ export function UndeliveredBanner({ messages }: { messages: readonly StatusMessa
   return (
     <section
       class={`ribbon ${messages.some(({ tone }) => tone === 'critical') ? 'critical' : 'warning'}`}
-      aria-label="Notification trouble"
+      aria-label="Notification problems"
     >
       <Icon name="bell" />
       <p>
         {/* Screen readers announce only this label, because the messages contain elapsed times and would be read out again every second. */}
         <span class="unseen" role="alert">
-          Notification trouble:{' '}
+          Notification problems:{' '}
         </span>
         <InlineText text={messages.map(({ sentence }) => sentence).join(' ')} /> <a href="#/alerts">Channels</a>
       </p>

@@ -144,7 +144,7 @@ function Screen({ screen, id, overview }: Route & { overview: Overview }) {
     default:
       return (
         <>
-          <h1>There is no such page</h1>
+          <h1>Page not found</h1>
           <a href="#/">Back to the overview</a>
         </>
       )

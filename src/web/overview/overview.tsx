@@ -39,7 +39,7 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
         pair.leaderUrl &&
         !isKiosk && (
           <a class="more" href={pair.leaderUrl}>
-            Open the leader
+            Go to the leader
           </a>
         )
       }

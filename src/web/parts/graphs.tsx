@@ -52,7 +52,7 @@ function HostGraphs({ host, range }: { host: string; range: GraphRange }) {
         <>
           <Graph title="Response time" unit="ms" range={range} timesS={timesS} values={answerMs} />
           {watts.some((value) => value !== null) && (
-            <Graph title="Power drawn" unit="W" range={range} timesS={timesS} values={watts} />
+            <Graph title="Power draw" unit="W" range={range} timesS={timesS} values={watts} />
           )}
         </>
       )}

@@ -50,7 +50,7 @@ export function GuestsScreen({ cluster, overview }: { cluster: string; overview:
         <p class="dim">{clusters.length === 1 && clusters[0]?.guests}</p>
       </div>
       {clusters.length === 0 ? (
-        <p>No such Proxmox cluster is configured.</p>
+        <p>No matching Proxmox cluster is configured.</p>
       ) : (
         <section class="card" aria-label="Guests">
           <TextField
@@ -64,7 +64,7 @@ export function GuestsScreen({ cluster, overview }: { cluster: string; overview:
               <>
                 {outdated.length > 0 && (
                   <Note tone="warning">
-                    No node with quorum is responding in {formatList(outdated)}. This is the last known state.
+                    No node with quorum is responding in {formatList(outdated)}. Showing the last known state.
                   </Note>
                 )}
                 <GuestTable guests={guests.filter(isShown)} showCluster={clusters.length > 1} />
