@@ -34,7 +34,7 @@ tests:
             exp_annotations:
               summary: 'cluster home has lost quorum'
               description: &quorum >-
-                A node, or the whole cluster, has lost quorum. Nodes with active HA will be reset by their watchdogs.
+                A node, or the whole cluster, has lost quorum. Nodes with active HA will reset themselves.
                 Check the network between the nodes, and run pvecm status on each.
               runbook_url: docs/runbook.md#pvequorumlost
           - exp_labels: { severity: critical, cluster: attic, node: pve3 }

@@ -106,7 +106,7 @@ spec:
             severity: warning
           annotations:
             summary: Some API requests to {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} are failing
-            description: A node rejects the API token or denies access to some data, or another server responds at its address. Run `proxmox-watchdog proxmox check` to see what is missing.
+            description: A node is rejecting the API token or denying access to some data, or a different server is responding at its address. Run `proxmox-watchdog proxmox check` to see what is missing.
             runbook_url: docs/runbook.md#pveapiunreadable
         - alert: PveHaError
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveHaError"})
@@ -123,7 +123,7 @@ spec:
             severity: critical
           annotations:
             summary: HA is fencing {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }}
-            description: HA is fencing a node. Its services will start on other nodes once it is confirmed to be down. Wait for HA to recover the guests, and do not start them manually.
+            description: HA is fencing a node. Once the node is confirmed to be down, its services will start on other nodes. Wait for HA to recover the guests, and do not start them manually.
             runbook_url: docs/runbook.md#pvehafence
         - alert: PveHaStuck
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveHaStuck"})
@@ -139,8 +139,8 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is about to be reset by its watchdog"
-            description: According to its journal, a node is about to be reset by its watchdog. Check the cluster network immediately.
+            summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is about to be reset by its HA watchdog"
+            description: A node’s journal shows that its HA watchdog is about to reset it. Check the cluster network immediately.
             runbook_url: docs/runbook.md#pvefencecountdown
         - alert: PveHaUnrecoverable
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveHaUnrecoverable"})
@@ -176,7 +176,7 @@ spec:
             severity: critical
           annotations:
             summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} has lost quorum"
-            description: A node, or the whole cluster, has lost quorum. Nodes with active HA will be reset by their watchdogs. Check the network between the nodes, and run pvecm status on each.
+            description: A node, or the whole cluster, has lost quorum. Nodes with active HA will reset themselves. Check the network between the nodes, and run pvecm status on each.
             runbook_url: docs/runbook.md#pvequorumlost
         - alert: PveMarginZero
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveMarginZero"})
@@ -193,7 +193,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: Votes are missing in cluster {{ $labels.cluster }}
+            summary: cluster {{ $labels.cluster }} is missing quorum votes
             description: Votes from offline nodes or the QDevice have been missing for 15 minutes. Bring the missing members back online, or remove them from the cluster.
             runbook_url: docs/runbook.md#pvevotesmissing
         - alert: PveQDeviceDown
@@ -221,7 +221,7 @@ spec:
             severity: warning
           annotations:
             summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is not reporting its status"
-            description: An online node is not reporting the cluster status, or no node is. Actions that depend on the status are blocked. Run proxmox-watchdog proxmox check to test the connection.
+            description: The cluster status is unavailable from an online node, or from all nodes. Actions that depend on the status are blocked. Run proxmox-watchdog proxmox check to test the connection.
             runbook_url: docs/runbook.md#pveviewstale
         - alert: PveCertificateExpiring
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveCertificateExpiring"})
@@ -273,7 +273,7 @@ spec:
             severity: warning
           annotations:
             summary: "{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is low on memory"
-            description: A node’s memory usage has been above `thresholds.nodeMemory` for 20 minutes. Move or shrink a guest, or limit the ZFS cache, before the kernel kills a guest.
+            description: A node’s memory usage has been above `thresholds.nodeMemory` for 20 minutes. Migrate a guest, reduce its memory or limit the ZFS cache before the kernel starts killing guests.
             runbook_url: docs/runbook.md#pvenodememoryhigh
         - alert: PveNodeRootDiskFull
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveNodeRootDiskFull"})
@@ -469,7 +469,7 @@ spec:
             severity: warning
           annotations:
             summary: The last backup of {{ with $labels.node }}{{ . }}{{ end }}{{ with $labels.guest }}{{ if or $labels.node }}/{{ end }}{{ . }}{{ end }}{{ if or $labels.node $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} failed
-            description: The last backup of a guest to one of its storages, or the last backup job on a node, failed. Check the backup task log.
+            description: A guest’s last backup to a storage failed, or the last backup job on a node failed. Check the backup task log.
             runbook_url: docs/runbook.md#pvebackupfailed
         - alert: PveGuestNotBackedUp
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestNotBackedUp"})
@@ -496,7 +496,7 @@ spec:
             severity: warning
           annotations:
             summary: The backup of {{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} is overdue
-            description: A guest has missed its backup although the job ran, for example because it was on a node that was off. Back the guest up now, and check the job’s latest task log.
+            description: A backup job ran but missed a guest, for example because the guest’s node was off. Back the guest up now, and check the job’s latest task log.
             runbook_url: docs/runbook.md#pvebackupoverdue
         - alert: PveBackupSkipped
           expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveBackupSkipped"})

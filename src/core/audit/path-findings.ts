@@ -39,7 +39,7 @@ function runsOnClusterFindings(path: AlertingPath, owners: ReadonlyMap<string, A
   const hasExternalMonitor = path.heartbeats.length > 0 || path.hasRelay
   const sentence = `The watchdog runs on ${owner.label}, inside the cluster that it monitors.`
   const remedy = hasExternalMonitor
-    ? 'Consider moving it to a small separate machine. Until then, its heartbeat or relay will alert you if it fails.'
+    ? 'Consider moving it to a small separate machine. Until then, the heartbeat or relay will alert you if the watchdog goes down.'
     : 'Move it to a small separate machine, or at least configure a heartbeat or a second watchdog as a relay.'
   const { cluster, node } = owner
   return [

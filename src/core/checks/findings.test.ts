@@ -369,7 +369,7 @@ describe('alert descriptions', () => {
       evaluateClusterFindings({ specs: pve3Isolated }).map(({ name, sentence }) => [name, sentence]),
     )
     expect(said.PveQuorumLost).toBe(
-      'pve3 has lost quorum: it cannot see any other nodes. If HA is active on this node, its watchdog will reset it.',
+      'pve3 has lost quorum: it cannot see any other nodes. If HA is active on this node, the node will reset itself.',
     )
     expect(said.PveNodeOffline).toBe(
       'pve3 is offline in cluster home, according to pve1. It still responds, but has no quorum. The cluster may lose quorum if one more node fails.',

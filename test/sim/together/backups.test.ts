@@ -29,7 +29,7 @@ test('a stopped scheduler and a hung backup raise alerts, which outlast a restar
   site.kill(MINUTE_MS)
   await site.pass(4 * MINUTE_MS)
   expect(keys()).toEqual(expected)
-  expect(site.diary.filter((line) => /are up to date/.test(line))).toEqual([])
+  expect(site.diary.filter((line) => /Backup job .* is up to date/.test(line))).toEqual([])
 
   site.act({ kind: 'service-start', host: 'pve2', service: 'pvescheduler' })
   site.act({ kind: 'backup-ok' })

@@ -115,7 +115,7 @@ const UNREAD_LOG_REASON = 'The log of a later backup has not been read yet.'
 const backupFailedAlert: CheckAlert = {
   severity: 'warning',
   subjectKind: 'guest-or-node',
-  description: 'The last backup of a guest to one of its storages, or the last backup job on a node, failed.',
+  description: 'A guest’s last backup to a storage failed, or the last backup job on a node failed.',
   firstStep: 'Check the backup task log.',
   forMs: 0,
   keepFiringMs: 0,

@@ -226,7 +226,7 @@ describe('a missing backup', () => {
   })
 
   test.each<[Situation, string]>([
-    [{ runs: [run(NOW_S - 600)] }, 'are up to date'],
+    [{ runs: [run(NOW_S - 600)] }, 'is up to date on pve1'],
     [{ runs: [run(NOW_S - 600, { error: 'x' })] }, 'but it failed'],
     [{ jobs: [] }, 'was removed'],
   ])('the alert of a job says how it ended (%#)', (situation, words) => {

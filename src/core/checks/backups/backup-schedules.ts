@@ -30,7 +30,7 @@ function describeDueTime(
   const due = ` It was last due at ${formatNodeTime(context, node, dueS)}`
   if (watchdogCause !== undefined) return `${due}, when ${watchdogCause}.`
   const bootedS = context.boots[node]?.bootedAtS ?? 0
-  return bootedS > dueS ? `${due}, and ${node} has booted since then, so it may have been off at the time.` : `${due}.`
+  return bootedS > dueS ? `${due}. Node ${node} has booted since then, so it may have been off at the time.` : `${due}.`
 }
 
 function describeMissedJob(backups: readonly MissedBackup[], first: MissedBackup, context: ClusterContext): string {
@@ -80,7 +80,7 @@ function describeJobResolution(subject: string, context: ClusterContext): string
   if (states.size === 0) return `Backup job ${id} is disabled, was removed, or no longer has any guests on ${node}.`
   if (states.has('overdue')) return `The backups that job ${id} missed on ${node} are now covered by another alert.`
   if (states.has('failed')) return `Backup job ${id} ran again on ${node}, but it failed.`
-  return `The backups of job ${id} on ${node} are up to date.`
+  return `Backup job ${id} is up to date on ${node}.`
 }
 
 const jobOverdueAlert: CheckAlert = {
@@ -106,7 +106,7 @@ const jobOverdueAlert: CheckAlert = {
 const guestOverdueAlert: CheckAlert = {
   severity: 'warning',
   subjectKind: 'guest',
-  description: 'A guest has missed its backup although the job ran, for example because it was on a node that was off.',
+  description: 'A backup job ran but missed a guest, for example because the guest’s node was off.',
   firstStep: 'Back the guest up now, and check the job’s latest task log.',
   forMs: 5 * MINUTE,
   keepFiringMs: 0,

@@ -6,7 +6,8 @@ import { findNodeByName } from '../frame/subjects.ts'
 const apiUnreadableAlert: CheckAlert = {
   severity: 'warning',
   subjectKind: 'node',
-  description: 'A node rejects the API token or denies access to some data, or another server responds at its address.',
+  description:
+    'A node is rejecting the API token or denying access to some data, or a different server is responding at its address.',
   firstStep: 'Run `proxmox-watchdog proxmox check` to see what is missing.',
   forMs: 2 * MINUTE,
   keepFiringMs: MINUTE,
@@ -16,14 +17,14 @@ const apiUnreadableAlert: CheckAlert = {
       .filter(([, { code }]) => PERSISTENT_FAILURES.has(code))
       .map(([endpoint, { code, sentence }]) => ({
         subject: endpoint,
-        sentence: `Cannot read the cluster status from ${endpoint}: ${sentence}`,
+        sentence: `Could not fetch the cluster status from ${endpoint}: ${sentence}`,
         series: [{ endpoint, code }],
       }))
     const nodes = model.nodes.flatMap(({ name, endpoint = '', errors }) => {
       const persistentErrors = Object.entries(errors).filter(([, { code }]) => PERSISTENT_FAILURES.has(code))
       const first = persistentErrors[0]?.[1]
       if (first === undefined) return []
-      const sentence = `Cannot read ${formatList(persistentErrors.map(([section]) => section))} from ${name}: ${first.sentence}`
+      const sentence = `Could not fetch ${formatList(persistentErrors.map(([section]) => section))} from ${name}: ${first.sentence}`
       const codes = new Set(persistentErrors.map(([, { code }]) => code))
       return [{ subject: name, sentence, series: [...codes].map((code) => ({ endpoint, code })) }]
     })

@@ -6,7 +6,7 @@ import { highAvailability } from './ha.ts'
 it.each([
   ['started', false, undefined],
   ['freeze', true, undefined],
-  ['recovery', false, 'No node is available to recover it on.'],
+  ['recovery', false, 'No node is available to run it.'],
   ['limbo', false, 'Its HA state is limbo, which the watchdog does not recognize.'],
   ['started', true, 'The HA resource manager (pve-ha-lrm) on pve1 has stopped reporting.'],
 ])('an HA service in the state %s is reported if HA cannot manage it (dead LRM: %s)', (state, dead, why) => {

@@ -49,7 +49,7 @@ const haError: CheckAlert = {
 const haFence: CheckAlert = {
   severity: 'critical',
   subjectKind: 'node',
-  description: 'HA is fencing a node. Its services will start on other nodes once it is confirmed to be down.',
+  description: 'HA is fencing a node. Once the node is confirmed to be down, its services will start on other nodes.',
   firstStep: 'Wait for HA to recover the guests, and do not start them manually.',
   forMs: 0,
   keepFiringMs: 0,
@@ -83,7 +83,7 @@ const EXPECTED_STATES = new Set([...SERVICE_STATES.filter((state) => state !== '
 
 /** Explains why HA does not act on a service, or returns undefined if it does. */
 function explainStuckService({ state, node }: HaService, { model }: ClusterContext): string | undefined {
-  if (state === 'recovery') return 'No node is available to recover it on.'
+  if (state === 'recovery') return 'No node is available to run it.'
   if (!EXPECTED_STATES.has(state)) return `Its HA state is ${state}, which the watchdog does not recognize.`
   const owner = findNodeByName(model, node)
   const isUnattended = state === 'started' && owner?.online === true && owner.lrm?.dead === true
@@ -121,11 +121,11 @@ const FENCE_COUNTDOWN_MS = 150_000
 const fenceCountdown: CheckAlert = {
   severity: 'critical',
   subjectKind: 'node',
-  description: 'According to its journal, a node is about to be reset by its watchdog.',
+  description: 'A node’s journal shows that its HA watchdog is about to reset it.',
   firstStep: 'Check the cluster network immediately.',
   forMs: 0,
   keepFiringMs: 0,
-  summary: (subjectName) => `${subjectName} is about to be reset by its watchdog`,
+  summary: (subjectName) => `${subjectName} is about to be reset by its HA watchdog`,
   findProblems: ({ model, evidence }) =>
     Object.entries(evidence.imminentFences ?? {})
       .filter(([, { at }]) => elapsedMs(at, model.at) <= FENCE_COUNTDOWN_MS)

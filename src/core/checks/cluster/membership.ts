@@ -98,7 +98,7 @@ const nodeLeft: CheckAlert = {
     )
   },
   isKnown: hasTrustedView,
-  describeResolution: (name) => `The configuration of ${name} matches the cluster again.`,
+  describeResolution: (name) => `The configuration now matches the cluster membership for ${name}.`,
 }
 
 export const membership: Check = {

@@ -18,7 +18,7 @@ const qdeviceDown: CheckAlert = {
     const effect =
       margin?.withQdevice === undefined
         ? 'Its vote is missing, but the cluster still has quorum.'
-        : `Other nodes still count its votes, but ${qdevice.node} does not and would lose quorum before them.`
+        : `Other nodes still have the QDevice’s votes, so ${qdevice.node} would lose quorum before they do.`
     return [
       {
         subject: CLUSTER_SUBJECT,

@@ -12,7 +12,7 @@ const CLUSTER_SUBJECT = ''
 const quorumLost: CheckAlert = {
   severity: 'critical',
   subjectKind: 'node',
-  description: 'A node, or the whole cluster, has lost quorum. Nodes with active HA will be reset by their watchdogs.',
+  description: 'A node, or the whole cluster, has lost quorum. Nodes with active HA will reset themselves.',
   firstStep: 'Check the network between the nodes, and run pvecm status on each.',
   forMs: 15 * SECOND,
   keepFiringMs: MINUTE,
@@ -62,8 +62,8 @@ function describeVisiblePeers(node: string, visibleNodes: readonly string[]): st
 function describeFenceRisk({ nodes }: ClusterModel, node: string): string {
   const isWatchdogActive = nodes.find(({ name }) => name === node)?.lrm?.watchdog === 'active'
   return isWatchdogActive
-    ? 'HA is active on this node, so its watchdog will reset it unless it regains quorum within a minute.'
-    : 'If HA is active on this node, its watchdog will reset it.'
+    ? 'HA is active on this node, so it will reset itself unless it regains quorum within a minute.'
+    : 'If HA is active on this node, the node will reset itself.'
 }
 
 /** Reports whether a node is offline and not responding. A separate alert covers that case. */
@@ -131,7 +131,7 @@ const votesMissing: CheckAlert = {
   forMs: 15 * MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
-  summary: (subjectName) => `Votes are missing in ${subjectName}`,
+  summary: (subjectName) => `${subjectName} is missing quorum votes`,
   findProblems({ model }) {
     const { cluster, nodes } = model
     const margin = clusterWideMargin(model)

@@ -49,7 +49,7 @@ const staleView: CheckAlert = {
   severity: 'warning',
   subjectKind: 'node',
   description:
-    'An online node is not reporting the cluster status, or no node is. Actions that depend on the status are blocked.',
+    'The cluster status is unavailable from an online node, or from all nodes. Actions that depend on the status are blocked.',
   firstStep: 'Run proxmox-watchdog proxmox check to test the connection.',
   forMs: 3 * MINUTE,
   keepFiringMs: MINUTE,
@@ -75,7 +75,7 @@ const staleView: CheckAlert = {
           cleanStops[node.name] !== undefined || evidence.nodesExpectedDown?.includes(node.name) === true
         return {
           subject: node.name,
-          sentence: `${node.name} is online in cluster ${model.cluster}, but its API is not reporting its status${formatErrorSuffix(node, model)}`,
+          sentence: `${node.name} is online in cluster ${model.cluster}, but is not reporting its status through the API${formatErrorSuffix(node, model)}`,
           suppressedBy: isPlanned ? `${node.name} is being shut down on purpose.` : undefined,
         }
       })

@@ -54,7 +54,7 @@ function describeFrozenGuest(guest: GuestModel, model: ClusterModel): string {
   const prefix = `${formatGuestName(guest)} on ${node} is frozen (${frozen})`
   const cause = FAULT_STATE_DESCRIPTIONS.get(frozen)
   if (cause === undefined) return `${prefix}, but no task appears to have caused this. ${resumeHint}`
-  if (frozen !== 'io-error') return `${prefix}: ${cause}. It has to be stopped and started again.`
+  if (frozen !== 'io-error') return `${prefix}: ${cause}. Stop the VM and start it again.`
   const storage = needs.length === 0 ? 'its storage' : `storage ${needs.join(', ')}`
   return `${prefix}: ${cause}. Once ${storage} is working again, run qm resume ${vmid}.`
 }

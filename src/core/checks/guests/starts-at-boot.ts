@@ -40,7 +40,7 @@ const guestNotStarted: CheckAlert = {
       nodeGuests.every(({ running, onboot }) => running !== undefined && onboot !== undefined)
     )
   },
-  describeResolution: nodeResolutionMessage(({ name }) => `No more guests on ${name} are waiting to start.`),
+  describeResolution: nodeResolutionMessage(({ name }) => `${name} no longer has any guests waiting to start.`),
 }
 
 export const bootStarts: Check = {

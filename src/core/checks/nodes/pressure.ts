@@ -10,14 +10,15 @@ const NODE_MEMORY: Threshold = {
   unit: 'percent',
   default: 95,
   scope: ['node'],
-  description: 'How much of its memory a node may use for 20 minutes before PveNodeMemoryHigh fires.',
+  description: 'PveNodeMemoryHigh fires when a node’s memory usage stays above this percentage for 20 minutes.',
 }
 const ROOT_DISK_FULL: Threshold = {
   key: 'rootDiskFull',
   unit: 'percent',
   default: 90,
   scope: ['node'],
-  description: "How full a node's root file system may be for 15 minutes before PveNodeRootDiskFull fires.",
+  description:
+    "PveNodeRootDiskFull fires when a node's root file system usage stays above this percentage for 15 minutes.",
 }
 
 /** By default, ZFS never shrinks its cache below this fraction of total memory (`zfs_arc_min`). */
@@ -69,7 +70,7 @@ const memoryHigh: CheckAlert = {
   severity: 'warning',
   subjectKind: 'node',
   description: 'A node’s memory usage has been above `thresholds.nodeMemory` for 20 minutes.',
-  firstStep: 'Move or shrink a guest, or limit the ZFS cache, before the kernel kills a guest.',
+  firstStep: 'Migrate a guest, reduce its memory or limit the ZFS cache before the kernel starts killing guests.',
   forMs: 20 * MINUTE,
   keepFiringMs: 10 * MINUTE,
   summary: (subjectName) => `${subjectName} is low on memory`,
