@@ -116,7 +116,7 @@ describe.skipIf(reason)('hosts in network namespaces, with the real fping', () =
     sysctl('net.ipv4.icmp_echo_ignore_all', '1')
     const hung = await round(every)
     expect(says(hung)).toEqual({ ...all('life'), [four(1)]: 'silence' })
-    expect(hung[four(1)]).toMatchObject({ proves: 'none', detail: 'no answer in 1s' })
+    expect(hung[four(1)]).toMatchObject({ proves: 'none', detail: 'no reply within 1s' })
     sysctl('net.ipv4.icmp_echo_ignore_all', '0')
     expect(says(await round(every))).toEqual(all('life'))
   })

@@ -51,7 +51,7 @@ describe('Home Assistant', () => {
   })
 
   test.for([
-    ['only assumes the state', { hasAssumedState: true }, {}],
+    ['only an assumed state', { hasAssumedState: true }, {}],
     ['set `pinDevice: false`', { isAdministrator: false }, {}],
     ['the entity switch.typo does not exist', {}, { entity: 'switch.typo' }],
   ] as const)('the first check of Home Assistant reports: %s', async ([words, traits, device], context) => {

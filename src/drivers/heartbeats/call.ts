@@ -16,7 +16,7 @@ export function parseSecretUrl(secret: string): URL | undefined {
   return url !== null && (url.protocol === 'https:' || url.protocol === 'http:') ? url : undefined
 }
 
-export const INVALID_URL_MESSAGE = 'the secret is not a URL that begins with https:// or http://'
+export const INVALID_URL_MESSAGE = 'the configured URL is invalid: expected an http:// or https:// URL'
 
 /** Returns a copy of the URL with escaped segments appended to its path. The query is kept. */
 export function appendPath(url: URL, ...segments: readonly string[]): URL {
@@ -80,7 +80,7 @@ export function outcomeFromStatus({ status, retryAfterMs }: HttpResponse): Heart
     return heartbeatFailure('rejected', `${message}; redirects are not followed, so configure the final URL`)
   }
   if (status === 401 || status === 403) return heartbeatFailure('credentials-refused', `${message}: access was denied`)
-  if (status === 404 || status === 410) return heartbeatFailure('not-found', `${message}: the address was not found`)
+  if (status === 404 || status === 410) return heartbeatFailure('not-found', `${message}: the URL was not found`)
   if (status === 429) return heartbeatFailure('rate-limited', `${message}: too many requests`, retryAfterMs)
   if (status >= 500) return heartbeatFailure('server-error', message, retryAfterMs)
   return heartbeatFailure('rejected', message)

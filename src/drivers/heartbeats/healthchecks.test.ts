@@ -153,7 +153,7 @@ describe('rejected pings', () => {
       expect(await (await byUuid(unknown)).send(HEALTHY, never)).toEqual({
         ok: false,
         code: 'not-found',
-        sentence: `Healthchecks has no check with this address (${status}): copy the check’s ping URL again`,
+        sentence: `Healthchecks has no check with this ping URL (${status}): copy the check’s ping URL again`,
       })
       expect(await (await bySlug('nobody')).send(HEALTHY, never)).toEqual({
         ok: false,

@@ -164,7 +164,7 @@ export class Healthchecks implements HeartbeatSender {
 
   #notFoundMessage(status: number): string {
     const problem =
-      this.#settings.slug === undefined ? 'no check with this address' : 'no check with this ping key and slug'
+      this.#settings.slug === undefined ? 'no check with this ping URL' : 'no check with this ping key and slug'
     const remedy =
       this.#settings.slug === undefined || this.#settings.create
         ? 'copy the check’s ping URL again'

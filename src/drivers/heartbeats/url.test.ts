@@ -67,7 +67,7 @@ test('a URL heartbeat sends a body and a token if configured', async () => {
 test.each([
   [301, 'rejected', 'the server returned HTTP 301; redirects are not followed, so configure the final URL'],
   [401, 'credentials-refused', 'the server returned HTTP 401: access was denied'],
-  [404, 'not-found', 'the server returned HTTP 404: the address was not found'],
+  [404, 'not-found', 'the server returned HTTP 404: the URL was not found'],
   [418, 'rejected', 'the server returned HTTP 418'],
   [429, 'rate-limited', 'the server returned HTTP 429: too many requests'],
   [503, 'server-error', 'the server returned HTTP 503'],

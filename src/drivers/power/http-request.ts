@@ -56,5 +56,5 @@ export function parseJsonResponse<T>(
   }
   const parsed = schema.safeParse(parseJson(text))
   if (parsed.success) return { ok: true, value: parsed.data }
-  return failed('malformed-answer', 'the response is not valid for this kind of device', isSwitching)
+  return failed('malformed-answer', 'the response is not in the format expected for this device type', isSwitching)
 }

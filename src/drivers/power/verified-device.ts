@@ -184,7 +184,7 @@ export class VerifiedDevice implements PowerDevice {
     const { deviceId, outlets } = identity.value
     this.#deviceId ??= deviceId
     if (deviceId === this.#deviceId) return { ok: true, value: outlets }
-    return failed('identity-mismatch', `device ${deviceId} responded instead of ${this.#deviceId}`)
+    return failed('identity-mismatch', `a different device responded: expected ID ${this.#deviceId}, got ${deviceId}`)
   }
 
   async #read(outlet: string, call: DeviceCall): Promise<DeviceOutcome<OutletReading>> {
@@ -222,7 +222,7 @@ export class VerifiedDevice implements PowerDevice {
       if (isLast) {
         return failed(
           'refused',
-          `the command was accepted, but ${read.value.state === 'unknown' ? 'the device has not reported its state since' : `the power is still ${read.value.state}`}`,
+          `the command was accepted, but ${read.value.state === 'unknown' ? 'the device has not reported its new state yet' : `the power is still ${read.value.state}`}`,
           true,
         )
       }
@@ -248,7 +248,7 @@ export class VerifiedDevice implements PowerDevice {
     signal: AbortSignal,
     work: (call: DeviceCall) => Promise<DeviceOutcome<T>>,
   ): Promise<DeviceOutcome<T>> {
-    if (signal.aborted) return failed('aborted', 'the call was cancelled')
+    if (signal.aborted) return failed('aborted', 'the operation was cancelled')
     const call = new AbortController()
     const abort = () => call.abort()
     const timer = setTimeout(() => call.abort('timeout'), ms)

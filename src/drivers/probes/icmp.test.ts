@@ -234,7 +234,11 @@ describe('an fping that fails', () => {
   test('a missing reply counts if the loopback address replied', async () => {
     fping({ inspect: "echo '127.0.0.1 is alive (0.05 ms)'; echo '127.0.0.2 is unreachable'; exit 1" })
     const answers = await round(['127.0.0.2'], { env: onlyTools() })
-    expect(answers.get('127.0.0.2')).toMatchObject({ outcome: 'silence', proves: 'none', detail: 'no answer in 500ms' })
+    expect(answers.get('127.0.0.2')).toMatchObject({
+      outcome: 'silence',
+      proves: 'none',
+      detail: 'no reply within 500ms',
+    })
   })
 
   test('a missing IPv6 reply only counts if the IPv6 loopback address replied', async () => {

@@ -198,7 +198,7 @@ describe('logins', () => {
   })
 
   test.for([
-    ['auto', failure('credentials-refused', 'needs transport: aes')],
+    ['auto', failure('credentials-refused', 'set `transport: aes`')],
     ['aes', { ok: true }],
   ] as const)(
     'the password itself goes to the earliest AES firmware only on request (%s)',

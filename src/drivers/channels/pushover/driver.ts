@@ -15,7 +15,7 @@ export const schema = z.strictObject({
     .string()
     .regex(DEVICE_LIST_PATTERN, 'expected a comma-separated list of device names')
     .optional()
-    .describe('The devices to notify, separated by commas. By default, all devices of the user are notified.'),
+    .describe('The devices to notify, separated by commas. By default, all of the user’s devices are notified.'),
   sound: z
     .string()
     .regex(/^[A-Za-z0-9_-]{1,30}$/, 'expected a sound name')

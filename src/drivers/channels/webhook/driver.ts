@@ -25,7 +25,7 @@ export const schema = z
         z
           .string()
           .regex(HEADER_NAME, 'expected a header name')
-          .refine((name) => !RESERVED_HEADERS.test(name), 'this header is set by the watchdog'),
+          .refine((name) => !RESERVED_HEADERS.test(name), 'this header is reserved and cannot be overridden'),
         z.union([
           z.string().regex(HEADER_VALUE, 'a header value must be one line of printable ASCII'),
           secret('header'),
@@ -134,7 +134,7 @@ export function fromUrl(url: URL): ShortUrlResult<WebhookSettings> {
       ([name, value]) => !HEADER_NAME.test(name) || FORBIDDEN_URL_HEADERS.test(name) || !HEADER_VALUE.test(value),
     )
   ) {
-    return invalidShortUrl('a header (@NAME=VALUE) cannot be sent: it is reserved or contains invalid characters')
+    return invalidShortUrl('a header (@NAME=VALUE) is reserved or contains invalid characters')
   }
   const form = parseBodyFormat(options, extraFields)
   return {

@@ -43,7 +43,7 @@ export class CommandDevice implements PowerDevice {
       const reportedId = parseIdentifyOutput(run.stdout)
       if (reportedId === undefined) return malformedOutputFailure('the identify command did not print exactly one line')
       if (id !== undefined && reportedId !== id) {
-        const sentence = `the identify command printed ${reportedId}, but ${id} is configured`
+        const sentence = `the identify command printed ${reportedId}, but the configured ID is ${id}`
         return deviceFailure({ code: 'identity-mismatch', sentence, mayHaveTakenEffect: false })
       }
       deviceId = reportedId

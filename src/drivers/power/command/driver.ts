@@ -30,17 +30,17 @@ export const schema = z.strictObject({
         }),
       ],
       {
-        error: 'expected a program with its arguments, or one each for status, off and on',
+        error: 'expected a program and its arguments as a list, or separate lists for status, off and on',
       },
     )
     .describe(
       'The program to run and its arguments, as a list (no shell). A single list is run with the action (status, off or on) and ' +
         'the outlet as its last two arguments. Alternatively, specify one list each for status, off, on and optionally identify. These are ' +
         'run as given, with {outlet} replaced in the arguments. The environment always contains WATCHDOG_ACTION, WATCHDOG_OUTLET ' +
-        'and WATCHDOG_DEVICE. Exit code 0 is success; 69 means that the device is not responding, 77 that it rejected the ' +
-        'credentials. status prints one line: on or off, followed by the watts if there is a meter (on 61.5). status is ' +
-        'required, because an acknowledged command may not have taken effect. identify prints one line, the ' +
-        'identity of the device.',
+        'and WATCHDOG_DEVICE. Exit code 0 means success, 69 means that the device is not responding, and 77 means that it rejected the ' +
+        'credentials. The status command must print one line: on or off, followed by the power draw in watts if the device has a meter (on 61.5). This command is ' +
+        'required, because the watchdog uses it to confirm that the outlet actually switched. The identify command must print ' +
+        'the device ID on one line.',
     ),
   outletNames: z
     .array(singleLineSchema())

@@ -24,7 +24,7 @@ export function buildAgentInput(
   for (const [key, option] of Object.entries(settings.options)) {
     if (outlet !== '' && key === settings.plugOption) continue
     const value = resolveOptionValue(option)
-    if (typeof value !== 'string') return { problem: `the option ${key}: ${value.problem}` }
+    if (typeof value !== 'string') return { problem: `could not set the option ${key}: ${value.problem}` }
     if ((option instanceof Secret || SECRET_OPTION_PATTERN.test(key)) && value !== '') secrets.push(value)
     else secrets.push(...secretArguments([value].filter((text) => /[@?]/.test(text))))
     if (/[\r\n\0]/.test(value)) return { problem: `the option ${key} must be one line of text` }

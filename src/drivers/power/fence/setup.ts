@@ -41,7 +41,7 @@ export const setup: DeviceSetup<FenceSettings> = {
     const isSnmp = SNMP_AGENT_PATTERN.test(basename(agent))
     const secretOption = isSnmp && username === undefined ? 'community' : 'password'
     if ((secret ?? optionOverrides[secretOption]) === undefined) {
-      return failed('credentials-refused', `${basename(agent)} requires a ${secretOption}.`)
+      return failed('credentials-refused', `${basename(agent)} requires the ${secretOption} option.`)
     }
     const options = {
       ip: address,

@@ -73,7 +73,7 @@ class HomeAssistantProtocol implements DeviceProtocol {
     if (entityState.value.attributes.assumed_state === true) {
       return failed(
         'refused',
-        `Home Assistant only assumes the state of ${entity}, so the actual state cannot be verified`,
+        `Home Assistant reports only an assumed state for ${entity}, so the actual state cannot be verified`,
       )
     }
     if (entityState.value.state === 'unavailable')

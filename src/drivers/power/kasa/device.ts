@@ -107,7 +107,7 @@ export class KasaDevice implements PowerDevice {
       const snapshot = await this.#readSnapshot(within)
       if (!snapshot.ok) return snapshot
       const readings = await this.#reader.readMeters(snapshot.value, snapshot.value.outlets, within)
-      return signal.aborted ? failed('aborted', 'the call was cancelled', false) : { ok: true, value: readings }
+      return signal.aborted ? failed('aborted', 'the operation was cancelled', false) : { ok: true, value: readings }
     })
   }
 
@@ -118,7 +118,7 @@ export class KasaDevice implements PowerDevice {
       await this.#rearmTimer(found.value, within)
       const [reading] = await this.#reader.readMeters(found.value.info, [found.value.outlet], within)
       return signal.aborted
-        ? failed('aborted', 'the call was cancelled', false)
+        ? failed('aborted', 'the operation was cancelled', false)
         : { ok: true, value: reading as OutletReading }
     })
   }
@@ -196,7 +196,10 @@ export class KasaDevice implements PowerDevice {
     if (!snapshot.ok) return snapshot
     this.#deviceId ??= snapshot.value.deviceId
     if (snapshot.value.deviceId !== this.#deviceId) {
-      return failed('identity-mismatch', `device ${snapshot.value.deviceId} responded instead of ${this.#deviceId}`)
+      return failed(
+        'identity-mismatch',
+        `a different device responded: expected ID ${this.#deviceId}, got ${snapshot.value.deviceId}`,
+      )
     }
     const found = findOutlet(snapshot.value, outlet)
     return found.ok ? { ok: true, value: { info: snapshot.value, outlet: found.value } } : found

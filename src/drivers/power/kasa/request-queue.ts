@@ -134,7 +134,7 @@ export class RequestQueue {
   async #withLock(signal: AbortSignal, action: () => Promise<QueryResult>): Promise<QueryResult> {
     const release = await this.#lock.acquire(signal)
     if (release === 'aborted')
-      return { ok: false, code: 'aborted', description: 'the call was cancelled', mayHaveTakenEffect: false }
+      return { ok: false, code: 'aborted', description: 'the operation was cancelled', mayHaveTakenEffect: false }
     if (release === 'crowded') {
       return {
         ok: false,
@@ -183,7 +183,7 @@ export class RequestQueue {
         return fail('mismatch', `${counts.mismatches} handshakes failed: ${result.description}`)
       if (counts.failures >= maxTries) return fail(result.cause, result.description)
       await this.#runtime.sleep(retryDelayMs(result, counts.mismatches), signal)
-      if (signal.aborted) return fail('aborted', 'the call was cancelled')
+      if (signal.aborted) return fail('aborted', 'the operation was cancelled')
     }
   }
 }

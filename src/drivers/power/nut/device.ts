@@ -102,7 +102,8 @@ class NutProtocol implements DeviceProtocol {
    * unchanged and not every model interprets it as seconds.
    */
   async arm(outlet: string, seconds: number, call: DeviceCall): Promise<DeviceOutcome<void>> {
-    if (!this.#settings.timer) return failed('not-supported', '`timer` is not set')
+    if (!this.#settings.timer)
+      return failed('not-supported', 'the built-in timer is disabled (`timer` is not set to true)')
     return this.#sendInstantCommand(call, `outlet.${outlet}.load.on.delay`, String(seconds))
   }
 
@@ -165,7 +166,7 @@ class NutProtocol implements DeviceProtocol {
     const outcome = opened.ok ? await work(opened.value).finally(() => opened.value.close()) : toDeviceFailure(opened)
     return outcome.ok || !signal.aborted
       ? outcome
-      : failed('aborted', 'the call was cancelled', outcome.error.mayHaveTakenEffect)
+      : failed('aborted', 'the operation was cancelled', outcome.error.mayHaveTakenEffect)
   }
 }
 

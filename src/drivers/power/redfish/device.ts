@@ -154,7 +154,7 @@ class RedfishProtocol implements DeviceProtocol {
     if (!response.ok && /certificate|CERT|UNABLE_TO_VERIFY/.test(response.error.sentence)) {
       return failed(
         response.error.code,
-        `${response.error.sentence}. If the certificate is the BMC's, pin it with tls.fingerprint`,
+        `${response.error.sentence}. If you trust the BMC's certificate, pin it with tls.fingerprint`,
       )
     }
     return parseJsonResponse(response, serviceRootSchema, call, 'the BMC denied access to Redfish')

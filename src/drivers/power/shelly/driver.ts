@@ -42,7 +42,7 @@ export const shellyDriver = {
       ? undefined
       : {
           to: address,
-          how: 'over plain HTTP if it is a Gen 1 device',
+          how: 'over plain HTTP if the Shelly is a Gen 1 model',
           remedy: 'For Gen 2 and later, set `digestOnly: true`. For Gen 1, do not reuse this password anywhere else.',
         },
   slowestCommandMs,

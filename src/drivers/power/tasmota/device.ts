@@ -198,6 +198,7 @@ function detectFaults(
     'stays-off': startsOff
       ? `PowerOnState is ${PowerOnState}`
       : losesState && 'SetOption0 is off, so the state is not saved',
-    'ignores-commands': pulses.isIgnored && 'its firmware acknowledges Tasmota commands that it does not support',
+    'ignores-commands':
+      pulses.isIgnored && 'the device firmware acknowledges Tasmota commands that it does not support',
   })
 }

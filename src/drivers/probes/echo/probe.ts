@@ -118,7 +118,7 @@ export class IcmpProbe implements Probe<IcmpSettings> {
 }
 
 /** The error message used when fping receives no replies and ping cannot be used instead. */
-const FPING_NO_REPLIES_MESSAGE = 'fping receives no replies; grant it the NET_RAW capability'
+const FPING_NO_REPLIES_MESSAGE = 'fping is not receiving any replies; grant it the NET_RAW capability'
 
 /**
  * Returns the addresses with the loopback addresses in front, so that loopback is pinged even if the round is too short

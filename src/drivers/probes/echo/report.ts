@@ -36,7 +36,7 @@ export const isLoopback = (address: string) => (LOOPBACK_ADDRESSES as readonly s
  */
 export function interpretEchoReport(report: EchoReport): (address: string) => EchoResult {
   const { rttMsByAddress, unanswered, unsent, unreliableReason, waitedMs, skippedAddresses } = report
-  const noReplyMessage = `no answer in ${formatDuration(Math.round(waitedMs))}`
+  const noReplyMessage = `no reply within ${formatDuration(Math.round(waitedMs))}`
   const probeFailure = (detail: string): EchoResult => ({
     outcome: 'probe-broken',
     proves: 'none',

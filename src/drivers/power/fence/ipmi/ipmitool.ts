@@ -41,7 +41,7 @@ const KNOWN_ERRORS: readonly (readonly [RegExp, DeviceErrorCode, string])[] = [
   [
     /Unable to establish IPMI v2/,
     'protocol-unsupported',
-    'could not open a session: check that IPMI 2.0 is enabled in the BMC, and set cipher to a suite that it offers',
+    'could not open a session: check that IPMI 2.0 is enabled in the BMC, and set cipher to a suite that the BMC supports',
   ],
 ]
 
@@ -117,7 +117,7 @@ export class Ipmitool {
       timeoutMs: timeout,
       signal,
     })
-    if (run.aborted) return failed('aborted', 'the call was cancelled')
+    if (run.aborted) return failed('aborted', 'the operation was cancelled')
     if (run.timedOut) return failed('timeout', 'timed out waiting for a response')
     if (run.termination.kind === 'not-started') {
       return failed(

@@ -67,7 +67,7 @@ export function aesHandshake(
       const session = await logIn(tunnel.value, params, signal)
       if (session !== 'refused') return session
     }
-    const hint = mayRevealPassword ? '' : ' (the earliest Tapo firmware needs transport: aes)'
+    const hint = mayRevealPassword ? '' : ' (for very old Tapo firmware, set `transport: aes`)'
     return handshakeFailure('denied', account.describeRejection() + hint)
   }
 }

@@ -54,7 +54,12 @@ export function post(
 ): Promise<HttpReply> {
   const { promise, resolve } = Promise.withResolvers<HttpReply>()
   if (signal.aborted)
-    return Promise.resolve({ ok: false, cause: 'aborted', description: 'the call was cancelled', connected: false })
+    return Promise.resolve({
+      ok: false,
+      cause: 'aborted',
+      description: 'the operation was cancelled',
+      connected: false,
+    })
   let connected = false
   const outgoing = request({
     host: endpoint.address,
@@ -73,7 +78,7 @@ export function post(
     resolve(reply)
   }
   const fail = (failure: Failure) => settle({ ok: false, ...failure, connected })
-  const onAbort = () => fail({ cause: 'aborted', description: 'the call was cancelled' })
+  const onAbort = () => fail({ cause: 'aborted', description: 'the operation was cancelled' })
   const timer = setTimeout(() => fail(timeoutFailure(endpoint, path, connected)), endpoint.timeoutMs)
   signal.addEventListener('abort', onAbort, { once: true })
   readResponse(outgoing, endpoint.port, settle, fail)
@@ -112,7 +117,8 @@ function readResponse(
     let bytes = 0
     response.on('data', (chunk: Buffer) => {
       bytes += chunk.length
-      if (bytes > MAX_REPLY_BYTES) fail({ cause: 'garbage', description: `port ${port} sent an oversized response` })
+      if (bytes > MAX_REPLY_BYTES)
+        fail({ cause: 'garbage', description: `the response from port ${port} is too large` })
       else chunks.push(chunk)
     })
     response.on('end', () => {

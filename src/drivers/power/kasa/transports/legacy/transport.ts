@@ -36,7 +36,7 @@ export class XorTransport implements Transport {
       return Promise.resolve({
         ok: false,
         cause: 'aborted',
-        description: 'the call was cancelled',
+        description: 'the operation was cancelled',
         wasSent: false,
         stage: 'connect',
       })
@@ -56,7 +56,7 @@ export class XorTransport implements Transport {
     const fail = (cause: FailureCause, description: string) => {
       settle({ ok: false, cause, description, wasSent, stage: wasSent ? 'request' : 'connect' })
     }
-    const onAbort = () => fail('aborted', 'the call was cancelled')
+    const onAbort = () => fail('aborted', 'the operation was cancelled')
     const timer = setTimeout(() => {
       const what = wasSent ? 'no complete response' : 'no connection'
       fail('timeout', `${what} on port ${port} within ${formatDurationText(timeoutMs)}`)
@@ -71,7 +71,7 @@ export class XorTransport implements Transport {
       received = Buffer.concat([received, chunk])
       const frame = readFrame(received, MAX_REPLY_BYTES)
       if (frame.kind === 'oversized')
-        fail('garbage', `port ${port} announced an oversized response of ${frame.declaredBytes} bytes`)
+        fail('garbage', `the response from port ${port} is too large (declared length: ${frame.declaredBytes} bytes)`)
       if (frame.kind === 'complete') settle({ ok: true, text: frame.text, transport: 'legacy-xor' })
     })
     socket.on('error', (error) => {
