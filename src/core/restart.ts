@@ -30,7 +30,7 @@ export function resumeAfterRestart(
   const openOperations = Object.values(draft.state.operations)
   draft.report(
     'watchdog-started',
-    `The watchdog started (${draft.state.policy.mode}), ${describeUnfinishedWork(draft.state, openOperations)}.`,
+    `The watchdog started (${draft.state.policy.mode}) ${describeUnfinishedWork(draft.state, openOperations)}.`,
   )
   migrateProvenOutlets(draft)
   reportOutletConflicts(draft)
@@ -83,9 +83,9 @@ function describeUnfinishedWork(state: State, openOperations: readonly PowerOper
     ...(run === undefined || currentUpdate === undefined
       ? []
       : [`the ${getRunDisplayName(run)} of ${currentUpdate.host} (${run.paused ? 'paused' : currentUpdate.step})`]),
-    ...(activePowerOutage(state) === undefined ? [] : ['a power failure']),
+    ...(activePowerOutage(state) === undefined ? [] : ['the power failure plan']),
   ]
-  return work.length === 0 ? 'with no unfinished work' : `taking over ${work.join(', ')}`
+  return work.length === 0 ? 'with no unfinished work' : `and is taking over ${work.join(', ')}`
 }
 
 /**

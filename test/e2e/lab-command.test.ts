@@ -49,7 +49,7 @@ test('the lab plans, pauses, resumes, aborts and finishes updates, and ends a hu
   expect(await command('updates resume', 1)).toContain(
     'pve3 is running kernel 6.14.11-4-pve instead of 6.14.11-5-pve, and will keep booting the old kernel by default. Its reboot hung.',
   )
-  await prints('Outlet strip/2 of pve3 is verified off')
+  await prints('Outlet strip/2 of pve3 is confirmed to be off')
   await command('updates abort')
   await expect.poll(status, { interval: 1_000 }).toMatchObject({ state: 'aborted', leftovers: [] })
   expect(await results()).toEqual(['pve3 incomplete', 'pve4 not-updated'])

@@ -11,7 +11,7 @@ describe.concurrent('the real program on real sockets', () => {
     const daemon = await site.startWatching()
     await site.lab.applyAction({ kind: 'hang', host: 'pve1' })
     const { sentence } = await daemon.reports('cycle-would-begin')
-    expect(sentence).toMatch(/DRY RUN: pve1 would be power-cycled now by outlet strip\/0/)
+    expect(sentence).toMatch(/DRY RUN: pve1 would be power-cycled now via outlet strip\/0/)
     expect(await metric(daemon, 'proxmox_watchdog_host_would_power_cycles_total{host="pve1",cluster="main"}')).toBe(1)
     await site.lab.applyAction({ kind: 'heal', host: 'pve1' })
     await daemon.reports('host-recovered')

@@ -62,7 +62,7 @@ function nextDisarmingStep(row: DisarmRow, observation: DisarmObservation): Disa
     ? ' HA had already been disarmed manually, so it will not be re-armed automatically.'
     : mode === undefined
       ? ''
-      : ` HA was already disarmed and will stay in mode ${mode}.`
+      : ` HA was already disarmed and will stay in ${mode} mode.`
   return {
     do: 'settle',
     sentence: `HA in cluster ${row.cluster} is disarmed for work on ${node}. ${warning}${alreadyDisarmedNote}`,
@@ -75,7 +75,7 @@ function awaitRelease(row: DisarmRow, observation: DisarmObservation): DisarmSte
   if (observation.trusted && observation.armedState === 'disarmed' && observation.nodesHoldingWatchdog.length === 0)
     return undefined
   if (elapsedMs(row.since, observation.now) > HA_RELEASE_TIMEOUT_MS) {
-    const sentence = `HA in cluster ${row.cluster} did not release the watchdogs in time and is being armed again. ${describeHaState(observation)}`
+    const sentence = `HA in cluster ${row.cluster} did not release the watchdogs in time and is being re-armed. ${describeHaState(observation)}`
     return { do: 'turn-back', code: 'not-released', sentence }
   }
   const isRequestLost =
@@ -138,7 +138,7 @@ function restoreHa(row: DisarmRow, observation: DisarmObservation): DisarmStep {
 }
 
 export function staysDisarmedMessage(cluster: string, reason: string): string {
-  return `HA in cluster ${cluster} stays disarmed for ${reason} and will be re-armed afterwards.`
+  return `HA in cluster ${cluster} will stay disarmed for ${reason} and be re-armed afterwards.`
 }
 
 function finishedStep({ node }: DisarmRow, sentence: string): DisarmStep {

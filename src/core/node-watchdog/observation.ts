@@ -39,7 +39,7 @@ export function buildDisarmObservation(
     nodesHoldingWatchdog: nodesHoldingWatchdog(model),
     isClusterMember: nodeModel !== undefined,
     online: onlineNodes.includes(node),
-    haActivity: rearmingOwner === undefined ? haActivity : `HA is being armed again after ${rearmingOwner.reason}.`,
+    haActivity: rearmingOwner === undefined ? haActivity : `HA is being re-armed after ${rearmingOwner.reason}.`,
     costsQuorum,
   }
 }

@@ -95,8 +95,8 @@ export function checkMuxCanStop(node: string, facts: NodeWatchdogFacts): Hold<Di
 function stillHeldRefusal(cluster: string, { nodesHoldingWatchdog }: DisarmObservation): Hold<DisarmRefusal> {
   const verbPhrase = nodesHoldingWatchdog.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'
   const sentence =
-    `HA in cluster ${cluster} no longer manages any service, but ${formatList(nodesHoldingWatchdog)} still ${verbPhrase}. An LRM releases its watchdog after ` +
-    `${formatDurationText(LRM_IDLE_MS)} without a service. Until then, losing quorum would reset the node. Try again before you start work.`
+    `HA in cluster ${cluster} no longer manages any services, but ${formatList(nodesHoldingWatchdog)} still ${verbPhrase}. An LRM releases its watchdog after ` +
+    `${formatDurationText(LRM_IDLE_MS)} with no services to run. Until then, losing quorum would reset the node. Try again before you start work.`
   return disarmRefusal('not-released', sentence)
 }
 

@@ -110,7 +110,7 @@ function mayHaveFencedItself({ state }: Draft, { target, purpose }: PowerOperati
  */
 function abortForUncertainMapping(draft: Draft, operation: PowerOperation, observation: string): void {
   draft.updateHostRecord(operation.target, { mappingDoubt: `${observation} ${operation.target} did not come back.` })
-  const sentence = `${observation} It had no quorum, and has probably fenced itself.`
+  const sentence = `${observation} The node that stopped responding had no quorum, so it probably fenced itself.`
   updateOperation(draft, operation.id, { aborted: { code: 'mapping-suspect', sentence } })
 }
 

@@ -158,10 +158,14 @@ function beginOffPeriod(draft: Draft, operation: PowerOperation): void {
   const durationPhrase =
     operation.kind === 'off' ? 'until the request ends' : `for ${formatDurationText(operation.holdMs)}`
   updateOperation(draft, operation.id, { phase: 'holding', allOffAt: draft.now, mappingProbes: 0 })
-  draft.report('outlets-off', `${formatOutletSubject(operation)} verified off, ${durationPhrase}.`, {
-    host: operation.target,
-    operation: operation.id,
-  })
+  draft.report(
+    'outlets-off',
+    `${formatOutletSubject(operation)} confirmed to be off and will stay off ${durationPhrase}.`,
+    {
+      host: operation.target,
+      operation: operation.id,
+    },
+  )
   draft.scheduleWakeIn(0)
 }
 

@@ -242,15 +242,15 @@ function reportOperationResult(
     )
   } else if (operation.kind === 'cycle' && operation.aborted === undefined) {
     const host = findHostPolicy(draft.state, operation.target)
-    const graceNote = host === undefined ? '' : ` It has ${formatDurationText(host.bootGraceMs)} to boot.`
-    draft.report('cycle-done', `${formatOutletSubject(operation)} verified on.${graceNote}`, eventContext)
+    const graceNote = host === undefined ? '' : ` The host has ${formatDurationText(host.bootGraceMs)} to boot.`
+    draft.report('cycle-done', `${formatOutletSubject(operation)} confirmed to be on.${graceNote}`, eventContext)
   } else if (operation.aborted?.code === 'off-failed' || operation.aborted?.code === 'off-unverified') {
     draft.report(
       'cycle-failed',
-      `${operation.target} could not be switched off; ${formatOutletList(operation.outlets)} ${operation.outlets.length === 1 ? 'is' : 'are'} verified on. ${operation.aborted.sentence}`,
+      `${operation.target} could not be switched off; ${formatOutletList(operation.outlets)} ${operation.outlets.length === 1 ? 'is' : 'are'} confirmed to be on. ${operation.aborted.sentence}`,
       eventContext,
     )
   } else {
-    draft.report('switched-on', `${formatOutletSubject(operation)} verified on.`, eventContext)
+    draft.report('switched-on', `${formatOutletSubject(operation)} confirmed to be on.`, eventContext)
   }
 }

@@ -83,7 +83,7 @@ function resolveSwitchTarget(draft: Draft, order: SwitchOrder): string | undefin
       draft,
       order,
       'unknown-outlet',
-      `${ref.device} has no outlet ${ref.outlet === '' ? '(none given)' : ref.outlet}.`,
+      ref.outlet === '' ? `No outlet was specified for ${ref.device}.` : `${ref.device} has no outlet ${ref.outlet}.`,
     )
     return undefined
   }
@@ -236,7 +236,7 @@ function turnOff(draft: Draft, order: SwitchOrder, target: string): void {
   endEarlierRequests(draft, target)
   createOperatorRequest(draft, order, target, { goal: 'off', until })
   const durationPhrase =
-    order.untilMs === 'release' ? 'until it is turned on by hand' : `for ${formatDurationText(order.untilMs)}`
+    order.untilMs === 'release' ? 'until it is turned on manually' : `for ${formatDurationText(order.untilMs)}`
   respondToOperator(draft, true, 'turning-off', `${order.target} is being turned off ${durationPhrase}.`)
 }
 

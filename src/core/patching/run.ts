@@ -89,7 +89,7 @@ export function summarizePatchRun({ state, guests, error, startedAt, reportedAt 
   return [
     state === 'succeeded'
       ? `Guest patching finished: ${formatCount(guests.length, 'guest')} checked in ${formatDurationText(elapsedMs(startedAt, reportedAt))}.`
-      : `Guest patching stopped ${guests.length === 0 ? 'before its first guest' : `with ${progress} done`}.`,
+      : `Guest patching stopped ${guests.length === 0 ? 'before any guest was patched' : `with ${progress} done`}.`,
     error,
     ...failedGuests.slice(0, MAX_DETAILED_FAILURES).map(describePatchFailure),
     formatGuestList('Also failed', (guest) => failedGuests.includes(guest, MAX_DETAILED_FAILURES)),

@@ -152,7 +152,7 @@ class HaRecoverySimulation {
       (candidate) => affinitySids.includes(toHaServiceId(candidate.guest)) && candidate.outcome !== 'restarts',
     )
     if (partner === undefined) return failover
-    const reason = `an HA rule keeps it together with ${formatGuestName(partner.guest)}, which may not start`
+    const reason = `an HA rule keeps it on the same node as ${formatGuestName(partner.guest)}, which may not start`
     return { guest, outcome: 'uncertain', reason }
   }
 
@@ -236,7 +236,7 @@ class HaRecoverySimulation {
     if (commonObstacles.length > 0 || shortage === undefined) return commonObstacles[0]
     return {
       kind: 'doubt',
-      reason: `${node} ${shortage} if all its guests use their full allocation, and may then kill one of them`,
+      reason: `${node} ${shortage} for all its guests to use their full allocation, so it may kill one of them`,
     }
   }
 }

@@ -59,7 +59,7 @@ function findDiskObstacle(
 ): Obstacle | undefined {
   const { storage, kind, replicates } = disk
   const source = site.storages.get(`${guest.node}/${storage}`)
-  if (source === undefined) return missingDataObstacle(`its storage ${storage} is not listed`)
+  if (source === undefined) return missingDataObstacle(`Proxmox does not list its storage ${storage}`)
   // Proxmox creates a missing cloud-init disk when the VM starts.
   if (source.shared || kind === 'cloud-init') return undefined
   if (kind === 'iso')

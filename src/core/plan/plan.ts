@@ -75,7 +75,7 @@ function describeEffect(effect: Effect): string {
     case 'wake-on-lan':
       return `send a Wake-on-LAN packet to ${effect.host} (${effect.mac})`
     case 'breadcrumb-remove':
-      return `remove the record of the outlets that ${effect.operation} turned off, because none of them still needs to be turned on`
+      return `remove the record of the outlets that ${effect.operation} turned off, because they no longer need to be turned back on`
     case 'action':
       return describeAction(effect.action)
     case 'update-action':

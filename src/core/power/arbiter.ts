@@ -120,7 +120,7 @@ function convertOperation(draft: Draft, operation: PowerOperation, kind: 'off' |
   })
   draft.report(
     'claim-made',
-    `${describeRequest(request)} now controls the running power operation on ${operation.target}.`,
+    `${describeRequest(request)} has taken over the power operation in progress on ${operation.target}.`,
     {
       operation: operation.id,
       host: operation.target,

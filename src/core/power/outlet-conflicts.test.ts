@@ -69,7 +69,7 @@ describe('conflicts of a configured outlet', () => {
     expect(doubts(hosts, [strip])).toEqual([
       'Outlet strip/1 is called “pve2” on the device but is configured for pve1; outlets are numbered from 0, and “pve1” is strip/0.',
       'Outlet strip/2 is called “pve3” on the device but is configured for pve2; outlets are numbered from 0, and “pve2” is strip/1.',
-      'Outlet strip/3 is configured for pve3, but another outlet has that name on the device; outlets are numbered from 0, and “pve3” is strip/2.',
+      'Outlet strip/3 is configured for pve3, but another outlet on the device is named after that host; outlets are numbered from 0, and “pve3” is strip/2.',
       'Outlet strip/6 is configured for pve4 but does not exist: strip has outlets 0 to 5; outlets are numbered from 0.',
     ])
   })

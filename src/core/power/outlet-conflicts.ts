@@ -74,7 +74,7 @@ function describeNameConflict(
     return `Outlet ${outletKey(ref)} is called “${pin.aliases[ref.outlet]}” on the device but is configured for ${host.name}${hint}.`
   }
   if (suggestedOutlet === undefined) return undefined
-  return `Outlet ${outletKey(ref)} is configured for ${host.name}, but another outlet has that name on the device${hint}.`
+  return `Outlet ${outletKey(ref)} is configured for ${host.name}, but another outlet on the device is named after that host${hint}.`
 }
 
 /** Returns a hint if the device numbers its outlets from 0, because the labels printed on a strip start at 1. */

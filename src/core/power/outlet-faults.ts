@@ -11,7 +11,7 @@ const FAULT_MESSAGES: Readonly<Record<OutletFaultKind, readonly [effect: string,
   'auto-off': ['turns itself off after it is turned on', 'Disable the auto-off timer in the device settings.'],
   'stays-off': [
     'may stay off after its device loses power',
-    'Set the device to turn it on, or to restore its last state.',
+    'Set the outlet’s power-on behaviour to on, or to its last state, in the device settings.',
   ],
   'ignores-commands': ['has no timer to turn it back on', 'Test it with `proxmox-watchdog outlets verify`.'],
 }
@@ -25,7 +25,9 @@ export function listOutletFaults(
   reading: Pick<TimedOutletReading, 'state' | 'faults'>,
 ): OutletFault[] {
   const unreadable =
-    reading.state === 'unknown' ? [{ kind: 'unreadable', cause: 'its state cannot be read' } as const] : []
+    reading.state === 'unknown'
+      ? [{ kind: 'unreadable', cause: 'the device does not report whether the outlet is on or off' } as const]
+      : []
   return [...unreadable, ...(reading.faults ?? [])].map(({ kind, cause }) => {
     const [effect, remedy] = FAULT_MESSAGES[kind]
     return { code: `outlet-${kind}`, sentence: `Outlet ${outletKey(ref)} of ${host} ${effect}: ${cause}.`, remedy }

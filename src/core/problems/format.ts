@@ -46,7 +46,7 @@ export function wrapCommandsInBackticks(text: string): string {
 }
 
 const PAST_TENSE_FORMS: Readonly<Record<string, string>> = {
-  'will lose quorum if one more vote is lost': 'had no vote to spare',
+  'will lose quorum if one more vote is lost': 'was one vote away from losing quorum',
   'is down but should be running': 'was down',
   'reports a warning': 'reported a warning',
   'reports an error': 'reported an error',

@@ -177,7 +177,11 @@ function describeRequest({ by, reason, madeAt, until }: PowerRequest, what: Expe
 function describeMaintenance({ name }: HostPolicy, requests: readonly PowerRequest[]): CauseDetails | undefined {
   const request = requests.find(({ purpose }) => purpose === 'maintenance')
   if (request === undefined) return undefined
-  return { ...describeRequest(request, 'ends'), title: `${name} is in maintenance`, doing: 'Its recovery is suspended' }
+  return {
+    ...describeRequest(request, 'ends'),
+    title: `${name} is in maintenance`,
+    doing: 'Automatic recovery is suspended',
+  }
 }
 
 function describeOffRequest(target: string, requests: readonly PowerRequest[]): CauseDetails | undefined {

@@ -73,7 +73,7 @@ function describeBattery({ state }: ProblemContext, stored: StoredUpsState): str
     ...(chargePercent === undefined ? [] : [`is at ${Math.round(chargePercent)} %`]),
     ...(runtimeMs === undefined ? [] : [`will last about ${formatRoundedDuration(runtimeMs)}`]),
   ]
-  const unitSuffix = state.policy.ups?.units.length === 1 ? '' : ` of ${stored.unit}`
+  const unitSuffix = state.policy.ups?.units.length === 1 ? '' : ` of UPS ${stored.unit}`
   return facts.length === 0 ? `UPS ${stored.unit} is on battery.` : `The battery${unitSuffix} ${formatList(facts)}.`
 }
 

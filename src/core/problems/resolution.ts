@@ -107,5 +107,5 @@ function describeFailureCause(site: ProblemContext, { cluster = '', sinceMs }: C
   if (INCONCLUSIVE_CAUSES.has(before))
     return [`The logs do not show why it failed. For details, run proxmox-watchdog why ${node}.`]
   const label = confidence === 'certain' && before === cause ? 'Cause' : 'Likely cause'
-  return [`${label}: ${REBOOT_CAUSES[before]} For the evidence, run proxmox-watchdog why ${node}.`]
+  return [`${label}: ${REBOOT_CAUSES[before]} To see the evidence, run proxmox-watchdog why ${node}.`]
 }

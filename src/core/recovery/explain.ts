@@ -67,7 +67,9 @@ function describeVerdict(state: State, host: HostPolicy, now: Instant): string {
   const duration = formatDurationText(elapsedMs(liveState.verdictSince, now))
   const failureSuffix = liveState.failures > 0 ? `, with ${formatCount(liveState.failures, 'failed check')}` : ''
   const cycleSuffix =
-    outage === undefined ? '' : `, ${outage.cycles} of ${state.policy.maxCyclesPerOutage} power cycles in this outage`
+    outage === undefined
+      ? ''
+      : ` (${outage.cycles} of ${state.policy.maxCyclesPerOutage} power cycles used in this outage)`
   return `${host.name} has been ${liveState.verdict} for ${duration}${failureSuffix}${cycleSuffix}.`
 }
 
@@ -82,7 +84,7 @@ function describeNextAction(state: State, host: HostPolicy, now: Instant): Expla
   if (liveState.verdict === 'up' && liveState.failures === 0) {
     const record = getHostRecord(state, host.name)
     if (record.outage === undefined || liveState.healthySince === undefined)
-      return { sentence: 'Nothing: it is healthy.' }
+      return { sentence: 'No action is needed: the host is healthy.' }
     const at = addMs(liveState.healthySince, state.policy.clearAfterHealthyMs)
     return { sentence: 'The power cycle count will be reset if the host stays healthy.', at }
   }

@@ -341,7 +341,7 @@ function reportDryRunCycle(draft: Draft, host: HostPolicy): void {
   const outlets = formatOutletList((host.levels[0] ?? []).map((ref) => ({ ref })))
   draft.report(
     'cycle-would-begin',
-    `DRY RUN: ${host.name} would be power-cycled now by ${outlets} (off for ${formatDurationText(host.offHoldMs)}), cycle ${wouldCycles} of ${draft.state.policy.maxCyclesPerOutage} in this outage. Nothing was switched.`,
+    `DRY RUN: ${host.name} would be power-cycled now via ${outlets} (off for ${formatDurationText(host.offHoldMs)}), cycle ${wouldCycles} of ${draft.state.policy.maxCyclesPerOutage} in this outage. Nothing was switched.`,
     { host: host.name },
   )
 }

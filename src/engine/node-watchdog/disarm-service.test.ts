@@ -87,7 +87,7 @@ describe('a temporary disarm', () => {
       power.hasFailed = true
       if (cause === 'an order') {
         expect((await service.arm({ node: 'pve1', by: 'cli:anna' })).sentence).toContain(
-          'stays disarmed for the power failure',
+          'will stay disarmed for the power failure',
         )
       } else await clock.advance(2 * HOUR)
       await pass(clock, 120_000)

@@ -14,7 +14,7 @@ export const alertScenarios: readonly Scenario[] = [
       wait(sim, MINUTE, 'the cut is reported', () => sim.inbox.fires('ProxmoxPowerCycle', 'pve2'))
       demand(sim, words(sim, 'ProxmoxPowerCycle', 'pve2').includes('after 3 failed checks'), 'with its reason')
       wait(sim, 12 * MINUTE, 'the cycle is done', () => !sim.inbox.fires('ProxmoxPowerCycle', 'pve2'))
-      demand(sim, words(sim, 'ProxmoxPowerCycle', 'pve2').includes('verified on'), 'and says how it ended')
+      demand(sim, words(sim, 'ProxmoxPowerCycle', 'pve2').includes('confirmed to be on'), 'and says how it ended')
       demand(sim, sim.inbox.fires('ProxmoxHostDown', 'pve2'), 'it is down until it answers')
       wait(sim, 5 * MINUTE, 'it is reported to be back', () => !sim.inbox.fires('ProxmoxHostDown', 'pve2'))
       const end = words(sim, 'ProxmoxHostDown', 'pve2')
