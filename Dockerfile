@@ -19,8 +19,8 @@ RUN bin/node scripts/build.ts \
 FROM ${BASE}
 # Additional packages to install, such as `fence-agents-ipmilan git`.
 ARG PACKAGES=""
-# fping uses a file capability, and ping works without one if the container drops it. No program can switch to another
-# user. ssh works only for a user that has a name.
+# fping has a file capability. ping has none, so that it still runs if the container drops NET_RAW. The setuid and
+# setgid bits are removed so that no program can switch users. ssh requires the user to have an entry in /etc/passwd.
 RUN apt-get update \
   && apt-get install --yes --no-install-recommends fping iputils-ping libcap2-bin openssh-client ${PACKAGES} \
   && find / -xdev -type f -perm /6000 -exec chmod a-s {} + \

@@ -6,14 +6,14 @@ services:
     restart: unless-stopped
     # The watchdog turns outlets back on before it exits, which can take a while.
     stop_grace_period: 3m
-    # The watchdog uses this machine's network, so that it can reach the hosts and the strip even when other things
-    # fail.
+    # The watchdog uses this machine's network, so that it can reach the hosts and the power strip without
+    # depending on Docker's networking.
     network_mode: host
     init: true
     read_only: true
     cap_drop: [ALL]
     cap_add: [NET_RAW]
-    # These are for a watchdog that is configured by variables instead of `setup`. See docs/configuration.md#environment.
+    # These variables configure the watchdog if you do not use `setup`. See docs/configuration.md#environment.
     environment:
       MODE: dry-run
       KASA_PASSWORD: ${KASA_PASSWORD:-}

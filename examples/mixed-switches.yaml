@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./proxmox-watchdog.schema.json
-# Four hosts on four kinds of switch. docs/power-devices.md explains each.
+# Four hosts on four kinds of power device. docs/power-devices.md explains each.
 mode: dry-run
 
 # Reachable from this machine only; use 0.0.0.0 if Prometheus runs elsewhere.

@@ -24,7 +24,7 @@ proxmox:
       - { node: pve1, url: "https://192.168.1.105:8006" }
       - { node: pve2, url: "https://192.168.1.106:8006" }
       - { node: pve3, url: "https://192.168.1.107:8006" }
-# Guests that did not start with their node are started again.
+# Start guests that should have started when their node booted but did not.
 guests: { startMissed: true }
 # Receive the last kernel messages before a crash. docs/reboots.md explains how to set up the nodes.
 netconsole: { port: 6666 }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=./proxmox-watchdog.schema.json
-# Three nodes on one UPS: batch guests go first, then two nodes, and the one with the storage last.
-# docs/power-management-setup.md goes through it step by step.
+# Three nodes on one UPS: guests tagged batch shut down first, then two nodes, and finally the storage node.
+# docs/power-management-setup.md explains this setup step by step.
 
 mode: dry-run
 

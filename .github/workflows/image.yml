@@ -82,7 +82,7 @@ jobs:
     permissions:
       packages: write
     steps:
-      - name: Join both architectures under the tags of version and commit
+      - name: Create the multi-arch image with the version and commit tags
         env:
           TOKEN: ${{ secrets.GITHUB_TOKEN }}
           IMAGE: ${{ needs.release.outputs.image }}

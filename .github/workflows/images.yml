@@ -1,5 +1,5 @@
 # Fails if a container image that this repository refers to is missing from its registry.
-# To use it elsewhere, install proxmox-watchdog in place of `npm ci` (docs/install.md) and change what is ignored.
+# To use it elsewhere, install proxmox-watchdog in place of `npm ci` (docs/install.md) and adjust the ignored images.
 name: Check images
 
 on:
@@ -27,13 +27,13 @@ jobs:
         with:
           persist-credentials: false
       - run: npm ci
-      # The manifests name the program's own image by a placeholder, which each user replaces.
-      - name: Ask the registries
+      # The manifests use a placeholder for the watchdog's own image, which each user replaces.
+      - name: Query the registries
         run: |
           status=0
           bin/proxmox-watchdog images check --all --updates --ignore proxmox-watchdog || status=$?
           if [ "$status" = 69 ]; then
-            echo '::warning::Some images could not be checked. The log names them.'
+            echo '::warning::Some images could not be checked. See the log for details.'
           else
             exit "$status"
           fi

@@ -25,7 +25,7 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - name: The tag is the version of the package
+      - name: Check that the tag matches the package version
         run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
       - name: npm
         run: |
@@ -36,13 +36,13 @@ jobs:
           DEBFULLNAME: ${{ github.repository_owner }}
           DEBEMAIL: ${{ github.repository_owner }}@users.noreply.github.com
         run: npm run package:deb -- amd64 arm64 node --output packages
-      - name: The installer for Proxmox nodes, with the address of this package
+      - name: Add the package URL to the installer for Proxmox nodes
         run: |
           version=${GITHUB_REF_NAME#v}
           package="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download/v$version/proxmox-watchdog_${version}_amd64.deb"
           sed "s#^PACKAGE_URL=''#PACKAGE_URL='$package'#" deploy/lxc/install.sh > packages/install.sh
           grep -q "^PACKAGE_URL='https" packages/install.sh
-      - name: Alert rules and dashboards, with links to the runbook of this version
+      - name: Link the alert rules and dashboards to this version's runbook
         run: |
           runbook="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs/runbook.md"
           sed -i "s#docs/runbook.md#$runbook#" deploy/grafana/dashboards/*.json deploy/prometheus/*.yml

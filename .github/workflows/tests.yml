@@ -26,6 +26,6 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - name: Let git read a folder that belongs to the runner
+      - name: Let git read the runner-owned workspace
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run

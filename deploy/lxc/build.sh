@@ -21,8 +21,8 @@ install_packages() {
   npm ci --ignore-scripts --include=dev --include=optional --no-fund --no-audit --loglevel=error --cache "$source/.cache/npm"
 }
 # npm silently omits the bundler's binary when it runs on the old Node of Debian 12. The first installation therefore
-# only provides the Node version of the lock file, and the second one runs on that. Debian keeps npm's modules in
-# /usr/share/nodejs.
+# only fetches the Node version pinned in the lock file, and the second one runs under that version. Debian keeps npm's
+# modules in /usr/share/nodejs.
 install_packages
 mkdir -p .cache/bin
 mv node_modules/node-linux-*/bin/node .cache/bin/

@@ -23,7 +23,7 @@ Run it again to upgrade that container. It prompts for missing options.
   --id ID            the container ID (default: the next free one)
   --name NAME        the container's host name (default: proxmox-watchdog)
   --storage NAME     the storage for its disk (default: the first local one)
-  --bridge NAME      the network bridge (default: that of the default route)
+  --bridge NAME      the network bridge (default: the default route's bridge)
   --vlan TAG         the VLAN tag (default: none)
   --address IP/LEN   IPv4 address with prefix length, or dhcp (default: dhcp)
   --gateway IP       the gateway (default: the node's gateway)
@@ -59,7 +59,7 @@ while (($# > 0)); do
     --yes) yes=1 && shift ;;
     --dry-run) dry_run=1 && shift ;;
     --help | -h) usage && exit ;;
-    *) die "There is no option $1. See install.sh --help." ;;
+    *) die "Unknown option $1. See install.sh --help." ;;
   esac
 done
 
@@ -126,10 +126,10 @@ repository=$(cd "$(dirname "$0")/../.." 2>/dev/null && pwd)
 
 verify_package() {
   if [[ $package == https://* ]]; then
-    wget -nv -P "$scratch" "$package" "${package%/*}/SHA256SUMS" || die "$package or its SHA256SUMS cannot be downloaded."
+    wget -nv -P "$scratch" "$package" "${package%/*}/SHA256SUMS" || die "Could not download $package or its SHA256SUMS."
     package=$scratch/${package##*/}
   fi
-  [[ -f $package ]] || die "There is no file $package."
+  [[ -f $package ]] || die "The file $package does not exist."
   package=$(realpath "$package")
 
   sums=$(dirname "$package")/SHA256SUMS
@@ -140,8 +140,8 @@ verify_package() {
   fi
   # shellcheck disable=SC2016
   read -r is version made_for < <(dpkg-deb --show --showformat '${Package} ${Version} ${Architecture}\n' "$package")
-  [[ ${is:-} == proxmox-watchdog ]] || die "$package is not a package of proxmox-watchdog."
-  [[ $made_for == "$arch" ]] || die "$package is for $made_for, and this node is $arch. Use the package for $arch."
+  [[ ${is:-} == proxmox-watchdog ]] || die "$package is not a proxmox-watchdog package."
+  [[ $made_for == "$arch" ]] || die "$package is for $made_for, but this node is $arch. Use the package for $arch."
 }
 
 if [[ $package ]]; then
@@ -156,7 +156,7 @@ fi
 # Runs a command in the container, non-interactively and with a locale that every Debian system has.
 inside() { run pct exec "$id" -- env LC_ALL=C.UTF-8 DEBIAN_FRONTEND=noninteractive "$@" </dev/null; }
 
-# Builds the package inside the container, which gets more memory for that time.
+# Builds the package inside the container, temporarily raising the container's memory limit if necessary.
 build_package() {
   local limit code=0 folder=/var/tmp/proxmox-watchdog-source
   say 'Building proxmox-watchdog in the container. This takes a few minutes.'
@@ -197,17 +197,17 @@ found=$(api /cluster/resources --type vm | grep '"type":"lxc"' |
 if [[ $found ]]; then
   id=$(field vmid <<<"$found")
   where=$(field node <<<"$found")
-  [[ $id != *$'\n'* ]] || die "proxmox-watchdog is in the containers ${id//$'\n'/, }. Use --id to choose which one to upgrade."
+  [[ $id != *$'\n'* ]] || die "proxmox-watchdog is installed in containers ${id//$'\n'/, }. Use --id to choose which one to upgrade."
   [[ $where == "$node" ]] ||
-    die "Container $id on $where has proxmox-watchdog already. Run this on $where to upgrade it, or pass a free --id to create a second one here."
+    die "Container $id on $where already has proxmox-watchdog. Run this on $where to upgrade it, or pass a free --id to create a second one here."
   [[ $(pct status "$id") == 'status: running' ]] ||
-    die "Container $id has proxmox-watchdog already, but is not running. Start it to upgrade it:
+    die "Container $id already has proxmox-watchdog, but is not running. Start it to upgrade it:
   pct start $id"
-  say "Container $id has proxmox-watchdog already. It will be upgraded to version $version and keep its configuration and state."
+  say "Container $id already has proxmox-watchdog. It will be upgraded to version $version and keep its configuration and state."
   confirm
-  trap 'die "Interrupted. Run this again to finish it."' INT TERM HUP
-  install_package || die "Version $version was not installed, for the reason above. Container $id is still there: run this again."
-  say "Container $id has version $version. Check its status with:
+  trap 'die "Interrupted. Run this script again to finish the upgrade."' INT TERM HUP
+  install_package || die "Version $version was not installed (see the error above). Container $id still exists, so you can run this script again."
+  say "Container $id now has version $version. Check its status with:
   pct exec $id -- proxmox-watchdog status"
   exit
 fi
@@ -219,7 +219,7 @@ A watchdog in a container cannot power-cycle the node that hosts it, and it goes
 down with that node. A machine outside the cluster is best. Otherwise, choose
 the node that you need least.
 END
-wrong_node() { among "$1" "$nodes" || echo "There is no node $1 here, only ${nodes//$'\n'/, }."; }
+wrong_node() { among "$1" "$nodes" || echo "Unknown node $1. Choose one of: ${nodes//$'\n'/, }."; }
 [[ $nodes == *$'\n'* ]] || carrier=${carrier:-$node}
 ask carrier "Node to host it (${nodes//$'\n'/, })" "$node" wrong_node
 [[ $carrier == "$node" ]] ||
@@ -234,7 +234,7 @@ wrong_id() {
     echo "The ID $1 is taken by another guest."
   fi
 }
-ask id 'ID of the container' "$(pvesh get /cluster/nextid)" wrong_id
+ask id 'Container ID' "$(pvesh get /cluster/nextid)" wrong_id
 
 wrong_name() {
   [[ $1 =~ ^[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?$ ]] || echo "$1 is not a valid host name. Use only letters, digits and hyphens."
@@ -253,7 +253,7 @@ ask storage "Storage, preferably local to the node (${storages//$'\n'/, })" "${s
 bridges=$(api "/nodes/$node/network" --type any_bridge | field iface | sort)
 [[ $bridges ]] || die "$node has no network bridge."
 read -r _ _ router _ bridge_there _ < <(ip -4 route show default)
-wrong_bridge() { among "$1" "$bridges" || echo "$node has no bridge $1, only ${bridges//$'\n'/, }."; }
+wrong_bridge() { among "$1" "$bridges" || echo "$node has no bridge $1. Choose one of: ${bridges//$'\n'/, }."; }
 among "${bridge_there:-}" "$bridges" || bridge_there=${bridges%%$'\n'*}
 ask bridge "Bridge (${bridges//$'\n'/, })" "$bridge_there" wrong_bridge
 
@@ -297,7 +297,7 @@ else
   ask gateway Gateway "$router" wrong_gateway
 fi
 
-wrong_size() { [[ $1 =~ ^[1-9][0-9]{0,6}$ ]] || echo "$1 is not a size: give a number without a unit."; }
+wrong_size() { [[ $1 =~ ^[1-9][0-9]{0,6}$ ]] || echo "$1 is not a valid size. Enter a number without a unit."; }
 wrong_memory() {
   wrong_size "$1"
   [[ ! $1 =~ ^[0-9]{1,2}$|^1[0-9][0-9]$ ]] || echo "$1 MiB is too little memory. Use at least 200."
@@ -307,7 +307,7 @@ disk=${disk:-4}
 [[ ! $(wrong_size "$disk") ]] || die "$(wrong_size "$disk")"
 [[ ! $vlan || $vlan =~ ^[1-9][0-9]{0,3}$ && $vlan -le 4094 ]] || die "$vlan is not a valid VLAN tag. Use a number from 1 to 4094."
 
-say "Container $id ($name) on $node: $disk GiB on $storage, $memory MiB, $address on $bridge, proxmox-watchdog $version. It gets an API token of the user $API_USER."
+say "Container $id ($name) on $node: $disk GiB on $storage, $memory MiB, $address on $bridge, proxmox-watchdog $version. It will get an API token for $API_USER."
 confirm
 
 # --- Use an existing Debian template, or download the newest one ---
@@ -329,7 +329,7 @@ if [[ ! $template ]]; then
   run pveam download "$store" "${offered:=debian-12-standard}"
   # pveam exits with 0 even if the download failed, so check that the template exists.
   [[ $dry_run ]] && template=$store:vztmpl/$offered || template=$(find_template)
-  [[ $template ]] || die "The template $offered was not downloaded, for the reason above."
+  [[ $template ]] || die "The template $offered was not downloaded (see the error above)."
 fi
 
 # --- Create the container, and remove it again if a later step fails ---
@@ -356,13 +356,13 @@ trap 'interrupted=1' INT TERM HUP
 run pct create "$id" "$template" --unprivileged 1 --features nesting=1 --arch "$arch" --hostname "$name" \
   --rootfs "$storage:$disk" --memory "$memory" --timezone host --onboot 1 --startup order=1 --tags proxmox-watchdog \
   --net0 "name=eth0,bridge=$bridge,ip=$address${gateway:+,gw=$gateway}${vlan:+,tag=$vlan}" ||
-  die "Proxmox could not create container $id, for the reason above."
+  die "Proxmox could not create container $id (see the error above)."
 [[ $dry_run ]] || unfinished=1
 trap undo EXIT
 trap 'exit 130' INT TERM HUP
 [[ ! $interrupted ]] || exit 130
 
-run pct start "$id" || die "Container $id failed to start, for the reason above."
+run pct start "$id" || die "Container $id failed to start (see the error above)."
 ip=''
 for _ in {1..10}; do
   [[ ! $dry_run ]] || break
@@ -371,7 +371,7 @@ for _ in {1..10}; do
 done
 [[ $ip || $dry_run ]] ||
   die "The container has no IPv4 address after 30 s. Check that there is a DHCP server on $bridge, or pass --address."
-install_package || die "The package was not installed, for the reason above."
+install_package || die "The package was not installed (see the error above)."
 unfinished=''
 if [[ $dry_run ]]; then
   say "It would then create the user $API_USER, its roles and a token with pveum, and run \`proxmox-watchdog setup\` in the container."
@@ -417,7 +417,7 @@ create_token() {
 }
 
 token_file=/etc/proxmox-watchdog/new-token
-create_token || die "The API token was not created, for the reason above. The container is ready, so you can continue with:
+create_token || die "The API token was not created (see the error above). The container is ready, so you can continue with:
   pct enter $id
   proxmox-watchdog setup"
 
@@ -433,7 +433,7 @@ setup=(proxmox-watchdog setup --address "${own_address:-$node}" --token-file "$t
 if [[ ! $yes ]] && pct exec "$id" -- env LC_ALL=C.UTF-8 "${setup[@]}" --grant-later; then
   inside rm -f $token_file
   say 'Granting the privileges that the chosen features need.'
-  grant_privileges || die "Some privileges were not granted, for the reason above. This command lists the missing ones:
+  grant_privileges || die "Some privileges were not granted (see the error above). This command lists the missing ones:
   pct exec $id -- proxmox-watchdog proxmox check"
   say "The installation is complete. To use the command line, run: pct enter $id"
 else

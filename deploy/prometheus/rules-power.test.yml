@@ -75,7 +75,7 @@ tests:
             exp_annotations:
               summary: 'UPS rack would not wait for the hosts to shut down'
               description: >-
-                The upsd of rack rejects the watchdog’s login, so the NUT primary may cut the power while hosts are
+                The NUT server for rack rejects the watchdog’s login, so the NUT primary may cut the power while hosts are
                 still shutting down.
               runbook_url: docs/runbook.md#upsloginrefused
 
@@ -201,7 +201,7 @@ tests:
             exp_annotations:
               summary: 'The battery of UPS rack would not last through a shutdown'
               description: >-
-                On the UPS rack the shutdown would take longer than the battery lasts.
+                Shutting down would take longer than the battery runtime of the UPS rack.
               runbook_url: docs/runbook.md#upsbudgettoosmall
       - eval_time: 8m
         alertname: UpsBudgetTooSmall
@@ -256,9 +256,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: home, stage: secondaries }
             exp_annotations:
-              summary: 'The stage secondaries of the power failure plan has started'
+              summary: 'Shutdown stage secondaries of the power failure plan has started'
               description: >-
-                Guests and hosts of the stage secondaries are being shut down because of a power failure.
+                Guests and hosts in shutdown stage secondaries are being shut down because of a power failure.
               runbook_url: docs/runbook.md#powerstagebegun
       - eval_time: 6m
         alertname: PowerStageBegun

@@ -46,7 +46,7 @@ groups:
         annotations:
           summary: 'UPS {{ $labels.ups }} would not wait for the hosts to shut down'
           description: >-
-            The upsd of {{ $labels.ups }} rejects the watchdog’s login, so the NUT primary may cut the power while hosts
+            The NUT server for {{ $labels.ups }} rejects the watchdog’s login, so the NUT primary may cut the power while hosts
             are still shutting down.
           runbook_url: docs/runbook.md#upsloginrefused
 
@@ -130,7 +130,7 @@ groups:
         annotations:
           summary: 'The battery of UPS {{ $labels.ups }} would not last through a shutdown'
           description: >-
-            On the UPS {{ $labels.ups }} the shutdown would take longer than the battery lasts.
+            Shutting down would take longer than the battery runtime of the UPS {{ $labels.ups }}.
           runbook_url: docs/runbook.md#upsbudgettoosmall
 
       - alert: PowerStageBegun
@@ -138,9 +138,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'The stage {{ $labels.stage }} of the power failure plan has started'
+          summary: 'Shutdown stage {{ $labels.stage }} of the power failure plan has started'
           description: >-
-            Guests and hosts of the stage {{ $labels.stage }} are being shut down because of a power failure.
+            Guests and hosts in shutdown stage {{ $labels.stage }} are being shut down because of a power failure.
           runbook_url: docs/runbook.md#powerstagebegun
 
       - alert: PowerNodeNotOff

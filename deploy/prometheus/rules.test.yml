@@ -194,9 +194,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, channel: chat, type: discord }
             exp_annotations:
-              summary: 'Alerts cannot be delivered by chat'
+              summary: 'Alerts cannot be delivered through chat'
               description: >-
-                The channel chat (discord) of the watchdog has accepted no messages for 15 minutes.
+                The watchdog's channel chat (discord) has accepted no messages for 15 minutes.
                 Its messages are queued, and are sent through the next channel of their receiver if there is one.
               runbook_url: docs/runbook.md#watchdogchannelfailing
       - eval_time: 23m
@@ -210,9 +210,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, channel: chat, type: discord }
             exp_annotations:
-              summary: '2 alerts were never delivered by chat'
+              summary: '2 alerts were never delivered through chat'
               description: >-
-                The channel chat (discord) refused 2 messages permanently, or did not accept
+                The channel chat (discord) permanently rejected 2 messages, or did not accept
                 them before they expired. `proxmox-watchdog alerts dead` shows them.
               runbook_url: docs/runbook.md#watchdogdeadletters
 
@@ -236,7 +236,8 @@ tests:
             exp_annotations:
               summary: 'Delivery of the watchdog''s alerts has not been verified'
               description: >-
-                The last drill of failed failed, or a drill is overdue. Real alerts may not be delivered.
+                The last alert delivery drill on failed failed, or the next one is overdue.
+                Real alerts may not be delivered.
               runbook_url: docs/runbook.md#watchdogdrillstale
       - eval_time: 75m
         alertname: WatchdogDrillStale
@@ -248,7 +249,8 @@ tests:
             exp_annotations:
               summary: 'Delivery of the watchdog''s alerts has not been verified'
               description: >-
-                The last drill of late failed, or a drill is overdue. Real alerts may not be delivered.
+                The last alert delivery drill on late failed, or the next one is overdue.
+                Real alerts may not be delivered.
               runbook_url: docs/runbook.md#watchdogdrillstale
 
   - name: a missing or unhealthy heartbeat fires, but one that has not arrived yet does not

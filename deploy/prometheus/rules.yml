@@ -75,9 +75,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Alerts cannot be delivered by {{ $labels.channel }}'
+          summary: 'Alerts cannot be delivered through {{ $labels.channel }}'
           description: >-
-            The channel {{ $labels.channel }} ({{ $labels.type }}) of the watchdog has accepted no messages for 15 minutes.
+            The watchdog's channel {{ $labels.channel }} ({{ $labels.type }}) has accepted no messages for 15 minutes.
             Its messages are queued, and are sent through the next channel of their receiver if there is one.
           runbook_url: docs/runbook.md#watchdogchannelfailing
 
@@ -86,9 +86,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $value }} alerts were never delivered by {{ $labels.channel }}'
+          summary: '{{ $value }} alerts were never delivered through {{ $labels.channel }}'
           description: >-
-            The channel {{ $labels.channel }} ({{ $labels.type }}) refused {{ $value }} messages permanently, or did not
+            The channel {{ $labels.channel }} ({{ $labels.type }}) permanently rejected {{ $value }} messages, or did not
             accept them before they expired. `proxmox-watchdog alerts dead` shows them.
           runbook_url: docs/runbook.md#watchdogdeadletters
 
@@ -103,7 +103,8 @@ groups:
         annotations:
           summary: 'Delivery of the watchdog''s alerts has not been verified'
           description: >-
-            The last drill of {{ $labels.instance }} failed, or a drill is overdue. Real alerts may not be delivered.
+            The last alert delivery drill on {{ $labels.instance }} failed, or the next one is overdue.
+            Real alerts may not be delivered.
           runbook_url: docs/runbook.md#watchdogdrillstale
 
       - alert: WatchdogHeartbeatMissing

@@ -172,11 +172,11 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
       down with that node. A machine outside the cluster is best. Otherwise, choose
       the node that you need least.
       Node to host it (pve1, pve2) [pve1]: pve7
-      There is no node pve7 here, only pve1, pve2.
+      Unknown node pve7. Choose one of: pve1, pve2.
       Node to host it (pve1, pve2) [pve1]:
-      ID of the container [101]: 100
+      Container ID [101]: 100
       The ID 100 is taken by another guest.
-      ID of the container [101]:
+      Container ID [101]:
       Host name [proxmox-watchdog]: my watchdog
       my watchdog is not a valid host name. Use only letters, digits and hyphens.
       Host name [proxmox-watchdog]: watchdog
@@ -184,7 +184,7 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
       local cannot store containers on pve1. Choose one of: local-lvm, ceph.
       Storage, preferably local to the node (local-lvm, ceph) [local-lvm]:
       Bridge (vmbr0, vmbr1) [vmbr0]: vmbr9
-      pve1 has no bridge vmbr9, only vmbr0, vmbr1.
+      pve1 has no bridge vmbr9. Choose one of: vmbr0, vmbr1.
       Bridge (vmbr0, vmbr1) [vmbr0]: vmbr1
       IPv4 address, preferably a static one such as 192.168.1.50/24, or dhcp [dhcp]: 192.168.1.50
       192.168.1.50 needs a prefix length from 8 to 30, such as 192.168.1.50/24.
@@ -199,7 +199,7 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
       64 MiB is too little memory. Use at least 200.
       Memory in MiB [512]:
       Container 101 (watchdog) on pve1: 4 GiB on local-lvm, 512 MiB, 192.168.1.50/24
-      on vmbr1, proxmox-watchdog 0.2.0. It gets an API token of the user watchdog@pve.
+      on vmbr1, proxmox-watchdog 0.2.0. It will get an API token for watchdog@pve.
       Continue? [Y/n] y
 
       Container 101 (watchdog) is running at 192.168.1.50.
@@ -219,7 +219,7 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     expect(readdirSync(join(node, 'root-100/proxmox-watchdog-source'))).not.toContain('node_modules')
 
     have({ faults: ['build'] })
-    expect(install(['--yes']).err).toMatch(/network request failed.*Container 100 is still there/)
+    expect(install(['--yes']).err).toMatch(/network request failed.*Container 100 still exists/)
     expect(guest('100')).toMatch(/^memory: 512$/m)
   })
 
@@ -273,10 +273,14 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     [
       'the package cannot be installed, nor the container removed',
       ['apt', 'destroy'],
-      /returned an error.*not installed, for the reason above.*protection mode.*could not be removed\. Check: pct config 100/,
+      /returned an error.*not installed \(see the error above\).*protection mode.*could not be removed\. Check: pct config 100/,
     ],
     ['the template cannot be downloaded', ['download'], /wget.*debian-13-standard_13\.6-1_.* was not downloaded/],
-    ['there is no quorum', ['no-quorum'], /no quorum\? .*Proxmox could not create container 100, for the reason above/],
+    [
+      'there is no quorum',
+      ['no-quorum'],
+      /no quorum\? .*Proxmox could not create container 100 \(see the error above\)/,
+    ],
   ])('if %s, the installer reports that and leaves nothing behind', (_, faults, says) => {
     have({ faults })
     expect(install(['--yes', '--package', file])).toMatchObject({ status: 1, err: expect.stringMatching(says) })
@@ -295,7 +299,7 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     ['an ordinary user', ['--yes'], /Only root can create containers/, { WHO: '1000' }],
     ['no terminal and no --yes', [], /Cannot prompt without a terminal/],
     ['another machine', ['--yes'], /not a Proxmox VE node/, { PATH: '/usr/bin:/bin' }],
-    ['an unknown option', ['--ip', 'dhcp'], /no option --ip\. See install\.sh --help/],
+    ['an unknown option', ['--ip', 'dhcp'], /Unknown option --ip\. See install\.sh --help/],
     ['an option without its value', ['--storage', '--yes'], /--storage needs a value/],
     ['a node elsewhere', ['--yes', '--node', 'pve2', '--package', file], /This is pve1, .* to pve2 and run it there/],
     ['a wrong value', ['--yes', '--address', '10.1.1.0/24', '--package', file], /is a network or broadcast address/],
@@ -322,7 +326,7 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     writeFileSync(join(beside, 'SHA256SUMS'), `${sum}  ${basename(file)}\n`)
     writeFileSync(join(node, 'guests/105'), `node: pve2\n${ours}status: running\n`)
     expect(install(['--yes'], {}, copy).err).toMatch(
-      /Container 105 on pve2 has .* already\. Run this on pve2 to upgrade it/,
+      /Container 105 on pve2 already has .*\. Run this on pve2 to upgrade it/,
     )
     const dry = install(['--yes', '--dry-run', '--id', '200'], {}, copy)
     expect(dry.out).toMatch(/\+ pveam download .*\+ pct create 200 .*\+ pct exec 200 .* apt-get install/)
@@ -332,20 +336,18 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     writeFileSync(join(beside, 'SHA256SUMS'), `${sum.replace(/^./, 'x')}  ${basename(file)}\n`)
     expect(install(['--yes'], {}, copy).err).toMatch(/does not match its checksum in .*SHA256SUMS/)
     const page = `https://example.com/${basename(file)}`
-    expect(install(['--yes', '--package', page]).err).toMatch(/404: Not Found.* or its SHA256SUMS cannot be downloaded/)
+    expect(install(['--yes', '--package', page]).err).toMatch(/404: Not Found.*Could not download .* or its SHA256SUMS/)
     cpSync(beside, join(node, 'site'), { recursive: true })
     expect(install(['--yes', '--package', page]).err).toMatch(/does not match its checksum in .*SHA256SUMS/)
     const foreign = build({ made: arch === 'arm64' ? 'amd64' : 'arm64' })
-    expect(install(['--yes', '--package', foreign]).err).toMatch(/\.deb is for .*, and this node is /)
-    expect(install(['--yes', '--package', build({ name: 'hello' })]).err).toMatch(
-      /is not a package of proxmox-watchdog/,
-    )
+    expect(install(['--yes', '--package', foreign]).err).toMatch(/\.deb is for .*, but this node is /)
+    expect(install(['--yes', '--package', build({ name: 'hello' })]).err).toMatch(/is not a proxmox-watchdog package/)
   })
 
   test('the installer upgrades only a running container, and asks which one if there are several', () => {
     for (const id of ['105', '106']) writeFileSync(join(node, 'guests', id), `node: pve1\n${ours}status: stopped\n`)
     const again = (...args) => install(['--yes', '--package', file, ...args]).err
-    expect(again()).toMatch(/in the containers 105, 106\. Use --id to choose which one/)
+    expect(again()).toMatch(/installed in containers 105, 106\. Use --id to choose which one/)
     expect(again('--id', '106')).toMatch(/is not running\. Start it to upgrade it: pct start 106/)
     expect(changes()).toEqual([])
   })

@@ -84,7 +84,7 @@ describe.skipIf(reason)('the script that patches a guest, with real apt and dpkg
     expect(await script('prepare')).toEqual(says(0, 'Half installed: app'))
     expect(await script('upgrade')).toMatchObject({ code: 0 })
     expect(await script('check', 'DEADLINE=0 SERVICE_CHECK=false')).toEqual(
-      says(1, 'service_check ended with status 1'),
+      says(1, 'service_check exited with status 1'),
     )
     expect(await script('check')).toMatchObject({ code: 0 })
     expect(await script('prepare')).toEqual(says(0, '"unfinished": false'))

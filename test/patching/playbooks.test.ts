@@ -150,7 +150,7 @@ describe.skipIf(reason)('the playbooks, run by Ansible against Debian guests', {
       ansible_control_path: 'none',
       ansible_ssh_private_key_file: makeKey(file('other')),
     })
-    expect(summary, output).toContain('It refuses the SSH key.')
+    expect(summary, output).toContain('It rejected the SSH key.')
   })
 
   deep('a guest with nothing to install gets no snapshot', async () => {
@@ -194,7 +194,7 @@ describe.skipIf(reason)('the playbooks, run by Ansible against Debian guests', {
     expect((await patch({}, file('own.yml'))).code).toBe(4)
     await expect
       .poll(() => lab.summaries().at(-1)?.text)
-      .toContain('before any guest was patched. ansible-playbook ended with status 4')
+      .toContain('before any guest was patched. ansible-playbook exited with status 4')
   })
 
   deep('a task of the owner that fails stops the run, and no_log keeps its output out of the summary', async () => {

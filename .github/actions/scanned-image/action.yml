@@ -1,14 +1,14 @@
 name: Scanned image
-description: Builds the image for this machine on the newest bases, and fails where something in it has a known hole with a fix
+description: Builds the image for this machine from the latest base images, and fails if it has a known vulnerability with an available fix
 inputs:
   source:
-    description: The folder with the Dockerfile
+    description: The directory that contains the Dockerfile
     default: .
   image:
-    description: What the image is called here
+    description: The local name of the image
     default: proxmox-watchdog
   version:
-    description: The version that its label names, or its tag
+    description: The version or release tag to put in the image's version label
     default: unreleased
 runs:
   using: composite

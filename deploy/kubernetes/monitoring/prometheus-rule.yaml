@@ -57,16 +57,16 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: Alerts cannot be delivered by {{ $labels.channel }}
-            description: The channel {{ $labels.channel }} ({{ $labels.type }}) of the watchdog has accepted no messages for 15 minutes. Its messages are queued, and are sent through the next channel of their receiver if there is one.
+            summary: Alerts cannot be delivered through {{ $labels.channel }}
+            description: The watchdog's channel {{ $labels.channel }} ({{ $labels.type }}) has accepted no messages for 15 minutes. Its messages are queued, and are sent through the next channel of their receiver if there is one.
             runbook_url: docs/runbook.md#watchdogchannelfailing
         - alert: WatchdogDeadLetters
           expr: proxmox_watchdog_channel_dead_letters > 0
           labels:
             severity: warning
           annotations:
-            summary: "{{ $value }} alerts were never delivered by {{ $labels.channel }}"
-            description: The channel {{ $labels.channel }} ({{ $labels.type }}) refused {{ $value }} messages permanently, or did not accept them before they expired. `proxmox-watchdog alerts dead` shows them.
+            summary: "{{ $value }} alerts were never delivered through {{ $labels.channel }}"
+            description: The channel {{ $labels.channel }} ({{ $labels.type }}) permanently rejected {{ $value }} messages, or did not accept them before they expired. `proxmox-watchdog alerts dead` shows them.
             runbook_url: docs/runbook.md#watchdogdeadletters
         - alert: WatchdogDrillStale
           expr: |
@@ -77,7 +77,7 @@ spec:
             severity: warning
           annotations:
             summary: Delivery of the watchdog's alerts has not been verified
-            description: The last drill of {{ $labels.instance }} failed, or a drill is overdue. Real alerts may not be delivered.
+            description: The last alert delivery drill on {{ $labels.instance }} failed, or the next one is overdue. Real alerts may not be delivered.
             runbook_url: docs/runbook.md#watchdogdrillstale
         - alert: WatchdogHeartbeatMissing
           expr: proxmox_watchdog_heartbeat_in_state{state=~"missing|ill"} == 1
@@ -694,7 +694,7 @@ spec:
             severity: warning
           annotations:
             summary: UPS {{ $labels.ups }} would not wait for the hosts to shut down
-            description: The upsd of {{ $labels.ups }} rejects the watchdog’s login, so the NUT primary may cut the power while hosts are still shutting down.
+            description: The NUT server for {{ $labels.ups }} rejects the watchdog’s login, so the NUT primary may cut the power while hosts are still shutting down.
             runbook_url: docs/runbook.md#upsloginrefused
         - alert: UpsReplaceBattery
           expr: network_ups_tools_ups_status{flag="RB"} == 1
@@ -762,15 +762,15 @@ spec:
             severity: warning
           annotations:
             summary: The battery of UPS {{ $labels.ups }} would not last through a shutdown
-            description: On the UPS {{ $labels.ups }} the shutdown would take longer than the battery lasts.
+            description: Shutting down would take longer than the battery runtime of the UPS {{ $labels.ups }}.
             runbook_url: docs/runbook.md#upsbudgettoosmall
         - alert: PowerStageBegun
           expr: proxmox_watchdog_power_failure_stage_begun == 1
           labels:
             severity: critical
           annotations:
-            summary: The stage {{ $labels.stage }} of the power failure plan has started
-            description: Guests and hosts of the stage {{ $labels.stage }} are being shut down because of a power failure.
+            summary: Shutdown stage {{ $labels.stage }} of the power failure plan has started
+            description: Guests and hosts in shutdown stage {{ $labels.stage }} are being shut down because of a power failure.
             runbook_url: docs/runbook.md#powerstagebegun
         - alert: PowerNodeNotOff
           expr: proxmox_watchdog_power_failure_host_step{step="not-off"} == 1

@@ -2,7 +2,7 @@
 # Waits at boot until the guests' storage is ready. It does not trap signals, because that could delay a power-off.
 
 NETWORK_PROBE_SECONDS=5
-# pvesm checks every storage of the node, even when asked for one, and each dead one takes several seconds.
+# pvesm checks all of the node's storages even if only one is requested, and each dead one takes several seconds.
 PVESM_SECONDS=30
 
 boot_gate() {
@@ -173,11 +173,11 @@ gate_status() {
   [ ! -e "$RUN/gate" ] || read -r outcome waited _ <"$RUN/gate"
   if [ "$outcome" = waiting ] && [ "$(systemctl is-active "$NAME-boot-gate.service")" != activating ]; then outcome=stopped; fi
   case $outcome in
-    ready) show ok boot-gate "everything was ready after $waited s in this boot" ;;
+    ready) show ok boot-gate "everything was ready after $waited s during this boot" ;;
     waiting) show warning boot-gate "has been waiting for $waited s" ;;
-    stopped) show warning boot-gate "was stopped after $waited s in this boot" ;;
-    timed-out) show warning boot-gate "gave up after $waited s in this boot" ;;
-    *) show ok boot-gate "waits up to $GATE_TIMEOUT s at the next boot" ;;
+    stopped) show warning boot-gate "was stopped after $waited s during this boot" ;;
+    timed-out) show warning boot-gate "gave up after $waited s during this boot" ;;
+    *) show ok boot-gate "will wait up to $GATE_TIMEOUT s at the next boot" ;;
   esac
   missing=$(not_ready "$(gate_attempt "$PVESM_SECONDS")")
   [ -z "$missing" ] || show warning boot-gate "not ready now: $missing"

@@ -21,7 +21,7 @@ reboot_reasons() {
   next=$(next_kernel '')
   [ -z "$next" ] || [ "$next" = "$(uname -r)" ] || echo kernel
   [ ! -e /run/reboot-required ] || echo flag-file
-  # needrestart ignores kernel pins, so its result counts only if it expects the kernel that would actually boot.
+  # needrestart ignores kernel pins, so its result is used only if it expects the kernel that would actually boot.
   timeout -k 1 30 needrestart -b -k </dev/null 2>/dev/null | awk -v next_kernel="$next" '
     $1 == "NEEDRESTART-KEXP:" { expected = $2 }
     $1 == "NEEDRESTART-KSTA:" { pending = $2 >= 2 }
@@ -62,9 +62,9 @@ reboot_gauges() {
 own_gauges() {
   if [ -e "$RUN/gate" ]; then
     read -r outcome waited attempts <"$RUN/gate"
-    metric boot_gate_timed_out gauge 'Whether the boot gate gave up in this boot.' "$(as_boolean test "$outcome" = timed-out)"
-    metric boot_gate_wait_seconds gauge 'How long the boot gate waited in this boot.' "$waited"
-    metric boot_gate_attempts gauge 'Attempts of the boot gate in this boot.' "$attempts"
+    metric boot_gate_timed_out gauge 'Whether the boot gate gave up during this boot.' "$(as_boolean test "$outcome" = timed-out)"
+    metric boot_gate_wait_seconds gauge 'How long the boot gate waited during this boot.' "$waited"
+    metric boot_gate_attempts gauge 'Number of attempts that the boot gate made during this boot.' "$attempts"
   fi
   metric network_rescues_total counter 'Network rescues, by result.'
   for result in restored failed; do
@@ -74,8 +74,8 @@ own_gauges() {
   for result in restored failed; do
     echo "${PREFIX}_hung_cards_total{result=\"$result\"} $(read_counter "$STATE/card-resets-$result")"
   done
-  guest_counter guest_watchdog_expiries_total 3 'Times that the watchdog of a VM expired, whatever its action.'
-  guest_counter guest_watchdog_resets_total 4 'Times that a VM was reset by its watchdog.'
+  guest_counter guest_watchdog_expiries_total 3 'Number of times a VM watchdog expired, regardless of its action.'
+  guest_counter guest_watchdog_resets_total 4 'Number of times a VM was reset by its watchdog.'
   metric unclean_boots_total counter 'Boots that followed an unclean shutdown.' "$(read_counter "$STATE/unclean-boots")"
   metric boot_unclean gauge 'Whether this boot followed an unclean shutdown.' "$(as_boolean test -e "$RUN/unclean")"
   metric refresh_timestamp_seconds gauge 'When this file was written.' "$(date +%s)"

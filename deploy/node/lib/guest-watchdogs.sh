@@ -14,7 +14,8 @@ qmeventd_will_be_verbose() {
   systemctl show -p ExecStart qmeventd.service | grep -q -e ' -v '
 }
 
-# qmeventd is not restarted during a backup, because it would forget to keep a stopping VM alive until its backup ends.
+# qmeventd is not restarted during a backup, because it would lose track of stopped VMs whose QEMU process must keep
+# running until the backup finishes.
 restart_qmeventd_if_due() {
   if qmeventd_is_verbose || ! qmeventd_will_be_verbose; then return 0; fi
   if [ -e /run/vzdump.lock ] && ! flock -n /run/vzdump.lock true; then return 0; fi

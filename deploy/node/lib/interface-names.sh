@@ -104,5 +104,5 @@ names_status() {
       reason=$(reason_not_to_pin "$device" "$mac")
       show warning interface-names "$device is not pinned: ${reason:-run $NAME apply}"
     fi
-  done | grep . || show off interface-names 'there is no network card to pin'
+  done | grep . || show off interface-names 'no network cards to pin'
 }

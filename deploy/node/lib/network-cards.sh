@@ -210,7 +210,7 @@ routes_to_keep() {
   done
 }
 
-# Brings up the port of an unfinished reset and returns it to its bridge or bond. Every run retries this until it
+# Brings up the port that a reset took down, and returns it to its bridge or bond. Every run retries this until it
 # succeeds.
 bring_port_back() {
   [ -e "$PORT_IN_RESET" ] || return 0
@@ -278,22 +278,22 @@ cards_status() {
     left=$(offloads_on "$card")
     case $left in
       '') show ok offloads "off on $card" ;;
-      unknown) show warning offloads "cannot be read on $card; is ethtool installed?" ;;
+      unknown) show warning offloads "could not query $card; is ethtool installed?" ;;
       *) show warning offloads "$left still on for $card: run $NAME refresh" ;;
     esac
   done
-  [ -z "$OFFLOADS_OFF" ] || [ -n "$(ports_without_offloads)" ] || show off offloads "no port or driver here is named $OFFLOADS_OFF"
+  [ -z "$OFFLOADS_OFF" ] || [ -n "$(ports_without_offloads)" ] || show off offloads "no port or driver on this node matches $OFFLOADS_OFF"
   [ "$CARD_RESET" != no ] || { show off card-reset 'turned off'; return; }
   watched=$(for card in $(physical_ports); do [ -z "$(hops_through "$card")" ] || echo "$card"; done | paste -s -d ' ')
   if ! systemctl --quiet is-active "$NAME-cards.timer"; then
-    show warning card-reset "its timer is not running: run $NAME apply"
+    show warning card-reset "the systemd timer is not running: run $NAME apply"
   elif ! command -v ping >/dev/null; then
     show warning card-reset 'ping is not installed, so a hang cannot be confirmed'
   elif [ -z "$watched" ]; then
-    show warning card-reset 'no peer is reached through a physical port, so a hang cannot be confirmed'
+    show warning card-reset 'no peer is routed through a physical port, so a hang cannot be confirmed'
   elif [ "$CARD_RESET" = dry-run ]; then
-    show off card-reset "dry run: watches $watched and only logs"
+    show off card-reset "dry run: monitoring $watched, logging only"
   else
-    show ok card-reset "watches $watched; $(read_counter "$STATE/card-resets-restored") restored, $(read_counter "$STATE/card-resets-failed") failed"
+    show ok card-reset "monitoring $watched; $(read_counter "$STATE/card-resets-restored") restored, $(read_counter "$STATE/card-resets-failed") failed"
   fi
 }

@@ -3,7 +3,7 @@
 
 # ifup, ifdown and ifreload truncate and lock this file (ifupdown2 3.0.0, ifupdown/utils.py).
 IFUPDOWN_LOCK=/run/network/.lock
-# Reloads are limited because each one affects every interface, including corosync's, and a fourth is unlikely to help.
+# Each reload affects every interface, including corosync's, and after three failures another is unlikely to help.
 MAX_RELOADS=3
 
 rescue() {
@@ -92,7 +92,7 @@ restore() {
     fi
     reason="ifreload -a did not help, see $RUN/ifreload.log"
   fi
-  # Only the first failure is worded as an alarm.
+  # The watchdog raises an alert for "failed to", so only the first failure uses that wording.
   if [ -e "$RUN/rescue-failures" ]; then verb='still cannot'; else verb='failed to'; fi
   log warning "network rescue: $verb restore $(describe "$1"): $reason"
   count "$RUN/rescue-failures"
@@ -148,8 +148,8 @@ reason_not_to_reload() {
   fi
 }
 
-# Debian's ifupdown2 removes every bridge port that the configuration does not list or condone (3.0.0,
-# addons/bridge.py). Proxmox's build keeps the ports of guests.
+# Debian's ifupdown2 removes every bridge port that the configuration neither lists nor matches with
+# bridge-ports-condone-regex (3.0.0, addons/bridge.py). Proxmox's build keeps guest ports.
 reload_drops_guests() {
   case $(dpkg-query -W -f '${Version}' ifupdown2 2>/dev/null) in *pmx* | *pve*) return 1 ;; esac
   for path in /sys/class/net/*/brif/*; do
@@ -170,13 +170,13 @@ rescue_status() {
   [ "$NETWORK_RESCUE" != no ] || { show off network-rescue 'turned off'; return; }
   bridges=$(watched_addresses | cut -d ' ' -f 1 | uniq | paste -s -d ' ')
   if ! systemctl --quiet is-active "$NAME-rescue.timer"; then
-    show warning network-rescue "its timer is not running: run $NAME apply"
+    show warning network-rescue "the systemd timer is not running: run $NAME apply"
   elif [ -z "$bridges" ]; then
     show off network-rescue 'no bridge is configured with an address'
   elif [ "$NETWORK_RESCUE" = dry-run ]; then
-    show off network-rescue "dry run: watches $bridges and only logs"
+    show off network-rescue "dry run: monitoring $bridges, logging only"
   else
-    show ok network-rescue "watches $bridges; $(read_counter "$STATE/rescues-restored") restored, $(read_counter "$STATE/rescues-failed") failed"
+    show ok network-rescue "monitoring $bridges; $(read_counter "$STATE/rescues-restored") restored, $(read_counter "$STATE/rescues-failed") failed"
   fi
   lost=$(lost_addresses)
   [ -z "$lost" ] || show warning network-rescue "missing now: $(describe "$lost")"

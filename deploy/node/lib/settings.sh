@@ -16,7 +16,7 @@ read_settings() {
   GATE_URLS=$(printf '%s ' "$GATE_URLS" | tr '\t\n' '  ' | sed -E 's#[,;]+( |https?://)# \1#g; s/ +/ /g; s/^ | $//g')
 }
 
-# Prints the file without the byte order mark and the line ends that editors on other systems write.
+# Prints the file without the byte order mark and the line endings that editors on other systems write.
 settings_text() {
   sed '1s/^\xef\xbb\xbf//; s/\r*$//; s/\r/\n/g' "$SETTINGS"
 }
@@ -43,7 +43,7 @@ check_assignments() {
         else if (char == "\\") { continued = rest == ""; at++ }
         else if (char == "`" || (char == "$" && rest ~ /^\(/)) { quote = ""; return }
         else if (char == "$" && match(rest, /^[A-Za-z0-9_]+/)) {
-          if (!(substr(rest, 1, RLENGTH) in assigned)) needs_quotes("a $ that names no setting")
+          if (!(substr(rest, 1, RLENGTH) in assigned)) needs_quotes("a $ that does not refer to a setting")
         }
         else if (quote != "") { if (char == quote) quote = "" }
         else if (char == single || char == "\"") quote = char
@@ -68,7 +68,8 @@ check_assignments() {
       scan(substr(text, 2))
       return 1
     }
-    # If a setting appears twice, the later line wins. That would discard a list, or a line added above the default.
+    # If a setting appears twice, the later line wins. Reject the repeat if it would discard a list, or reset a custom
+    # value to the default.
     function check_repeat(line,    key) {
       key = line; sub(/=.*/, "", key)
       if (!(key in shipped)) return
@@ -119,7 +120,7 @@ check_settings() (
   case $WITNESSES in yes | no) ;; *) expected WITNESSES 'yes or no' ;; esac
   case $NETCONSOLE_ADDRESS in *[!0-9a-fA-F.:]*) expected NETCONSOLE_ADDRESS 'an IP address' ;; esac
   case $TEXTFILE_DIRECTORY in /*) ;; *) expected TEXTFILE_DIRECTORY 'an absolute path' ;; esac
-  case "$GATE_URLS $GATE_TRUENAS" in *@*) expected 'GATE_URLS and GATE_TRUENAS' 'without a login: 401 counts as ready' ;; esac
+  case "$GATE_URLS $GATE_TRUENAS" in *@*) expected 'GATE_URLS and GATE_TRUENAS' 'specified without credentials (HTTP 401 is treated as ready)' ;; esac
   set -f
   for url in $GATE_URLS; do
     case $url in http://?* | https://?*) ;; *) expected GATE_URLS 'a list of http:// or https:// URLs' ;; esac

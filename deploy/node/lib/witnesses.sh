@@ -83,16 +83,16 @@ configure_netconsole() {
   # A crashing kernel sends no ARP requests, so the next hop is resolved now.
   ping -c 1 -W 2 -I "$device" "$hop" >/dev/null 2>&1
   mac=$(word_after lladdr "$(ip neigh show to "$hop" dev "$device")")
-  [ -n "$mac" ] || { echo "$hop does not answer on $device"; return 1; }
+  [ -n "$mac" ] || { echo "$hop does not respond on $device"; return 1; }
   wanted="extended=1 dev_name=$device local_ip=$source remote_ip=$NETCONSOLE_ADDRESS remote_port=$NETCONSOLE_PORT remote_mac=$mac"
   if grep -qsx 1 "$NETCONSOLE/enabled" && grep -qsxF "$wanted" "$RUN/netconsole"; then return 0; fi
   modprobe -q netconsole 2>/dev/null
   [ -d "${NETCONSOLE%/*}" ] || timeout 20 systemctl start sys-kernel-config.mount 2>/dev/null
   remove_netconsole
-  mkdir "$NETCONSOLE" 2>/dev/null || { echo 'the kernel module netconsole cannot be loaded'; return 1; }
+  mkdir "$NETCONSOLE" 2>/dev/null || { echo 'could not load the netconsole kernel module'; return 1; }
   for setting in $wanted enabled=1; do
     { echo "${setting#*=}" >"$NETCONSOLE/${setting%%=*}"; } 2>/dev/null ||
-      { echo "the kernel refused $setting for $device, see dmesg"; return 1; }
+      { echo "the kernel rejected $setting for $device, see dmesg"; return 1; }
   done
   store "$RUN/netconsole" "$wanted"
   # This line shows the watchdog that netconsole works. It is logged as an error because `quiet` suppresses lower
@@ -113,16 +113,16 @@ witnesses_status() {
   if ! wants_netconsole; then
     show off netconsole 'NETCONSOLE_ADDRESS is not set'
   elif [ -e "$RUN/netconsole-bridge" ]; then
-    show off netconsole "not available on $(cat "$RUN/netconsole-bridge"): since Linux 6.12 it keeps guests from joining the bridge"
+    show off netconsole "not available on $(cat "$RUN/netconsole-bridge"): since Linux 6.12, netconsole prevents guests from joining the bridge"
   elif [ -e "$RUN/netconsole-problem" ]; then
     show warning netconsole "$(cat "$RUN/netconsole-problem")"
   elif grep -qsx 1 "$NETCONSOLE/enabled"; then
-    show ok netconsole "sends to $NETCONSOLE_ADDRESS, port $NETCONSOLE_PORT"
+    show ok netconsole "sending to $NETCONSOLE_ADDRESS, port $NETCONSOLE_PORT"
   else
     show warning netconsole "not sending: run $NAME refresh"
   fi
   if backend=$(pstore_backend); then
-    show ok pstore "keeps panics in $backend"
+    show ok pstore "stores kernel panics in $backend"
   else
     show off pstore 'not available: it needs UEFI, or memory reserved for ramoops'
   fi

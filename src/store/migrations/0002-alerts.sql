@@ -1,4 +1,4 @@
--- The tables of the alert path: incoming alerts, incidents and pending deliveries. The record types are in
+-- The alerting tables: incoming alerts, incidents and pending deliveries. The record types are in
 -- src/core/alert-catalog/types.ts, and JSON columns are marked. Times are wall clock milliseconds, stored as reals
 -- because some come from external sources. Flags are 0 or 1.
 
@@ -34,7 +34,7 @@ create table incident (
   muted_since_ms real,
   told integer not null,
   remind_at_ms real,
-  -- The creation time of the row, which retention uses.
+  -- The creation time of the row, used to apply the retention period.
   made_ms real not null,
   -- `host` and `device` are copied from the labels.
   host text,
@@ -169,9 +169,9 @@ create index delivery_due on delivery (channel, waiting, due_ms) where state = '
 create index delivery_critical on delivery (id) where state = 'queued' and severity in ('critical', 'emergency');
 create index delivery_expiry on delivery (expires_ms, id) where state = 'queued';
 
--- The events given to each channel, with each key at most once. `told_by` is set if the event was removed from its
--- delivery: it is the ID of the covering delivery, or 0 if there is none. The row stays so that the key is not sent
--- again.
+-- The events queued for each channel, with each key at most once. If an event is removed from its delivery, `told_by`
+-- is the ID of the delivery that reports it instead, or 0 if the event was dropped. The row is kept so that the event
+-- is not sent again.
 create table delivery_event (
   id integer primary key autoincrement,
   delivery integer not null,
@@ -208,7 +208,7 @@ create table message_incident (
 create index message_incident_latest on message_incident (channel, incident, message);
 create index message_incident_by_incident on message_incident (incident);
 
--- Small key-value records for heartbeats, drills, channels and the other relay. Each owner defines its JSON `value`.
+-- Small key-value records for heartbeats, drills, channels and the other relay. Each feature defines its JSON `value`.
 create table kept (
   id integer primary key autoincrement,
   kind text not null,

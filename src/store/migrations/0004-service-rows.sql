@@ -1,11 +1,11 @@
--- Disarm deadlines and the reset budgets of VMs become collections of the journal. Keys and values stay the same.
+-- Moves disarm deadlines and VM reset budgets into the `entity` table. Keys and values stay the same.
 insert into entity (collection, key, value)
 select case kind when 'guest' then 'guestRecords' else 'disarms' end, key, value
 from kept where kind in ('guest', 'node-watchdog');
 
 delete from kept where kind in ('guest', 'node-watchdog');
 
--- The history of each host by day, for the page. The record type is in src/ports/host-archive.ts.
+-- The history of each host by day, for the web UI. The record type is in src/ports/host-archive.ts.
 create table if not exists host_day (
   host text not null,
   day integer not null,

@@ -92,7 +92,7 @@ describe.skipIf(noHost)('`nodes` over real SSH', () => {
 
   test('install shows its diff, starts the timers and no guest, and has nothing to do the second time', async () => {
     const { exit, text } = await nodes('install --all --yes')
-    expect(text).toMatch(/\+ GATE_STORAGES='nas'[\s\S]*pve1: installed\n {2}ok +boot-gate +waits up to 300 s/)
+    expect(text).toMatch(/\+ GATE_STORAGES='nas'[\s\S]*pve1: installed\n {2}ok +boot-gate +will wait up to 300 s/)
     expect(exit).toBe('ok')
     expect(
       await node.must(`dpkg --verify ${NAME}; cat /var/log/guests; systemctl is-active ${NAME}-re{scue,fresh}.timer`),

@@ -166,7 +166,7 @@ describe.skipIf(missing).concurrent('hung network cards', () => {
       '-K eno1 tso off gso off gro off',
       'ok offloads off on eno1',
       'network card: cannot turn off the offloads of eno1; is ethtool installed?',
-      'warning offloads cannot be read on eno1; is ethtool installed?',
+      'warning offloads could not query eno1; is ethtool installed?',
       '',
     ])
   })

@@ -71,7 +71,7 @@ test('the panic of a real kernel arrives by netconsole over a bridge, and pstore
   await expect.poll(machine.output, { interval: 500 }).toContain('finished')
   expect(machine.output()).toContain(`there is no route to ${WATCHDOG}`)
   expect(machine.output()).toMatch(
-    /a guest came and went\s+ok +netconsole +sends to .*\s+ok +pstore +keeps panics in ramoops/,
+    /a guest came and went\s+ok +netconsole +sending to .*\s+ok +pstore +stores kernel panics in ramoops/,
   )
   // With the kernel of Proxmox VE 9, no container could start on that bridge.
   expect(machine.output()).toMatch(

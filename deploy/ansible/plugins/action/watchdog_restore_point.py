@@ -29,7 +29,7 @@ class ActionModule(ActionBase):
             self._templar.template(task_vars.get(name)) for name in ("proxmox_vmid", "proxmox_cluster", "watchdog_socket")
         )
         if not str(vmid).isdecimal():
-            return {"failed": True, "msg": "Set proxmox_vmid in the inventory to the number of this guest."}
+            return {"failed": True, "msg": "Set proxmox_vmid in the inventory to this guest's VMID."}
 
         request = {"action": args["do"], "vmid": int(vmid)}
         if cluster:

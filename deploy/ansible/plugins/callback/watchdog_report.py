@@ -14,7 +14,7 @@ name: watchdog_report
 type: notification
 short_description: Reports each host of a run to proxmox-watchdog
 description:
-  - The watchdog shows the run and sends one summary at its end. It works with any playbook.
+  - The watchdog shows the run and sends one summary when the run finishes. The plugin works with any playbook.
   - Runs with --check are not reported.
 """
 
@@ -31,7 +31,7 @@ URL = re.compile(r"(?<=://)(?:[^/\s]*@)?([^/?#\s]*)\S*")
 
 SSH_ERRORS = {
     "Host key verification failed": "Its SSH host key has changed. If you reinstalled it, remove the old key with ssh-keygen -R.",
-    "Permission denied (": "It refuses the SSH key. Install the key with ssh-copy-id, or give the guest the tag no-patch.",
+    "Permission denied (": "It rejected the SSH key. Install the key with ssh-copy-id, or tag the guest no-patch.",
     "Could not resolve hostname": "Its name does not resolve. Set ansible_host, or install the QEMU guest agent.",
 }
 
@@ -81,7 +81,7 @@ class CallbackModule(CallbackBase):
         self._send()
 
     def v2_playbook_on_play_start(self, play):
-        """Finishes the hosts of the previous batch. Ansible also calls this for each `serial` batch."""
+        """Marks the hosts of the previous batch as finished. Ansible also calls this for each `serial` batch."""
         for guest in self._guests.values():
             if guest["state"] == "running" and "error" not in guest:
                 self._finish(guest)

@@ -3,7 +3,7 @@ kind: PodDisruptionBudget
 metadata:
   name: proxmox-watchdog
 spec:
-  # The leader and one witness must stay available.
+  # Two instances must stay available: the leader, and one follower to confirm that a host is down.
   minAvailable: 2
   selector:
     matchLabels:

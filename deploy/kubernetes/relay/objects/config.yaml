@@ -1,4 +1,5 @@
-# Each relay has its own file, which names the other relay as its peer. The second relay waits for the first.
+# Each relay has its own file, which names the other relay as its peer. relay-1 waits 30 seconds before
+# delivering an alert, so that relay-0 can deliver it first.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -3,7 +3,8 @@
 #
 #   survey    refreshes the package lists and reports what is pending, or why the guest is skipped
 #   prepare   does the same, downloads the packages, and checks that the guest is ready for the upgrade
-#   upgrade   records what is running, and installs in a unit that outlives the connection; exits with 3 if it failed before any change
+#   upgrade   records what is running, and upgrades in a systemd unit that outlives the SSH connection; exits with 3 if
+#             the upgrade failed before changing anything
 #   check     waits until the same services are running again and SERVICE_CHECK succeeds
 set -u
 export LC_ALL=C DEBIAN_FRONTEND=noninteractive UCF_FORCE_CONFFOLD=1 APT_LISTCHANGES_FRONTEND=none NEEDRESTART_MODE=a
@@ -11,7 +12,8 @@ exec </dev/null
 
 unit=guest-patching
 state=/var/lib/guest-patching
-# This list is kept until a check passes, so that a second run does not use a broken guest as its baseline.
+# The services that were running before the upgrade. The list is kept until a check passes, so that a second run does
+# not use a broken guest as its baseline.
 expected=$state/expected
 log=/var/log/guest-patching.log
 
@@ -51,7 +53,7 @@ fetch() {
 need_space() {
   for folder in /usr /var; do
     free=$(df -Pm "$folder" | awk 'NR == 2 { print $4 }')
-    [ "$free" -ge "$MIN_FREE_MIB" ] || die "$folder has $free MiB free, and min_free_mib is $MIN_FREE_MIB. Nothing was installed."
+    [ "$free" -ge "$MIN_FREE_MIB" ] || die "$folder has $free MiB free, but min_free_mib is $MIN_FREE_MIB. Nothing was installed."
   done
 }
 
@@ -80,7 +82,7 @@ running() {
 # Runs SERVICE_CHECK. Prints an error message if it fails, and nothing otherwise.
 run_service_check() {
   output=$(timeout -k 5 60 sh -c "$SERVICE_CHECK" 2>&1) ||
-    printf 'service_check ended with status %s%s' "$?" "${output:+: $(printf '%s\n' "$output" | tail -n 1)}"
+    printf 'service_check exited with status %s%s' "$?" "${output:+: $(printf '%s\n' "$output" | tail -n 1)}"
 }
 
 survey() {
@@ -136,8 +138,8 @@ install_packages() {
 
 start_unit() {
   # Ansible deletes its copy of this script when the task ends.
-  { mkdir -p "$state" && cp "$0" "$state/guest.sh"; } || die "$state cannot be written."
-  [ -e "$expected" ] || running >"$expected" || die "$expected cannot be written."
+  { mkdir -p "$state" && cp "$0" "$state/guest.sh"; } || die "Could not write to $state."
+  [ -e "$expected" ] || running >"$expected" || die "Could not write $expected."
   rm -f "/run/$unit.status"
   systemd-run --quiet --collect --unit "$unit" --property KillMode=process \
     --setenv "UPGRADE_MODE=$UPGRADE_MODE" --setenv "AUTOREMOVE=$AUTOREMOVE" sh "$state/guest.sh" install || exit
@@ -160,7 +162,7 @@ upgrade() {
   printf '{"reboot": "%s"}\n' "$(reboot_state)"
 }
 
-# The check must pass twice in a row, because a service that crashes on startup runs for a moment.
+# The check must pass twice in a row, because a service that crashes on startup briefly appears to be running.
 check() {
   end=$(($(date +%s) + DEADLINE))
   passed=false

@@ -1,6 +1,6 @@
 ---
 # A guest with an unsupported operating system often has no SSH server, so it is skipped without connecting.
-- name: Look for updates
+- name: Check for updates
   ansible.builtin.script: guest.sh {{ 'survey' if ansible_check_mode else 'prepare' }}
   environment:
     DEADLINE: "{{ download_timeout_seconds | int }}"
@@ -14,7 +14,7 @@
   when: proxmox_unpatchable is not defined
 
 # The callback plugin passes each patch_guest_report on to the watchdog.
-- name: Note what is due
+- name: Record the pending updates
   ansible.builtin.set_fact:
     patch_guest_due: "{{ patch_guest_found }}"
     patch_guest_report: "{{ patch_guest_found }}"
@@ -22,10 +22,10 @@
     patch_guest_found: >-
       {{ {'skipped': proxmox_unpatchable} if proxmox_unpatchable is defined else patch_guest_survey.stdout_lines | last | from_json }}
 
-- name: Show what is due
+- name: Show the pending updates
   ansible.builtin.debug:
     msg: >-
-      {{ 'Skipped: ' ~ patch_guest_due.skipped ~ '.' if 'skipped' in patch_guest_due else patch_guest_survey.stdout_lines[:-1] or 'Nothing.' }}
+      {{ 'Skipped: ' ~ patch_guest_due.skipped ~ '.' if 'skipped' in patch_guest_due else patch_guest_survey.stdout_lines[:-1] or 'No pending updates.' }}
 
 - name: Patch the guest
   ansible.builtin.include_tasks: patch.yml

@@ -5,13 +5,13 @@
     backup_max_age_hours: "{{ backup_max_age_hours }}"
   register: patch_guest_point
 
-- name: Note the way back
+- name: Record the restore instructions
   ansible.builtin.set_fact:
     patch_guest_report:
       wayBack: "{{ patch_guest_point.wayBack }}"
 
-# Ansible skips `rescue` for an unreachable host, so a connection that stays lost is turned into a failure.
-- name: Change the guest
+# Ansible skips `rescue` for an unreachable host, so the tasks below turn a lost connection into a task failure.
+- name: Upgrade and verify the guest
   block:
     - name: Upgrade the packages
       ansible.builtin.script: guest.sh upgrade
@@ -29,7 +29,7 @@
         msg: "{{ patch_guest_upgrade.msg }}"
       when: patch_guest_upgrade is unreachable
 
-    - name: Run your own tasks
+    - name: Run the custom post-upgrade tasks
       ansible.builtin.include_tasks: "{{ after_upgrade_tasks }}"
       when: after_upgrade_tasks | length > 0
 
@@ -75,7 +75,7 @@
       ignore_errors: true
       register: patch_guest_rollback
 
-    - name: Note the rollback
+    - name: Record the rollback
       ansible.builtin.set_fact:
         patch_guest_report:
           state: "{{ 'failed' if patch_guest_rollback.failed else 'rolled-back' }}"
@@ -87,7 +87,7 @@
       ansible.builtin.fail:
         msg: "{{ patch_guest_report.wayBack or patch_guest_rollback.msg }}"
 
-- name: Note the result
+- name: Record the result
   ansible.builtin.set_fact:
     patch_guest_report:
       reboot: "{{ 'done' if patch_guest_reboot.rebooted | default(false) else (patch_guest_upgrade.stdout_lines | last | from_json).reboot }}"
