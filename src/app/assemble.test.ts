@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { loadConfiguration } from '../config/load.ts'
+import { parseConfiguration } from '../config/load.ts'
 import { withGatewayReference } from './assemble.ts'
 import { REGISTRIES } from './registry.ts'
 
@@ -11,7 +11,7 @@ const hosts = (...addresses: string[]) => {
 
 describe('the default gateway', () => {
   const asked = (text: string, gateway?: string) => {
-    const loaded = loadConfiguration({ file: 'a.yaml', text, env: {} }, REGISTRIES)
+    const loaded = parseConfiguration({ file: 'a.yaml', text, env: {} }, REGISTRIES)
     if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
     return withGatewayReference(loaded.configuration, gateway).references.map(
       ({ name, address }) => `${name} ${address}`,

@@ -18,7 +18,7 @@ import { readSystemdWatchdogSettings, startSystemdNotifier } from './systemd-not
 /** The reason why the daemon exited. `ok` means a graceful stop. */
 export type ExitReason = 'ok' | 'configuration' | 'state' | 'late' | 'forced'
 
-export type RunOptions = {
+export type DaemonRunOptions = {
   readonly config?: string
   /** Overrides the state directory of the configuration. */
   readonly stateDirectory?: string
@@ -44,7 +44,7 @@ const FLUSH_COMPILE_CACHE_MS = 20_000
 const MAX_LISTED_OUTLETS = 20
 
 /** Runs the watchdog until it is asked to stop, closes everything, and returns the reason for the exit. */
-export async function runDaemon(options: RunOptions): Promise<ExitReason> {
+export async function runDaemon(options: DaemonRunOptions): Promise<ExitReason> {
   const read = () => readConfiguration(options)
   let initialLoad: LoadResult | undefined = read()
   const log = createLog(initialLoad.ok ? initialLoad.configuration.log.level : 'info')
@@ -99,18 +99,18 @@ export async function runDaemon(options: RunOptions): Promise<ExitReason> {
   })
 }
 
-function readConfiguration(options: RunOptions): LoadResult {
+function readConfiguration(options: DaemonRunOptions): LoadResult {
   const { env, config } = options
   const loaded = loadConfiguration({ env, file: config })
   return loaded.ok ? { ...loaded, configuration: withStateDirectory(loaded.configuration, options) } : loaded
 }
 
-function withStateDirectory(configuration: Configuration, { stateDirectory }: RunOptions): Configuration {
+function withStateDirectory(configuration: Configuration, { stateDirectory }: DaemonRunOptions): Configuration {
   return stateDirectory === undefined ? configuration : { ...configuration, stateDirectory: resolve(stateDirectory) }
 }
 
 /** Returns warnings about outlets that an earlier process turned off, because a failed startup leaves them off. */
-function outletsLeftOffWarnings({ env, stateDirectory }: RunOptions): string[] {
+function outletsLeftOffWarnings({ env, stateDirectory }: DaemonRunOptions): string[] {
   const directory = stateDirectory ?? (env.STATE_DIRECTORY?.split(':')[0] || DEFAULT_STATE_DIRECTORY)
   const breadcrumbs = openBreadcrumbFolder(directory)
   const names = breadcrumbs.names()

@@ -4,7 +4,7 @@ import { SOCKET_NAME } from '../api/socket-name.ts'
 import type { Configuration } from '../config/configuration.ts'
 import type { LoadResult } from '../config/load.ts'
 import { DEFAULT_STATE_DIRECTORY } from '../config/locate.ts'
-import type { Problem } from '../config/problem.ts'
+import type { ConfigurationProblem } from '../config/problem.ts'
 import { formatDurationText } from '../core/format.ts'
 import type { HttpServers } from '../http/serve.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -44,7 +44,7 @@ export type StartupFailure = {
   readonly ok: false
   readonly code: 'configuration' | 'state'
   readonly messages: readonly string[]
-  readonly problems?: readonly Problem[]
+  readonly problems?: readonly ConfigurationProblem[]
 }
 
 export type StartedDaemon = {

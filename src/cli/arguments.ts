@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { closestMatch } from '../config/problems/closest-match.ts'
-import type { Calendar } from '../core/history/calendar.ts'
+import type { TimeZoneCalendar } from '../core/history/calendar.ts'
 import type { Failure, Result } from '../core/result.ts'
 import type { Exit } from './exit-codes.ts'
 
@@ -34,7 +34,7 @@ export function collectRepeatedOption(text: string, previous: readonly string[] 
 }
 
 /** A calendar that uses this machine's time zone, or the time zone set in the TZ variable. */
-export const localCalendar: Calendar = {
+export const localCalendar: TimeZoneCalendar = {
   toLocalTime(wallMs) {
     const date = new Date(wallMs)
     return {

@@ -1,6 +1,6 @@
 import { checkAlertmanager } from '../clients/alertmanager/check.ts'
 import { UnquotedScalar } from '../clients/alertmanager/entry.ts'
-import { formatProblems, type Problem } from '../config/problem.ts'
+import { type ConfigurationProblem, formatProblems } from '../config/problem.ts'
 import { explainMistakes, findInvisibleCharacters } from '../config/typos/explain.ts'
 import { normalizePastedText } from '../config/typos/normalize.ts'
 import { readDocument, type SourceDocument } from '../config/yaml/document.ts'
@@ -82,7 +82,7 @@ const MAX_DIAGNOSED_LENGTH = 64 * 1024
  * Explains a syntax error and suggests a corrected line. Invisible characters that break the syntax are reported as
  * errors, because Alertmanager does not remove them before parsing.
  */
-function explainProblems(text: string, file: string, problems: readonly Problem[]): string {
+function explainProblems(text: string, file: string, problems: readonly ConfigurationProblem[]): string {
   if (text.length > MAX_DIAGNOSED_LENGTH) return formatProblems(problems)
   const checkText = {
     parse(candidateText: string) {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { toAlertPolicy } from './alerting.ts'
-import { loadConfiguration } from './load.ts'
+import { parseConfiguration } from './load.ts'
 import { formatProblems } from './problem.ts'
 import { findConfigurationRisks } from './risks/risks.ts'
 import { collectSecrets } from './secret.ts'
@@ -9,7 +9,7 @@ import { TEST_REGISTRIES } from './testing/registries.ts'
 const HOST = 'hosts: [{ name: pve1, address: 10.0.0.1, probes: [icmp] }]\n'
 
 function load(text: string) {
-  return loadConfiguration({ file: 'c.yaml', text: HOST + text, env: {} }, TEST_REGISTRIES)
+  return parseConfiguration({ file: 'c.yaml', text: HOST + text, env: {} }, TEST_REGISTRIES)
 }
 
 function accepted(text: string) {

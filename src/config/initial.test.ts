@@ -1,13 +1,13 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { type InitialConfiguration, renderInitialConfiguration } from './initial.ts'
-import { loadConfiguration } from './load.ts'
+import { parseConfiguration } from './load.ts'
 import { formatProblems } from './problem.ts'
 import { TEST_REGISTRIES } from './testing/registries.ts'
 
 function load(initial: InitialConfiguration) {
   const text = renderInitialConfiguration(initial)
-  const loaded = loadConfiguration({ file: 'c.yaml', text, env: {} }, TEST_REGISTRIES)
+  const loaded = parseConfiguration({ file: 'c.yaml', text, env: {} }, TEST_REGISTRIES)
   if (!loaded.ok) throw new TypeError(`${formatProblems(loaded.problems)}\n${text}`)
   return { text, configuration: loaded.configuration }
 }
@@ -56,7 +56,7 @@ describe('renderInitialConfiguration', () => {
     const filled = text
       .replaceAll(/^( *)# (- name:| {2}address:| {2}probes:| {2}power:)/gm, '$1$2')
       .replaceAll('ADDRESS', '10.0.0.1')
-    const loaded = loadConfiguration({ file: 'c.yaml', text: filled, env: {} }, TEST_REGISTRIES)
+    const loaded = parseConfiguration({ file: 'c.yaml', text: filled, env: {} }, TEST_REGISTRIES)
     if (!loaded.ok) throw new TypeError(formatProblems(loaded.problems))
     const { hosts } = loaded.configuration
     expect(hosts.map(({ name }) => name)).toEqual(['pve-1', 'pve2', 'outlet-3', 'nas', 'NAME'])

@@ -1,11 +1,11 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { loadConfiguration } from './load.ts'
+import { parseConfiguration } from './load.ts'
 import { formatProblem, formatProblems } from './problem.ts'
 import { Secret } from './secret.ts'
 import { POWER_STRIP_YAML, TEST_REGISTRIES } from './testing/registries.ts'
 
-const load = (text: string, env = {}) => loadConfiguration({ file: '/etc/w/c.yaml', text, env }, TEST_REGISTRIES)
+const load = (text: string, env = {}) => parseConfiguration({ file: '/etc/w/c.yaml', text, env }, TEST_REGISTRIES)
 
 function accepted(text: string, env = {}) {
   const loaded = load(text, env)

@@ -10,7 +10,7 @@ import { resolveConfiguration } from './configuration.ts'
 import { overlayEnvironment } from './environment/overlay.ts'
 import type { Environment } from './environment/variables.ts'
 import { collectSchemaKeys, configurationJsonSchema, type JsonSchema } from './json-schema.ts'
-import { type Problem, sortProblems, type Warning } from './problem.ts'
+import { type ConfigurationProblem, sortProblems, type Warning } from './problem.ts'
 import { applyCorrections } from './problems/corrections.ts'
 import { defaultIssueMessage } from './problems/issue-messages.ts'
 import { issuesToProblems } from './problems/issues.ts'
@@ -35,7 +35,7 @@ export type LoadResult =
       readonly warnings: readonly Warning[]
       readonly rawConfiguration: RawConfiguration
     }
-  | { readonly ok: false; readonly problems: readonly Problem[] }
+  | { readonly ok: false; readonly problems: readonly ConfigurationProblem[] }
 
 export type ConfigurationSource = {
   /** The file name, used in messages and to resolve relative paths. It is undefined if there is no file. */
@@ -55,7 +55,7 @@ const MAX_DIAGNOSED_LENGTH = 64 * 1024
  * A file that is valid as written is never reinterpreted. An invalid file is first normalized (invisible characters,
  * code fences) and, if it is still invalid, searched for typing mistakes.
  */
-export function loadConfiguration(source: ConfigurationSource, registries: Registries): LoadResult {
+export function parseConfiguration(source: ConfigurationSource, registries: Registries): LoadResult {
   const { text, file = 'configuration' } = source
   const initialResult = loadText(source, registries)
   if (initialResult.ok || text === undefined) return initialResult
@@ -145,7 +145,7 @@ function findContradictions(data: unknown, registries: Registries): ConfigFindin
   ]
 }
 
-function findingToProblem(finding: ConfigFinding, sources: ValueSources): Problem {
+function findingToProblem(finding: ConfigFinding, sources: ValueSources): ConfigurationProblem {
   const { path, conflictingPath, message, ...rest } = finding
   const firstLocation = conflictingPath === undefined ? undefined : describeLocation(sources, conflictingPath)
   return createProblemAtPath(sources, path, {

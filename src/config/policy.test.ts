@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { toAlertPolicy } from './alerting.ts'
-import { loadConfiguration } from './load.ts'
+import { parseConfiguration } from './load.ts'
 import { toPolicy } from './policy.ts'
 import { collectSecrets } from './secret.ts'
 import { TEST_REGISTRIES } from './testing/registries.ts'
@@ -20,7 +20,7 @@ hosts:
 `
 
 function configurationOf(text: string) {
-  const loaded = loadConfiguration({ file: 'c.yaml', text, env: {} }, TEST_REGISTRIES)
+  const loaded = parseConfiguration({ file: 'c.yaml', text, env: {} }, TEST_REGISTRIES)
   if (!loaded.ok) throw new TypeError(JSON.stringify(loaded.problems))
   return loaded.configuration
 }

@@ -1,5 +1,5 @@
 /** An error in the configuration. It never contains the value of a secret. */
-export type Problem = {
+export type ConfigurationProblem = {
   /**
    * The name of the configuration file, or `environment` for a problem with an environment variable. It is undefined if
    * the problem has no specific source.
@@ -26,7 +26,7 @@ export type Warning = { readonly code: string; readonly sentence: string }
 const MAX_PROBLEMS_SHOWN = 50
 
 /** Formats a problem on one line as `FILE:LINE:COL: path: message (found VALUE)`, followed by any suggestion. */
-export function formatProblem(problem: Problem): string {
+export function formatProblem(problem: ConfigurationProblem): string {
   const position = problem.line === undefined ? '' : `:${problem.line}:${problem.column ?? 1}`
   const parts = [
     problem.file === undefined ? '' : `${problem.file}${position}: `,
@@ -42,7 +42,7 @@ export function formatProblem(problem: Problem): string {
 }
 
 /** Formats the problems one per line, and truncates a very long list. */
-export function formatProblems(problems: readonly Problem[]): string {
+export function formatProblems(problems: readonly ConfigurationProblem[]): string {
   const lines = problems.slice(0, MAX_PROBLEMS_SHOWN).map(formatProblem)
   const omittedCount = problems.length - MAX_PROBLEMS_SHOWN
   if (omittedCount > 0) lines.push(`... and ${omittedCount} more ${omittedCount === 1 ? 'problem' : 'problems'}`)
@@ -50,8 +50,9 @@ export function formatProblems(problems: readonly Problem[]): string {
 }
 
 /** Sorts the problems by position and removes duplicates. Problems without a position come last. */
-export function sortProblems(problems: readonly Problem[]): Problem[] {
-  const sortKey = (problem: Problem) => [problem.line ?? Number.MAX_SAFE_INTEGER, problem.column ?? 0] as const
+export function sortProblems(problems: readonly ConfigurationProblem[]): ConfigurationProblem[] {
+  const sortKey = (problem: ConfigurationProblem) =>
+    [problem.line ?? Number.MAX_SAFE_INTEGER, problem.column ?? 0] as const
   const seen = new Set<string>()
   return [...problems]
     .sort((a, b) => sortKey(a)[0] - sortKey(b)[0] || sortKey(a)[1] - sortKey(b)[1])

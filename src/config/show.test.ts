@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
-import { loadConfiguration } from './load.ts'
+import { parseConfiguration } from './load.ts'
 import { showConfiguration } from './show.ts'
 import { POWER_STRIP_YAML, TEST_REGISTRIES } from './testing/registries.ts'
 
 const load = (text: string, env = {}) => {
-  const loaded = loadConfiguration({ file: '/etc/c.yaml', text, env }, TEST_REGISTRIES)
+  const loaded = parseConfiguration({ file: '/etc/c.yaml', text, env }, TEST_REGISTRIES)
   if (!loaded.ok) throw new TypeError(JSON.stringify(loaded.problems))
   return loaded
 }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { loadConfiguration } from './load.ts'
+import { parseConfiguration } from './load.ts'
 import { formatProblems } from './problem.ts'
 import { TEST_REGISTRIES } from './testing/registries.ts'
 
@@ -12,7 +12,7 @@ ups:
   units: [{ name: rack, server: 10.0.0.9, deadAfter: 20s }]
   hosts: [{ host: pve1, units: [rack] }, { host: pve2, units: [rack] }]
   ${lines.join('\n  ')}`
-  const loaded = loadConfiguration({ file: 'c.yaml', text, env: {} }, TEST_REGISTRIES)
+  const loaded = parseConfiguration({ file: 'c.yaml', text, env: {} }, TEST_REGISTRIES)
   return loaded.ok ? loaded.configuration.ups?.policy : formatProblems(loaded.problems)
 }
 

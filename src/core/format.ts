@@ -23,14 +23,14 @@ export function formatList(items: readonly string[]): string {
  * Returns a guest's display name in the form `web1 (100)`, given the name `web1` and the ID `qemu/100`. Returns the ID
  * if the guest has no name.
  */
-export function guestTitle(name: string, id: string): string {
+export function formatGuestTitle(name: string, id: string): string {
   return name === '' || name === id ? id : `${name} (${id.slice(id.indexOf('/') + 1)})`
 }
 
 /** Replaces guest IDs such as `qemu/100` in a text with names such as `web1 (100)`. Unknown IDs are kept. */
 export function withGuestTitles(text: string, guests: readonly { guest: string; name: string }[]): string {
   return text.replace(/\b(?:qemu|lxc)\/\d+/g, (id) =>
-    guestTitle(guests.find(({ guest }) => guest === id)?.name ?? '', id),
+    formatGuestTitle(guests.find(({ guest }) => guest === id)?.name ?? '', id),
   )
 }
 

@@ -23,7 +23,7 @@ export type ProtectionGap = {
  * The facts about the configuration and the running process that are needed to find protection gaps but are not in
  * `State`.
  */
-export type Installation = {
+export type ProtectionFacts = {
   readonly hasProxmox: boolean
   readonly channelCount: number
   readonly heartbeatCount: number
@@ -34,7 +34,7 @@ export type Installation = {
 const MAX_NAMED_HOSTS = 5
 
 /** Lists the gaps in the set-up, in the order in which they should be fixed. */
-export function listProtectionGaps(state: State, installation: Installation): ProtectionGap[] {
+export function listProtectionGaps(state: State, installation: ProtectionFacts): ProtectionGap[] {
   const { hasProxmox, channelCount, heartbeatCount, needsRestart } = installation
   const { mode, hosts, updates } = state.policy
   const gaps: ProtectionGap[] = []

@@ -12,7 +12,7 @@ import type {
   ClusterStatus,
   ClusterViews,
   GuestConfig,
-  NodeStatus,
+  NodeStatusReading,
   NodeView,
   ReadError,
   ReplicationStatus,
@@ -125,7 +125,7 @@ function managerOf(from: Recorded): unknown {
   return { ...read, manager_status: { ...read.manager_status, node_status } }
 }
 
-function ownOf(index: number): NodeStatus {
+function ownOf(index: number): NodeStatusReading {
   const status = must(readNodeStatus(recorded('healthy/nodes_pve1_status')))
   return { ...status, cpuRatio: 0.1 * (index + 1), clockS: nowS - 4 + index * 0.7, clockOursS: nowS - 4 }
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { ClusterViews, GuestConfig, GuestRow, NodeView, Task } from '../../src/core/cluster/types.ts'
+import type { ClusterViews, GuestConfig, GuestResource, NodeView, Task } from '../../src/core/cluster/types.ts'
 import type { GuestOrder } from '../../src/core/guests/orders.ts'
 import type { Input } from '../../src/core/state/types.ts'
 import { addMs } from '../../src/core/time.ts'
@@ -19,7 +19,7 @@ import { onBattery } from '../faces/ups-situation.ts'
 const APP = { cluster: 'home', guest: 'qemu/102', by: 'anna' }
 
 type Situation = {
-  readonly row?: Partial<GuestRow>
+  readonly row?: Partial<GuestResource>
   readonly config?: Partial<GuestConfig>
   readonly storage?: object
   readonly tasks?: readonly Task[]

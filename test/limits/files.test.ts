@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { loadConfiguration } from '../../src/app/configuration/load.ts'
 import { readInChildProcess, summarizeProblems } from '../../src/app/configuration/read-in-child.ts'
 import { readRawLines } from '../../src/cli/journal/raw-lines.ts'
-import { formatProblems, type Problem } from '../../src/config/problem.ts'
+import { type ConfigurationProblem, formatProblems } from '../../src/config/problem.ts'
 import { run } from '../faces/command-line.ts'
 import { capped, PROGRAM_HEAP_MIB, preload } from './heap-cap.ts'
 
@@ -25,7 +25,7 @@ afterEach(() => {
   rmSync(directory, { recursive: true })
 })
 
-function problemsOfFile(): readonly Problem[] {
+function problemsOfFile(): readonly ConfigurationProblem[] {
   const loaded = loadConfiguration({ file, env: {} })
   return loaded.ok ? [] : loaded.problems
 }

@@ -5,7 +5,7 @@ import type { InboxItem } from '../../core/alert-catalog/types.ts'
 import { evaluateHealth, type HealthResult } from '../../core/alerts/heartbeats/health-checks.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import { AlertPath } from '../../engine/alerting/alert-path.ts'
-import type { AlertObservation, AlertPathDeps, DrillSettings, LogLevel } from '../../engine/alerting/deps.ts'
+import type { AlertingObservation, AlertPathDeps, DrillSettings, LogLevel } from '../../engine/alerting/deps.ts'
 import { HeartbeatMonitor } from '../../engine/alerting/heartbeats/heartbeats-in.ts'
 import { HeartbeatScheduler, type OutgoingHeartbeat } from '../../engine/alerting/heartbeats/heartbeats-out.ts'
 import type { AlertStore } from '../../ports/alert-store.ts'
@@ -162,7 +162,7 @@ export class AlertService {
     return evaluateHealth(facts, now.monoMs)
   }
 
-  #handleObservation(observation: AlertObservation): void {
+  #handleObservation(observation: AlertingObservation): void {
     const { dispatch, log } = this.#deps
     const input = observationToInput(observation)
     if (input === undefined) log('error', observation.sentence)

@@ -1,11 +1,11 @@
 import type { ObservedAlertName } from '../../core/alert-catalog/table.ts'
 import type { Input } from '../../core/state/types.ts'
-import type { AlertObservation } from '../../engine/alerting/deps.ts'
+import type { AlertingObservation } from '../../engine/alerting/deps.ts'
 
 type AlertChange = { readonly name: ObservedAlertName; readonly holds: boolean }
 
 /** Maps each alert delivery event, such as a failing channel, to the watchdog alert that it fires or resolves. */
-const ALERT_CHANGES: Readonly<Partial<Record<AlertObservation['code'], AlertChange>>> = {
+const ALERT_CHANGES: Readonly<Partial<Record<AlertingObservation['code'], AlertChange>>> = {
   'channel-failing': { name: 'WatchdogChannelFailing', holds: true },
   'channel-works': { name: 'WatchdogChannelFailing', holds: false },
   'dead-letter': { name: 'WatchdogDeadLetters', holds: true },
@@ -20,7 +20,7 @@ const ALERT_CHANGES: Readonly<Partial<Record<AlertObservation['code'], AlertChan
  * Converts an alert delivery event to an input for the core state machine. Returns undefined if the event is only
  * logged.
  */
-export function observationToInput({ code, sentence, channel }: AlertObservation): Input | undefined {
+export function observationToInput({ code, sentence, channel }: AlertingObservation): Input | undefined {
   const change = ALERT_CHANGES[code]
   if (change === undefined) return undefined
   return { kind: 'observed', ...change, subject: channel ?? '', sentence }

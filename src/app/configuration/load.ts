@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { definedVariableNames, type Environment } from '../../config/environment/variables.ts'
-import { type LoadResult, loadConfiguration as load } from '../../config/load.ts'
+import { type LoadResult, parseConfiguration as load } from '../../config/load.ts'
 import { DEFAULT_CONFIG_FILES, locateConfigFile } from '../../config/locate.ts'
 import { REGISTRIES } from '../registry.ts'
 import { readConfigurationFile } from './read-file.ts'

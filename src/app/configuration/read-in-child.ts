@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url'
 import type { Configuration } from '../../config/configuration.ts'
 import type { LoadResult } from '../../config/load.ts'
 import type { Path } from '../../config/path.ts'
-import { formatProblem, type Problem } from '../../config/problem.ts'
+import { type ConfigurationProblem, formatProblem } from '../../config/problem.ts'
 import { Secret } from '../../config/secret.ts'
 import { formatDurationText } from '../../core/format.ts'
 import type { Result } from '../../core/result.ts'
@@ -95,7 +95,7 @@ export function decodeReply(reply: ReaderReply): ReloadedConfiguration {
 /**
  * Formats a list of problems, truncated to fit one log message. A badly broken file can have a problem on every line.
  */
-export function summarizeProblems(problems: readonly Problem[]): string {
+export function summarizeProblems(problems: readonly ConfigurationProblem[]): string {
   const messages = problems.slice(0, MAX_PROBLEMS).map((problem) => {
     const message = formatProblem(problem)
     return message.length > MAX_PROBLEM_CHARACTERS ? `${message.slice(0, MAX_PROBLEM_CHARACTERS)}...` : message

@@ -27,7 +27,7 @@ const toPlainData = (document: Document): unknown => document.toJS({ maxAliasCou
 const stripInnerWhitespace = (line: string) => line.replaceAll(/(?<=\S)\s+/g, '')
 
 /** A valid configuration file that is being edited. Comments, other keys and the layout of unchanged lines are kept. */
-export class Draft {
+export class ConfigurationDraft {
   readonly #original: string
   /** The original file as the YAML library prints it, without any edits. */
   readonly #baselineText: string

@@ -3,7 +3,7 @@ import type { ApiRequest } from '../../clients/proxmox/api/request.ts'
 import { readPermissions } from '../../clients/proxmox/reading/permissions.ts'
 import type { ProxmoxFeature } from '../../core/audit/access/features.ts'
 import { findMissingPrivileges } from '../../core/audit/access/privileges.ts'
-import type { Role } from '../../core/audit/access/role-commands.ts'
+import type { ProxmoxRole } from '../../core/audit/access/role-commands.ts'
 import { asBoolean, asRow, asRows, asText, maybeText, type Row } from '../../core/lenient-parse.ts'
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 
@@ -90,7 +90,7 @@ export type AccessPlan = {
 }
 
 /** Compares the access of `id`, which is a token or a user, with the roles that it should have. */
-export function planAccess(state: AccessState, id: string, desiredRoles: readonly Role[]): AccessPlan {
+export function planAccess(state: AccessState, id: string, desiredRoles: readonly ProxmoxRole[]): AccessPlan {
   const [user = '', token] = id.split('!')
   const principals = token === undefined ? [user] : [user, id]
   const entries = state.acl.filter(({ ugid }) => principals.includes(asText(ugid)))

@@ -3,7 +3,7 @@ import { parseSecondFactors } from '../../clients/proxmox/admin-session.ts'
 import { parseArpTable } from './arp-table.ts'
 import { parseAddress } from './certificates.ts'
 import { type ApiCaller, discoverCluster, findOwnGuest } from './cluster-discovery.ts'
-import { Draft, diffLines } from './draft.ts'
+import { ConfigurationDraft, diffLines } from './draft.ts'
 import { parseToken } from './proxmox-access.ts'
 
 describe('editing a configuration', () => {
@@ -17,7 +17,7 @@ hosts:
 `
 
   test('an edit keeps comments, unknown keys and the spacing of other lines', () => {
-    const draft = new Draft(original)
+    const draft = new ConfigurationDraft(original)
     draft.append(['hosts'], { name: 'pve2', address: '10.0.0.2', probes: ['https'] })
     expect(diffLines(original, draft.text())).toEqual([
       '    - { name: pve1, address: "10.0.0.1", probes: [icmp] }   # loud',
@@ -26,34 +26,34 @@ hosts:
   })
 
   test('a changed value keeps its comment, and brackets inside a text are left alone', () => {
-    const draft = new Draft(original)
+    const draft = new ConfigurationDraft(original)
     draft.set(['mode'], 'dry-run')
     draft.set(['label'], '[ NAS ]')
     expect(draft.text()).toContain('mode: dry-run # since May')
-    expect(new Draft(draft.text()).get(['label'])).toBe('[ NAS ]')
+    expect(new ConfigurationDraft(draft.text()).get(['label'])).toBe('[ NAS ]')
   })
 
   test('a list that has only comments gets its first entry', () => {
-    const draft = new Draft('hosts:\n  # - name: NAME\nmode: act\n')
+    const draft = new ConfigurationDraft('hosts:\n  # - name: NAME\nmode: act\n')
     draft.append(['hosts'], { name: 'pve1' })
     expect(draft.text()).toContain('# - name: NAME')
-    expect(new Draft(draft.text()).entries(['hosts'])).toEqual([{ name: 'pve1' }])
+    expect(new ConfigurationDraft(draft.text()).entries(['hosts'])).toEqual([{ name: 'pve1' }])
   })
 
   test('an edit below an alias does not change the value that it refers to', () => {
-    const draft = new Draft('a: &shared { list: [1] }\nb: *shared\n')
+    const draft = new ConfigurationDraft('a: &shared { list: [1] }\nb: *shared\n')
     draft.append(['b', 'list'], 2)
-    const edited = new Draft(draft.text())
+    const edited = new ConfigurationDraft(draft.text())
     expect([edited.get(['a']), edited.get(['b'])]).toEqual([{ list: [1] }, { list: [1, 2] }])
   })
 
   test('an edit of an anchored value does not reach the entries that merge it or refer to it', () => {
-    const draft = new Draft(
+    const draft = new ConfigurationDraft(
       'hosts:\n  - &base { name: a, probes: &both [icmp] }\n  - { <<: *base, name: b }\nc: *both\n',
     )
     draft.set(['hosts', 0, 'runsHere'], true)
     draft.remove(['hosts', 0, 'probes'])
-    expect(new Draft(draft.text()).get([])).toEqual({
+    expect(new ConfigurationDraft(draft.text()).get([])).toEqual({
       hosts: [
         { name: 'a', runsHere: true },
         { name: 'b', probes: ['icmp'] },
@@ -63,26 +63,29 @@ hosts:
   })
 
   test('a list that comes from a merge key keeps its entries when one is added', () => {
-    const draft = new Draft('a: &strip { outlets: [{ outlet: 4, protected: true }] }\nb: { <<: *strip }\n')
+    const draft = new ConfigurationDraft('a: &strip { outlets: [{ outlet: 4, protected: true }] }\nb: { <<: *strip }\n')
     draft.append(['b', 'outlets'], { outlet: 5 })
-    expect(new Draft(draft.text()).get(['b', 'outlets'])).toEqual([{ outlet: 4, protected: true }, { outlet: 5 }])
+    expect(new ConfigurationDraft(draft.text()).get(['b', 'outlets'])).toEqual([
+      { outlet: 4, protected: true },
+      { outlet: 5 },
+    ])
   })
 
   test('a section that has only comments keeps them when it gets a key', () => {
-    const draft = new Draft('http: # the page\n  # port: 1\nmode: act\n')
+    const draft = new ConfigurationDraft('http: # the page\n  # port: 1\nmode: act\n')
     draft.set(['http', 'port'], 8001)
     expect(draft.text()).toMatch(/# the page.*# port: 1.*port: 8001/s)
   })
 
   test.each(['', '  ', '    '])('lists that are indented by "%s" stay so', (indent) => {
     const text = `hosts:\n${indent}- name: a\n${indent}  address: 10.0.0.1\n`
-    const draft = new Draft(text)
+    const draft = new ConfigurationDraft(text)
     draft.append(['hosts'], { name: 'b' })
     expect(draft.text()).toBe(`${text}${indent}- { name: b }\n`)
   })
 
   test('an undone edit leaves the text exactly as it was', () => {
-    const draft = new Draft(original)
+    const draft = new ConfigurationDraft(original)
     const undo = draft.checkpoint()
     draft.removeFrom(['hosts'], () => true)
     undo()

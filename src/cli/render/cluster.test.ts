@@ -5,7 +5,7 @@ import { atEveryWidth } from '../../../test/faces/screens.ts'
 import { clusterSchema, guestListSchema as guestsSchema } from '../../api/cluster.ts'
 import { describeQuorum } from '../../api/text/cluster.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
-import type { ClusterViews, GuestRow, NodeView } from '../../core/cluster/types.ts'
+import type { ClusterViews, GuestResource, NodeView } from '../../core/cluster/types.ts'
 import { summarizeGuestCounts, toClusterView, toGuestsView } from '../../http/views/cluster.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { createPainter } from '../text/paint.ts'
@@ -40,7 +40,7 @@ function alone(): ClusterViews {
 }
 
 /** Returns the views with `change` applied to every guest. */
-function withGuests(change: (row: GuestRow) => GuestRow): ClusterViews {
+function withGuests(change: (row: GuestResource) => GuestResource): ClusterViews {
   const views = healthyViews()
   const changed = Object.entries(views.views).map(([name, view]): [string, NodeView] => {
     const { at, value } = view.resources!

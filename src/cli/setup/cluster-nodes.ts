@@ -13,7 +13,7 @@ import {
   type NodeEndpoint,
   readNodeCertificates,
 } from '../../app/setup/cluster-discovery.ts'
-import { type Draft, findUnusedName } from '../../app/setup/draft.ts'
+import { type ConfigurationDraft, findUnusedName } from '../../app/setup/draft.ts'
 import type { ProxmoxSettings } from '../../clients/proxmox/settings.ts'
 import { matchNodesToHosts } from '../../core/cluster/host-matching.ts'
 import { formatList } from '../../core/format.ts'
@@ -240,7 +240,7 @@ export function buildHostEntry(name: string, address: string, cluster?: string, 
   return { name, address, cluster, probes }
 }
 
-function addHost(draft: Draft, cluster: string, node: DiscoveredNode, url: string): string {
+function addHost(draft: ConfigurationDraft, cluster: string, node: DiscoveredNode, url: string): string {
   const isTaken = (name: string) =>
     draft.entries(['hosts']).some((host) => String(host.name).toLowerCase() === name.toLowerCase())
   const name =
@@ -311,7 +311,7 @@ async function offerRemoval(
 }
 
 /** Removes a host and every mention of it. */
-export function removeHost(draft: Draft, name: string): void {
+export function removeHost(draft: ConfigurationDraft, name: string): void {
   const isHost = (entry: unknown) => entry === name
   draft.removeFrom(['hosts'], (entry) => isRecord(entry) && entry.name === name)
   draft.removeFrom(['ups', 'hosts'], (entry) => isRecord(entry) && entry.host === name)

@@ -2,7 +2,7 @@ import type { InitialDevice } from '../../config/initial.ts'
 import type { HubSwitch } from '../../ports/power-device.ts'
 import type { DeviceDiscoveryResult } from '../discover-device.ts'
 
-export type FoundDevice = DeviceDiscoveryResult & { readonly ok: true }
+export type IdentifiedDevice = DeviceDiscoveryResult & { readonly ok: true }
 
 /** An outlet with the name of the host that it powers, if that is known. */
 export type MappedOutlet = HubSwitch & { readonly host?: string }
@@ -13,7 +13,7 @@ export type HostToMap = { readonly name: string; readonly outlet?: string }
 /**
  * Assigns hosts to the outlets of a device. It uses the user's assignments if given, and the outlet names otherwise.
  */
-export function proposeOutlets({ identity, setup }: FoundDevice, hosts: readonly HostToMap[]): MappedOutlet[] {
+export function proposeOutlets({ identity, setup }: IdentifiedDevice, hosts: readonly HostToMap[]): MappedOutlet[] {
   // If there is one host and the device has one outlet, assume that this outlet powers the host. This does not apply to
   // a smart home hub, whose only switch could control anything.
   const isHub = setup.hubSchema !== undefined
@@ -34,7 +34,7 @@ function findHostForOutlet({ outlet, alias }: HubSwitch, hosts: readonly HostToM
  * Returns the power devices to write to the configuration. A smart home hub yields one device for each of its switches
  * that powers a host.
  */
-export function buildDeviceEntries(found: FoundDevice, outlets: readonly MappedOutlet[]): InitialDevice[] {
+export function buildDeviceEntries(found: IdentifiedDevice, outlets: readonly MappedOutlet[]): InitialDevice[] {
   const { identity, setup, section } = found
   const device = { driver: found.driver.driver, model: identity.model, outletNumberingHint: setup.outletNumberingHint }
   if (setup.hubSchema === undefined) return [{ ...device, name: setup.name, section, outlets }]

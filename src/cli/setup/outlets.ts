@@ -11,8 +11,8 @@ import { renderTable } from '../text/table.ts'
 import { type Choice, SetupAbortedError } from './dialogue.ts'
 import {
   buildDeviceEntries,
-  type FoundDevice,
   type HostToMap,
+  type IdentifiedDevice,
   type MappedOutlet,
   proposeOutlets,
 } from './outlet-mapping.ts'
@@ -30,7 +30,7 @@ type AssignedOutlet = Required<HostToMap> & { readonly ref: { readonly device: s
  * Determines which outlet of a device powers which host, and records this in the draft. Returns the number of assigned
  * outlets.
  */
-export async function assignOutlets(session: SetupSession, found: FoundDevice): Promise<number> {
+export async function assignOutlets(session: SetupSession, found: IdentifiedDevice): Promise<number> {
   const { draft } = session
   const before = session.configuration()
   const existingAssignments = listAssignedOutlets(before, found)
@@ -69,7 +69,7 @@ const indexOfHost = ({ draft }: SetupSession, name: string) =>
 const matchesOutletRef = (entry: unknown, { device, outlet }: AssignedOutlet['ref']) =>
   isRecord(entry) && entry.device === device && String(entry.outlet ?? '') === outlet
 
-function listAssignedOutlets(configuration: Configuration, found: FoundDevice): AssignedOutlet[] {
+function listAssignedOutlets(configuration: Configuration, found: IdentifiedDevice): AssignedOutlet[] {
   return found.identity.outlets.flatMap((outlet) =>
     buildDeviceEntries(found, [{ ...outlet, host: '' }]).flatMap((device) => {
       const name = configuration.powerDevices[indexOfDevice(configuration, device)]?.name
@@ -91,7 +91,7 @@ function toOutletChoice({ outlet, alias, watts, state }: InitialOutlet): Choice 
 /** Returns the complete outlet mapping of the device. Configured assignments take precedence over outlet names. */
 async function askForMapping(
   session: SetupSession,
-  found: FoundDevice,
+  found: IdentifiedDevice,
   existingAssignments: readonly AssignedOutlet[],
 ): Promise<readonly MappedOutlet[]> {
   const { dialogue, options } = session
@@ -143,7 +143,7 @@ async function askForMapping(
   return proposal.map((outlet) => ({ ...outlet, host: hostsByOutlet.get(outlet.outlet) }))
 }
 
-function parseOutletOption({ dialogue }: SetupSession, { identity }: FoundDevice, hosts: readonly string[]) {
+function parseOutletOption({ dialogue }: SetupSession, { identity }: IdentifiedDevice, hosts: readonly string[]) {
   const ids = identity.outlets.map(({ outlet }) => outlet)
   const flagAssignments = dialogue.consumeOption('outlet')?.map((pair) => {
     const [name = '', ...rest] = pair.split('=')
@@ -161,7 +161,7 @@ function parseOutletOption({ dialogue }: SetupSession, { identity }: FoundDevice
   return flagAssignments
 }
 
-function showOutlets({ dialogue }: SetupSession, { setup }: FoundDevice, outlets: readonly MappedOutlet[]): void {
+function showOutlets({ dialogue }: SetupSession, { setup }: IdentifiedDevice, outlets: readonly MappedOutlet[]): void {
   const columns = ['OUTLET', 'LABEL', 'NAME', 'STATE', 'POWER', 'HOST'].map((title) => ({
     title,
     alignRight: title === 'POWER',

@@ -2,7 +2,7 @@ import { dirname, join, resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { loadConfiguration } from '../../app/configuration/load.ts'
 import type { AdminSession } from '../../app/setup/cluster-discovery.ts'
-import { Draft } from '../../app/setup/draft.ts'
+import { ConfigurationDraft } from '../../app/setup/draft.ts'
 import type { Installation } from '../../app/setup/installation.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import type { LoadResult } from '../../config/load.ts'
@@ -56,7 +56,7 @@ export class SetupSession {
   readonly dialogue: Dialogue
   readonly installation: Installation
   readonly environment: SetupEnvironment
-  readonly draft: Draft
+  readonly draft: ConfigurationDraft
   /** The logged-in administrator sessions, keyed by the cluster's name in the configuration. */
   readonly adminSessions = new Map<string, AdminSession>()
   /** The clusters whose privileges are checked at the end, even if their features have not changed. */
@@ -81,7 +81,7 @@ export class SetupSession {
     this.options = options
     this.dialogue = dialogue
     this.installation = installation
-    this.draft = new Draft(
+    this.draft = new ConfigurationDraft(
       installation.original === undefined ? NEW_CONFIG_TEMPLATE : this.#normalizeText(installation.original),
     )
     if (installation.original !== undefined) return

@@ -1,6 +1,6 @@
 import { describeShutdownStage } from '../../api/text/ups-plan.ts'
 import { parseAddress } from '../../app/setup/certificates.ts'
-import { type Draft, findUnusedName } from '../../app/setup/draft.ts'
+import { type ConfigurationDraft, findUnusedName } from '../../app/setup/draft.ts'
 import { type DiscoveredUps, listUpsUnits, testUpsLogin } from '../../app/setup/ups-server.ts'
 import { InMemorySecret } from '../../config/secret.ts'
 import { entryName, macAddress, parseDuration } from '../../config/values.ts'
@@ -141,14 +141,15 @@ function listClusterHosts(session: SetupSession): string[] {
   return hosts.filter(({ cluster }) => proxmox.some((entry) => entry.cluster === cluster)).map(({ name }) => name)
 }
 
-const listPoweredHosts = (draft: Draft) => draft.entries(['ups', 'hosts']).map(({ host }) => String(host))
+const listPoweredHosts = (draft: ConfigurationDraft) => draft.entries(['ups', 'hosts']).map(({ host }) => String(host))
 
-const listHostUnits = (draft: Draft, name: string) =>
+const listHostUnits = (draft: ConfigurationDraft, name: string) =>
   (draft.entries(['ups', 'hosts']).find(({ host }) => host === name)?.units ?? []) as readonly string[]
 
-const hasCustomStages = (draft: Draft) => (draft.get(['ups', 'stages']) ?? draft.get(['ups', 'phases'])) !== undefined
+const hasCustomStages = (draft: ConfigurationDraft) =>
+  (draft.get(['ups', 'stages']) ?? draft.get(['ups', 'phases'])) !== undefined
 
-const listPrimaryHosts = (draft: Draft) => (draft.get(['ups', 'primary']) ?? []) as readonly string[]
+const listPrimaryHosts = (draft: ConfigurationDraft) => (draft.get(['ups', 'primary']) ?? []) as readonly string[]
 
 function suggestHosts(session: SetupSession, unit: string): string[] {
   return listClusterHosts(session).filter((name) => {
@@ -170,7 +171,7 @@ async function chooseHosts(session: SetupSession, unit: string): Promise<SetupRe
 }
 
 /** Assigns hosts to a UPS. Existing assignments are kept. */
-function addHosts(draft: Draft, unit: string, hosts: readonly string[]): void {
+function addHosts(draft: ConfigurationDraft, unit: string, hosts: readonly string[]): void {
   const stagesPath = ['ups', draft.get(['ups', 'phases']) === undefined ? 'stages' : 'phases']
   const firstStage = draft
     .entries(stagesPath)
@@ -192,7 +193,7 @@ function suggestLastHost(session: SetupSession): string | undefined {
   return [configured, findLocalHost(session), ...hosts].find((host) => host !== undefined && hosts.includes(host))
 }
 
-function setLastHost(draft: Draft, host: string): void {
+function setLastHost(draft: ConfigurationDraft, host: string): void {
   if (host !== listPrimaryHosts(draft)[0]) draft.set(['ups', 'primary'], [host])
 }
 

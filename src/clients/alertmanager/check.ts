@@ -8,9 +8,9 @@ import type { YamlSource } from './entry.ts'
 import type { AlertmanagerFinding } from './finding.ts'
 import type { Labels } from './matcher-types.ts'
 import {
+  type AlertmanagerCheck,
   type AlertmanagerModel,
   buildModel,
-  type Check,
   type CheckOptions,
   deadManLabels,
   findMatchingRoutes,
@@ -18,7 +18,7 @@ import {
 } from './model.ts'
 import { effectiveRepeatIntervalMs } from './routes.ts'
 
-const CHECKS: readonly Check[] = [
+const CHECKS: readonly AlertmanagerCheck[] = [
   checkRootRoute,
   checkRouteReceivers,
   checkReceivers,

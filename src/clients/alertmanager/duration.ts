@@ -5,7 +5,7 @@ const DURATION_PATTERN = /^(?:(\d+)y)?(?:(\d+)w)?(?:(\d+)d)?(?:(\d+)h)?(?:(\d+)m
 const MAX_DURATION_MS = 9_223_372_036_854
 
 /** Parses a Prometheus duration (`model.ParseDuration`) such as `1d12h`, `90s` or `0` into milliseconds. */
-export function parseDuration(text: string): number | undefined {
+export function parsePrometheusDuration(text: string): number | undefined {
   if (text === '0') return 0
   const found = DURATION_PATTERN.exec(text)
   if (text === '' || found === null) return undefined
@@ -13,7 +13,7 @@ export function parseDuration(text: string): number | undefined {
   return ms > MAX_DURATION_MS ? undefined : ms
 }
 
-export function formatDuration(ms: number): string {
+export function formatPrometheusDuration(ms: number): string {
   let rest = ms
   let text = ''
   for (const [unit, size] of Object.entries(UNITS_MS)) {

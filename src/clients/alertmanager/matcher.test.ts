@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { formatDuration, parseDuration } from './duration.ts'
+import { formatPrometheusDuration, parsePrometheusDuration } from './duration.ts'
 import { allMatch, parseMatchers } from './matcher.ts'
 
 const read = (text: string) => {
@@ -89,14 +89,14 @@ describe('Prometheus durations', () => {
     ['5m1ms', 300_001],
     ['0', 0],
     ['0s', 0],
-  ])('the duration %s is parsed', (text, ms) => expect(parseDuration(text)).toBe(ms))
+  ])('the duration %s is parsed', (text, ms) => expect(parsePrometheusDuration(text)).toBe(ms))
 
   it.each(['', '5', '1.5h', '1m1h', '-5s', '5 m', 'soon', '5M', '300y'])(
     'the invalid duration %s is rejected',
-    (text) => expect(parseDuration(text)).toBeUndefined(),
+    (text) => expect(parsePrometheusDuration(text)).toBeUndefined(),
   )
 
   it('durations are formatted with days as the largest unit', () => {
-    expect([0, 90_000, 14_700_000, 694_800_000].map(formatDuration)).toEqual(['0s', '1m30s', '4h5m', '8d1h'])
+    expect([0, 90_000, 14_700_000, 694_800_000].map(formatPrometheusDuration)).toEqual(['0s', '1m30s', '4h5m', '8d1h'])
   })
 })

@@ -5,7 +5,7 @@ import { buildVersionFindings, validateGrammar } from './grammar/validate.ts'
 import type { Labels, Matcher } from './matcher-types.ts'
 import { parseLegacyMatchers, parseMatcherEntries } from './read-matchers.ts'
 import { collectWebhooks, parseReceivers, type Receiver, type Webhook } from './receivers.ts'
-import { buildRouteTree, matchRoutes, type Route } from './routes.ts'
+import { type AlertmanagerRoute, buildRouteTree, matchRoutes } from './routes.ts'
 
 export type CheckOptions = {
   /** The name of the always-firing alert that feeds the dead man's switch. */
@@ -18,7 +18,7 @@ export type CheckOptions = {
 export type AlertmanagerModel = {
   readonly options: CheckOptions
   readonly root: YamlEntry
-  readonly route: Route
+  readonly route: AlertmanagerRoute
   readonly receivers: readonly Receiver[]
   readonly webhooks: readonly Webhook[]
   readonly inhibitions: readonly InhibitRule[]
@@ -26,7 +26,7 @@ export type AlertmanagerModel = {
   readonly versionRequirements: readonly VersionRequirement[]
 }
 
-export type Check = (model: AlertmanagerModel) => readonly AlertmanagerFinding[]
+export type AlertmanagerCheck = (model: AlertmanagerModel) => readonly AlertmanagerFinding[]
 
 /** Builds the model. Invalid parts of the file are added to `findings` and left out of the model. */
 export function buildModel(
@@ -61,7 +61,10 @@ export const SAMPLE_CRITICAL_LABELS: Labels = { alertname: 'AnyCriticalAlert', s
 /** A sample non-critical alert. */
 export const SAMPLE_WARNING_LABELS: Labels = { alertname: 'AnyOtherAlert', severity: 'warning' }
 
-export function getRouteIntegrations({ receivers }: AlertmanagerModel, { receiver }: Route): Receiver['integrations'] {
+export function getRouteIntegrations(
+  { receivers }: AlertmanagerModel,
+  { receiver }: AlertmanagerRoute,
+): Receiver['integrations'] {
   return receivers.find(({ name }) => name === receiver)?.integrations ?? []
 }
 
@@ -69,7 +72,7 @@ export function getRouteIntegrations({ receivers }: AlertmanagerModel, { receive
 export function findMatchingRoutes(
   model: AlertmanagerModel,
   labels: Labels,
-): { readonly all: readonly Route[]; readonly notifyingRoutes: readonly Route[] } {
+): { readonly all: readonly AlertmanagerRoute[]; readonly notifyingRoutes: readonly AlertmanagerRoute[] } {
   const all = matchRoutes(model.route, labels)
   return {
     all,
@@ -80,7 +83,7 @@ export function findMatchingRoutes(
 }
 
 /** Returns the entry that sets a route's receiver, either in the route itself or in its nearest ancestor. */
-export function findReceiverEntry(route: Route, root: YamlEntry): YamlEntry {
+export function findReceiverEntry(route: AlertmanagerRoute, root: YamlEntry): YamlEntry {
   const keys = route.entry.path
   for (let length = keys.length; length >= 1; length -= 1) {
     const ancestor = keys.slice(0, length).reduce<YamlEntry>((entry, key) => childEntry(entry, key), root)

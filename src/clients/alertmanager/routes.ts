@@ -1,11 +1,11 @@
-import { parseDuration } from './duration.ts'
+import { parsePrometheusDuration } from './duration.ts'
 import type { YamlEntry } from './entry.ts'
 import type { FindingCollector } from './grammar/finding-collector.ts'
 import { allMatch } from './matcher.ts'
 import type { Labels, Matcher } from './matcher-types.ts'
 import { parseLegacyMatchers, parseMatcherEntries } from './read-matchers.ts'
 
-export type Route = {
+export type AlertmanagerRoute = {
   readonly entry: YamlEntry
   /** The effective receiver, which may be inherited. It is empty if no receiver is set. */
   readonly receiver: string
@@ -19,10 +19,10 @@ export type Route = {
    */
   readonly muteTimeIntervals: readonly string[]
   readonly activeTimeIntervals: readonly string[]
-  readonly routes: readonly Route[]
+  readonly routes: readonly AlertmanagerRoute[]
 }
 
-type InheritedRouteSettings = Pick<Route, 'receiver' | 'groupIntervalMs' | 'repeatIntervalMs'>
+type InheritedRouteSettings = Pick<AlertmanagerRoute, 'receiver' | 'groupIntervalMs' | 'repeatIntervalMs'>
 
 /** The defaults of Alertmanager's `dispatch.DefaultRouteOpts`. */
 const DEFAULT_ROUTE_SETTINGS: InheritedRouteSettings = {
@@ -36,7 +36,7 @@ export function buildRouteTree(
   entry: YamlEntry,
   collector: FindingCollector,
   parent: InheritedRouteSettings = DEFAULT_ROUTE_SETTINGS,
-): Route {
+): AlertmanagerRoute {
   const groupIntervalMs = parseIntervalOrInherit(entry.get('group_interval'), parent.groupIntervalMs)
   const repeatIntervalMs = parseIntervalOrInherit(entry.get('repeat_interval'), parent.repeatIntervalMs)
   const inherited = { receiver: entry.get('receiver').text() || parent.receiver, groupIntervalMs, repeatIntervalMs }
@@ -62,9 +62,9 @@ export function buildRouteTree(
  * Returns the routes that match an alert, like `dispatch.Route.Match`. The result is empty only if the root has
  * matchers.
  */
-export function matchRoutes(route: Route, labels: Labels): readonly Route[] {
+export function matchRoutes(route: AlertmanagerRoute, labels: Labels): readonly AlertmanagerRoute[] {
   if (!allMatch(route.matchers, labels)) return []
-  const found: Route[] = []
+  const found: AlertmanagerRoute[] = []
   for (const child of route.routes) {
     const childMatches = matchRoutes(child, labels)
     found.push(...childMatches)
@@ -73,7 +73,7 @@ export function matchRoutes(route: Route, labels: Labels): readonly Route[] {
   return found.length > 0 ? found : [route]
 }
 
-export function flattenRoutes(route: Route): readonly Route[] {
+export function flattenRoutes(route: AlertmanagerRoute): readonly AlertmanagerRoute[] {
   return [route, ...route.routes.flatMap(flattenRoutes)]
 }
 
@@ -81,7 +81,7 @@ export function flattenRoutes(route: Route): readonly Route[] {
  * Returns how often the notification for a firing alert is repeated. Alertmanager evaluates a group once per
  * `group_interval` and notifies only if the last notification is strictly older than `repeat_interval`.
  */
-export function effectiveRepeatIntervalMs({ groupIntervalMs, repeatIntervalMs }: Route): number {
+export function effectiveRepeatIntervalMs({ groupIntervalMs, repeatIntervalMs }: AlertmanagerRoute): number {
   return (Math.floor(repeatIntervalMs / groupIntervalMs) + 1) * groupIntervalMs
 }
 
@@ -90,6 +90,6 @@ export function effectiveRepeatIntervalMs({ groupIntervalMs, repeatIntervalMs }:
  * separately by `validateGrammar`.
  */
 function parseIntervalOrInherit(entry: YamlEntry, inheritedMs: number): number {
-  const ms = parseDuration(entry.text() ?? '') ?? 0
+  const ms = parsePrometheusDuration(entry.text() ?? '') ?? 0
   return ms > 0 ? ms : inheritedMs
 }

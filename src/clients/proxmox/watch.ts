@@ -1,6 +1,6 @@
 import type { ReadRequest, ReadResponse } from '../../core/checks/frame/reading.ts'
 import type { RequiredPrivilege } from '../../core/cluster/sections.ts'
-import type { ClusterViews, GuestRow, Section } from '../../core/cluster/types.ts'
+import type { ClusterViews, GuestResource, Section } from '../../core/cluster/types.ts'
 import { failure } from '../../core/result.ts'
 import type { ClusterAction } from '../../core/state/features/cluster-actions.ts'
 import type { CheckSource, ReadOptions } from '../../ports/check-source.ts'
@@ -85,7 +85,7 @@ class PollingClusterWatch implements WritableCluster {
     const { auth, tls, timeoutMs } = settings
     const clusterSemaphore = new Semaphore(CALLS_PER_ENDPOINT * settings.endpoints.length)
     const logs = new TaskLogs()
-    const guests = new Map<string, GuestRow>()
+    const guests = new Map<string, GuestResource>()
     this.#pollers = settings.endpoints.map((endpoint) => {
       const api = new Endpoint(endpoint, { clock, auth, timeoutMs, clusterSemaphore, tls })
       return new EndpointPoller(api, {

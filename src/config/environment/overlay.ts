@@ -1,6 +1,6 @@
 import { isRecord } from '../../core/json.ts'
 import { arrayOrEmpty } from '../path.ts'
-import type { Problem, Warning } from '../problem.ts'
+import type { ConfigurationProblem, Warning } from '../problem.ts'
 import { ENVIRONMENT_SOURCE, VariableOrigins } from '../problems/origins.ts'
 import { normalizeDuration } from '../problems/value-format.ts'
 import { PLACEHOLDER } from '../secret.ts'
@@ -21,7 +21,7 @@ type Settings = Record<string, unknown>
 export type OverlayResult = {
   readonly data: unknown
   readonly origins: VariableOrigins
-  readonly problems: readonly Problem[]
+  readonly problems: readonly ConfigurationProblem[]
   readonly warnings: readonly Warning[]
 }
 
@@ -52,7 +52,7 @@ class EnvironmentOverlay {
   readonly #env: Environment
   readonly #hasNoFile: boolean
   readonly #origins = new VariableOrigins()
-  readonly #problems: Problem[] = []
+  readonly #problems: ConfigurationProblem[] = []
   readonly #warnings: Warning[] = []
 
   constructor(data: unknown, env: Environment) {

@@ -2,7 +2,7 @@ import type { z } from 'zod'
 import { isRecord } from '../../core/json.ts'
 import { findSectionsWithKey, type JsonSchema, listAllowedKeys } from '../json-schema.ts'
 import { formatPath, type Path, valueAt } from '../path.ts'
-import type { Problem } from '../problem.ts'
+import type { ConfigurationProblem } from '../problem.ts'
 import { INLINE_SECRET_MESSAGE, INVALID_ADDRESS_PREFIX, INVALID_DURATION_MESSAGE } from '../values.ts'
 import { closestMatch } from './closest-match.ts'
 import { expectedOneOfMessage, NO_MATCHING_FORMAT } from './issue-messages.ts'
@@ -20,7 +20,7 @@ export function issuesToProblems(
   data: unknown,
   sources: ValueSources,
   schema: () => JsonSchema,
-): Problem[] {
+): ConfigurationProblem[] {
   const context = { data, sources, schema }
   // Length errors are dropped for a value of the wrong type, such as a string in place of a list.
   const formatIssuePath = ({ path }: Issue) => formatPath(path as Path)
@@ -31,7 +31,7 @@ export function issuesToProblems(
   return relevantIssues.flatMap((issue) => issueToProblems(issue, [], context))
 }
 
-function issueToProblems(issue: Issue, base: Path, context: IssueContext): Problem[] {
+function issueToProblems(issue: Issue, base: Path, context: IssueContext): ConfigurationProblem[] {
   const path = [...base, ...(issue.path as Path)]
   const probe = suggestProbeEntry(path, context)
   if (probe !== undefined) {
@@ -105,7 +105,7 @@ function closestAlternativeProblems(
   issuesByMember: readonly (readonly Issue[])[],
   path: Path,
   context: IssueContext,
-): Problem[] {
+): ConfigurationProblem[] {
   const value = valueAt(context.data, path)
   const isString = typeof value === 'string'
   const isTypeMismatch = (issue: Issue) =>
@@ -124,7 +124,7 @@ function describeAlternative(message: string): string {
   return message === INLINE_SECRET_MESSAGE ? '{ env: NAME } or { file: PATH }' : message.replace(/^expected /, '')
 }
 
-function unknownKeyProblem(key: string, path: Path, context: IssueContext): Problem {
+function unknownKeyProblem(key: string, path: Path, context: IssueContext): ConfigurationProblem {
   const candidates = listAllowedKeys(context.schema(), context.data, path)
   const inProbes = path.at(-2) === 'probes'
   const [, word = '', value] = KEY_WITHOUT_COLON.exec(key) ?? []
@@ -147,7 +147,7 @@ function unknownKeyProblem(key: string, path: Path, context: IssueContext): Prob
   return createProblemAtPath(context.sources, [...path, key], { message: message + hint, suggestion }, 'key')
 }
 
-function unknownVariantProblem(issue: Issue, path: Path, context: IssueContext): Problem {
+function unknownVariantProblem(issue: Issue, path: Path, context: IssueContext): ConfigurationProblem {
   const options = ((issue as { options?: readonly unknown[] }).options ?? []).map(String)
   const value = valueAt(context.data, path)
   if (value === undefined || value === null) {
@@ -161,7 +161,7 @@ function unknownVariantProblem(issue: Issue, path: Path, context: IssueContext):
   })
 }
 
-function invalidValueProblem(issue: Issue, path: Path, context: IssueContext): Problem {
+function invalidValueProblem(issue: Issue, path: Path, context: IssueContext): ConfigurationProblem {
   const value = valueAt(context.data, path)
   const replacementLines = suggestLines(issue, path, context)
   const isNumber = issue.code === 'invalid_type' && issue.expected === 'string' && typeof value === 'number'
@@ -191,7 +191,12 @@ type ProblemDetails = {
   readonly showValueType?: boolean
 }
 
-function createProblem(message: string, path: Path, context: IssueContext, details: ProblemDetails = {}): Problem {
+function createProblem(
+  message: string,
+  path: Path,
+  context: IssueContext,
+  details: ProblemDetails = {},
+): ConfigurationProblem {
   const { suggestion, replacementLines, required = true, showValueType = true } = details
   const value = valueAt(context.data, path)
   const missing = value === undefined && required && isRecord(valueAt(context.data, path.slice(0, -1)))

@@ -1,5 +1,5 @@
 import { formatPath, type Path } from '../path.ts'
-import type { Problem } from '../problem.ts'
+import type { ConfigurationProblem } from '../problem.ts'
 import type { Position, SourceDocument } from '../yaml/document.ts'
 
 export const ENVIRONMENT_SOURCE = 'environment'
@@ -34,9 +34,9 @@ export type ValueSources = { readonly document?: SourceDocument | undefined; rea
 export function createProblemAtPath(
   sources: ValueSources,
   path: Path,
-  details: Omit<Problem, 'file' | 'line' | 'column' | 'path'>,
+  details: Omit<ConfigurationProblem, 'file' | 'line' | 'column' | 'path'>,
   at: 'key' | 'value' = 'value',
-): Problem {
+): ConfigurationProblem {
   const variable = sources.origins.variable(path)
   const { document } = sources
   if (variable !== undefined || document === undefined) {

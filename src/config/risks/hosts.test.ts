@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { REGISTRIES } from '../../app/registry.ts'
-import { loadConfiguration } from '../load.ts'
+import { parseConfiguration } from '../load.ts'
 import { unknownHypervisorRisk } from './hosts.ts'
 
 const CYCLED = `
@@ -9,7 +9,7 @@ hosts: [{ name: pve1, address: 10.0.0.1, power: [{ device: strip, outlet: 0 }] }
 `
 
 function risksIn(guest, text) {
-  const loaded = loadConfiguration({ file: 'a.yaml', text, env: {} }, REGISTRIES)
+  const loaded = parseConfiguration({ file: 'a.yaml', text, env: {} }, REGISTRIES)
   if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
   return unknownHypervisorRisk(loaded.configuration, { guest }).map(({ sentence }) => sentence)
 }

@@ -1,7 +1,7 @@
 import { afterAll, describe, expect, it } from 'vitest'
 import { parseUrlSettings } from '../../app/alerting/url-notifier.ts'
 import { REGISTRIES } from '../../app/registry.ts'
-import { loadConfiguration } from '../load.ts'
+import { parseConfiguration } from '../load.ts'
 import { findConfigurationRisks } from './risks.ts'
 
 const HOSTS = 'hosts: [{ name: pve1, address: 10.0.0.1 }]\nhttp: { listen: 127.0.0.1 }\n'
@@ -12,7 +12,7 @@ afterAll(() => {
 
 function reported(text: string, secret = 'abc'): string[] {
   process.env.PLAIN_TEST_SECRET = secret
-  const loaded = loadConfiguration({ file: 'a.yaml', text, env: {} }, REGISTRIES)
+  const loaded = parseConfiguration({ file: 'a.yaml', text, env: {} }, REGISTRIES)
   if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
   const surroundings = { revealSecrets: true, parseUrlSettings, ownAddresses: ['10.0.0.50'] }
   return findConfigurationRisks(loaded.configuration, surroundings)

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { loadConfiguration } from '../load.ts'
+import { parseConfiguration } from '../load.ts'
 import { SERVICE_CONFIG_FILE } from '../locate.ts'
 import { TEST_REGISTRIES } from '../testing/registries.ts'
 import { ignoredEnvironmentRisk, missingFileRisk, unreadableFileRisk } from './service.ts'
@@ -8,7 +8,7 @@ const environmentTrouble = () => ({ file: '/etc/e', message: 'all of it, since i
 
 it('lines that systemd ignores in the environment file are reported only for the configuration of the service', () => {
   const reported = (file: string) => {
-    const loaded = loadConfiguration({ file, text: 'mode: dry-run\n', env: {} }, TEST_REGISTRIES)
+    const loaded = parseConfiguration({ file, text: 'mode: dry-run\n', env: {} }, TEST_REGISTRIES)
     return loaded.ok
       ? ignoredEnvironmentRisk(loaded.configuration, { findEnvironmentFileProblem: environmentTrouble })
       : []
@@ -28,7 +28,7 @@ images: { paths: [/srv/stacks] }
 `
 
 function configurationWithFiles() {
-  const loaded = loadConfiguration({ file: SERVICE_CONFIG_FILE, text: WITH_FILES, env: {} }, TEST_REGISTRIES)
+  const loaded = parseConfiguration({ file: SERVICE_CONFIG_FILE, text: WITH_FILES, env: {} }, TEST_REGISTRIES)
   if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
   return loaded.configuration
 }

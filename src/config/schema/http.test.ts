@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
-import { loadConfiguration } from '../load.ts'
+import { parseConfiguration } from '../load.ts'
 import { formatProblems } from '../problem.ts'
 import { exposedApiRisk } from '../risks/plaintext.ts'
 import { TEST_REGISTRIES } from '../testing/registries.ts'
 
 const load = (http: string) =>
-  loadConfiguration(
+  parseConfiguration(
     { file: '/etc/w/c.yaml', text: `hooks: { token: { env: T } }\nhttp: { ${http} }`, env: {} },
     TEST_REGISTRIES,
   )

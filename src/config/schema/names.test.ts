@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import { loadConfiguration } from '../load.ts'
+import { parseConfiguration } from '../load.ts'
 import { formatProblem } from '../problem.ts'
 import { POWER_STRIP_YAML, TEST_REGISTRIES } from '../testing/registries.ts'
 
 function refused(text: string, env = {}): string {
-  const loaded = loadConfiguration({ file: '/etc/w/c.yaml', text, env }, TEST_REGISTRIES)
+  const loaded = parseConfiguration({ file: '/etc/w/c.yaml', text, env }, TEST_REGISTRIES)
   return loaded.ok ? '' : loaded.problems.map(formatProblem).join('\n')
 }
 

@@ -1,9 +1,9 @@
-import type { Problem } from '../problem.ts'
+import type { ConfigurationProblem } from '../problem.ts'
 import { mayBeSecret } from '../problems/value-format.ts'
 import { CODE_FENCE_MESSAGE, type Edit } from './edits.ts'
 import { normalizePastedText } from './normalize.ts'
 import { fixRecurringMistakes } from './recurring-mistakes.ts'
-import { type CheckResult, repairMistakes, type TextChecker } from './repair.ts'
+import { repairMistakes, type TextChecker, type ValidationOutcome } from './repair.ts'
 
 export type ExplainOptions = {
   readonly file: string
@@ -17,12 +17,15 @@ export type ExplainOptions = {
  * corrections. If the text cannot be repaired, only the first syntax error is reported, because it usually causes the
  * later ones.
  */
-export function explainMistakes(text: string, { file, checkText, knownKeys }: ExplainOptions): readonly Problem[] {
+export function explainMistakes(
+  text: string,
+  { file, checkText, knownKeys }: ExplainOptions,
+): readonly ConfigurationProblem[] {
   const conflictLine = findMergeConflict(text)
   if (conflictLine !== undefined)
     return [{ file, line: conflictLine, column: 1, path: '', message: MERGE_CONFLICT_MESSAGE }]
   const fixed = fixRecurringMistakes(text, checkText)
-  const recurringProblems = fixed.fixes.map(({ otherLineCount, ...edit }): Problem => {
+  const recurringProblems = fixed.fixes.map(({ otherLineCount, ...edit }): ConfigurationProblem => {
     const { message, ...location } = editToProblem(edit, text, file, knownKeys)
     const countSuffix =
       otherLineCount === 0
@@ -47,7 +50,7 @@ function findMergeConflict(text: string): number | undefined {
   return index >= 0 && lines.some((line) => /^>{7}(?: |$)/.test(line)) ? index + 1 : undefined
 }
 
-function remainingProblems({ readable, problems }: CheckResult): readonly Problem[] {
+function remainingProblems({ readable, problems }: ValidationOutcome): readonly ConfigurationProblem[] {
   return readable ? problems : problems.slice(0, 1)
 }
 
@@ -56,7 +59,7 @@ function editToProblem(
   text: string,
   file: string,
   knownKeys: ReadonlySet<string>,
-): Problem {
+): ConfigurationProblem {
   const originalLine = text.split('\n')[index] ?? ''
   const column = originalLine.length - originalLine.trimStart().length + 1
   const message =
@@ -77,7 +80,7 @@ export function findInvisibleCharacters(
   text: string,
   file: string,
   knownKeys: ReadonlySet<string>,
-): Problem | undefined {
+): ConfigurationProblem | undefined {
   const normalizedLines = normalizePastedText(text).split('\n')
   const index = text.split(/\r\n?|\n/).findIndex((line, lineIndex) => line !== normalizedLines[lineIndex])
   if (index < 0) return undefined

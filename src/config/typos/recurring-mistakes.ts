@@ -1,5 +1,5 @@
 import { type Edit, MISSING_DASH_MESSAGE } from './edits.ts'
-import { type CheckResult, isImprovement, type TextChecker } from './repair.ts'
+import { isImprovement, type TextChecker, type ValidationOutcome } from './repair.ts'
 
 /**
  * A mistake that recurs throughout a file, such as syntax from another format or line numbers copied from an editor.
@@ -46,7 +46,7 @@ export function fixRecurringMistakes(
 ): { readonly fixes: readonly RecurringFix[]; readonly text: string } {
   const fixes: RecurringFix[] = []
   let lines: readonly string[] = text.split('\n')
-  let currentResult: CheckResult | undefined
+  let currentResult: ValidationOutcome | undefined
   for (const { description, fix } of RECURRING_MISTAKES) {
     const fixedLines = fix(lines)
     const changedIndexes = fixedLines.flatMap((line, index) => (line === lines[index] ? [] : [index]))

@@ -1,18 +1,18 @@
-import type { Problem } from '../problem.ts'
+import type { ConfigurationProblem } from '../problem.ts'
 import { INVALID_YAML_PREFIX } from '../yaml/error-messages.ts'
 import { candidateEdits, closeBrackets, type Edit, UNBALANCED_MESSAGE } from './edits.ts'
 
 /**
  * The result of checking the text of a configuration file. `readable` is true if it could be parsed as a YAML document.
  */
-export type CheckResult = { readonly readable: boolean; readonly problems: readonly Problem[] }
+export type ValidationOutcome = { readonly readable: boolean; readonly problems: readonly ConfigurationProblem[] }
 /**
  * Checks the text of a configuration file. `parse` reports only YAML syntax errors, and `load` reports all problems.
  */
-export type TextChecker = { parse(text: string): CheckResult; load(text: string): CheckResult }
+export type TextChecker = { parse(text: string): ValidationOutcome; load(text: string): ValidationOutcome }
 
-export type RepairResult = { readonly edits: readonly Edit[]; readonly checkResult: CheckResult }
-type RepairStep = { readonly edit: Edit; readonly lines: readonly string[]; readonly checkResult: CheckResult }
+export type RepairResult = { readonly edits: readonly Edit[]; readonly checkResult: ValidationOutcome }
+type RepairStep = { readonly edit: Edit; readonly lines: readonly string[]; readonly checkResult: ValidationOutcome }
 
 const MAX_EDITS = 6
 const SEARCH_LINES_BEFORE_ERROR = 20
@@ -49,7 +49,7 @@ export function repairMistakes(text: string, checker: TextChecker): RepairResult
 /** Returns the edit that fixes the YAML syntax of the affected section and leaves the fewest problems in the file. */
 function findSyntaxFix(
   lines: readonly string[],
-  current: CheckResult,
+  current: ValidationOutcome,
   checker: TextChecker,
   budget: ParseBudget,
 ): RepairStep | undefined {
@@ -111,7 +111,7 @@ const MAX_CANDIDATE_LINES = 8
  */
 function findStructureFix(
   lines: readonly string[],
-  current: CheckResult,
+  current: ValidationOutcome,
   checker: TextChecker,
   budget: ParseBudget,
 ): RepairStep | undefined {
@@ -154,7 +154,7 @@ function findSectionRange(lines: readonly string[], index: number): [number, num
  * Reports whether an edit reduced the problems in the file. If the file was already valid YAML, the edit must not add a
  * new problem.
  */
-export function isImprovement(editedResult: CheckResult, before: CheckResult): boolean {
+export function isImprovement(editedResult: ValidationOutcome, before: ValidationOutcome): boolean {
   const previousKeys = new Set(before.problems.map(problemKey))
   return (
     problemScore(editedResult) < problemScore(before) &&
@@ -162,16 +162,16 @@ export function isImprovement(editedResult: CheckResult, before: CheckResult): b
   )
 }
 
-const isValidYaml = ({ problems }: CheckResult) =>
+const isValidYaml = ({ problems }: ValidationOutcome) =>
   !problems.some(({ message }) => message.startsWith(INVALID_YAML_PREFIX))
-const firstProblemLine = ({ problems }: CheckResult) => Math.min(...problems.map(({ line }) => line ?? 1))
+const firstProblemLine = ({ problems }: ValidationOutcome) => Math.min(...problems.map(({ line }) => line ?? 1))
 /**
  * Returns a score for a check result, where lower is better. Invalid YAML gets a large penalty, because a syntax error
  * hides any other problems in the file.
  */
-const problemScore = (result: CheckResult) =>
+const problemScore = (result: ValidationOutcome) =>
   result.problems.length + (isValidYaml(result) ? 0 : 1000 - firstProblemLine(result) / 1000)
-const problemKey = ({ line, message }: Problem) => `${line} ${message}`
+const problemKey = ({ line, message }: ConfigurationProblem) => `${line} ${message}`
 
 function consumeBudget(budget: ParseBudget, characters: number): boolean {
   budget.remainingCharacters -= characters

@@ -1,6 +1,6 @@
 import { LineCounter } from 'yaml'
 import { formatPath, type Path } from '../path.ts'
-import type { Problem } from '../problem.ts'
+import type { ConfigurationProblem } from '../problem.ts'
 import { yamlErrorMessage } from './error-messages.ts'
 import { MAX_SYNTAX_ERRORS, parseYaml, type YamlError } from './parse.ts'
 import { type ScalarConverter, toPlainData } from './plain-data.ts'
@@ -30,7 +30,7 @@ export type SourceDocument = {
  * The result of parsing a file. `document` is undefined if the text cannot be parsed. Duplicate keys are reported but
  * still yield a document.
  */
-export type DocumentResult = { readonly document?: SourceDocument; readonly problems: readonly Problem[] }
+export type DocumentResult = { readonly document?: SourceDocument; readonly problems: readonly ConfigurationProblem[] }
 
 /** Parses a YAML text and never throws. A value used through an alias has the position of the anchor's definition. */
 export function readDocument(text: string, file: string, convertScalar?: ScalarConverter): DocumentResult {
@@ -43,7 +43,7 @@ export function readDocument(text: string, file: string, convertScalar?: ScalarC
     return { line: Math.max(line, 1), column: Math.max(col, 1) }
   }
   const { document: parsed, syntaxErrors, exceededLimit } = parseYaml(text, lineCounter)
-  const problems = toSyntaxProblems(syntaxErrors, text).map(({ offset, message }): Problem => {
+  const problems = toSyntaxProblems(syntaxErrors, text).map(({ offset, message }): ConfigurationProblem => {
     return { file, ...(offset === undefined ? {} : toPosition(offset)), path: '', message }
   })
   if (exceededLimit !== undefined && problems.length === 0) {

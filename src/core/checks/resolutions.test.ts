@@ -35,7 +35,7 @@ import {
   evaluateClusterFindings,
   evaluateClusterRules,
 } from '../cluster/testing/run-checks.ts'
-import type { GuestRow, TaskLog } from '../cluster/types.ts'
+import type { GuestResource, TaskLog } from '../cluster/types.ts'
 import { CHECK_ALERTS } from './catalog.ts'
 
 type Case = [string, TestClusterSpec, string[], ExternalFacts?]
@@ -179,7 +179,10 @@ describe('resolution', () => {
   })
 
   const running = { guests: [guest(100, 'pve1')], configs: onbootConfigs }
-  const stoppedWith = (more: Partial<GuestRow>) => ({ guests: [{ ...stoppedGuest, ...more }], configs: onbootConfigs })
+  const stoppedWith = (more: Partial<GuestResource>) => ({
+    guests: [{ ...stoppedGuest, ...more }],
+    configs: onbootConfigs,
+  })
   const connected = { view: { qdevice: timedReading({ state: 'connected' as const, words: 'Connected' }) } }
   const backingUp = { ...stoppedWith({ lock: 'backup' }), tasks: [task('vzdump', 'pve1', '100')] }
   const local = (status: string) => ({ storages: [storage('pve1', 'local', { status })] })

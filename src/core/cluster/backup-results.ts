@@ -1,6 +1,6 @@
 import type { GuestBackup } from './model-types.ts'
 import { isTaskSuccessful } from './tasks.ts'
-import type { BackupJob, BackupRun, BackupSettings, GuestRow, Task } from './types.ts'
+import type { BackupJob, BackupRun, BackupSettings, GuestResource, Task } from './types.ts'
 
 /** Returns the end time of each guest's last successful backup in the tasks, by VMID. */
 export function lastGoodBackups(tasks: readonly Task[]): ReadonlyMap<number, number> {
@@ -75,7 +75,7 @@ export function hasUnreadBackupLog(tasks: readonly Task[], sinceS = 0, node?: st
  * least one job. The distinction is needed because Proxmox reports a guest as covered even if its jobs are all disabled
  * (pve-manager 9.2.11, PVE/API2/Cluster/BackupInfo.pm, get_included_vmids).
  */
-export function getBackupJobState(guest: GuestRow, { jobs }: BackupSettings): 'enabled' | 'disabled' {
+export function getBackupJobState(guest: GuestResource, { jobs }: BackupSettings): 'enabled' | 'disabled' {
   if (jobs.every(({ enabled }) => enabled)) return 'enabled'
   return jobs.some((job) => job.enabled && jobCoversGuest(job, guest)) ? 'enabled' : 'disabled'
 }
@@ -86,7 +86,7 @@ export const NO_ALERT_TAG = 'no-alert'
  * Reports whether a guest should be in a backup job. Templates, guests on the exclude list of an enabled job, and
  * guests tagged `no-alert` are exempt.
  */
-export function isBackupExpected({ template, tags, vmid }: GuestRow, backups?: BackupSettings): boolean {
+export function isBackupExpected({ template, tags, vmid }: GuestResource, backups?: BackupSettings): boolean {
   const isExcluded = backups?.jobs.some(({ enabled, exclude }) => enabled && exclude?.includes(vmid) === true) === true
   return !template && !tags.includes(NO_ALERT_TAG) && !isExcluded
 }
@@ -96,7 +96,7 @@ export function isBackupExpected({ template, tags, vmid }: GuestRow, backups?: B
  * visible only with access to that pool (PVE/API2/Cluster.pm), so a guest with no visible pool may be in any pool. A
  * job that backs up a pool does not include nested pools (PVE/API2Tools.pm, get_resource_pool_guest_members).
  */
-export function jobCoversGuest({ vmids, exclude = [], pool, node }: BackupJob, guest: GuestRow): boolean {
+export function jobCoversGuest({ vmids, exclude = [], pool, node }: BackupJob, guest: GuestResource): boolean {
   if (node !== undefined && node !== guest.node) return false
   if (pool !== undefined) return guest.pool === undefined || guest.pool === pool
   return vmids === undefined ? !exclude.includes(guest.vmid) : vmids.includes(guest.vmid)

@@ -1,11 +1,11 @@
 import { getBackupJobState, isBackupExpected } from './backup-results.ts'
 import type { GuestModel } from './model-types.ts'
 import { findGuestTask, isRunning } from './tasks.ts'
-import { getNodeReading, type TrustedReading, type ViewContext } from './trusted-readings.ts'
-import type { BackupSettings, GuestConfig, GuestRow, HaStatus, Resources, Task } from './types.ts'
+import { getNodeReading, type TrustedReading, type TrustedViewContext } from './trusted-readings.ts'
+import type { BackupSettings, GuestConfig, GuestResource, HaStatus, Resources, Task } from './types.ts'
 
 export type GuestModelInputs = {
-  readonly viewContext: ViewContext
+  readonly viewContext: TrustedViewContext
   readonly resources: TrustedReading<Resources> | undefined
   /** Reports whether a node is online according to a node with quorum. It returns false if no node has quorum. */
   readonly isOnline: (node: string) => boolean
@@ -71,7 +71,7 @@ export function buildGuestModels(sources: GuestModelInputs): readonly GuestModel
 }
 
 /** Returns the HA service ID of a guest: `vm:100` for `qemu/100`, and `ct:101` for `lxc/101`. */
-export function toHaServiceId({ type, vmid }: { readonly type: GuestRow['type']; readonly vmid: number }): string {
+export function toHaServiceId({ type, vmid }: { readonly type: GuestResource['type']; readonly vmid: number }): string {
   return `${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`
 }
 
@@ -79,7 +79,10 @@ export function toHaServiceId({ type, vmid }: { readonly type: GuestRow['type'];
  * Reports whether a guest is running. Returns undefined if its node is offline, because the reported status is then
  * outdated.
  */
-function isGuestRunning({ status, node }: GuestRow, { resources, isOnline }: GuestModelInputs): boolean | undefined {
+function isGuestRunning(
+  { status, node }: GuestResource,
+  { resources, isOnline }: GuestModelInputs,
+): boolean | undefined {
   if (resources?.fresh !== true || !isOnline(node)) return undefined
   if (status === 'stopped') return false
   return status === 'unknown' ? undefined : true
@@ -87,7 +90,7 @@ function isGuestRunning({ status, node }: GuestRow, { resources, isOnline }: Gue
 
 /** Returns the newest configuration that any node reported for each guest, because guests can move between nodes. */
 function newestGuestConfigs(
-  context: ViewContext,
+  context: TrustedViewContext,
 ): ReadonlyMap<string, { readonly config: GuestConfig; readonly ageMs: number }> {
   const newest = new Map<string, { readonly config: GuestConfig; readonly ageMs: number }>()
   for (const view of Object.values(context.views.views)) {

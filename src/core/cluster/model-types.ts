@@ -7,11 +7,11 @@ import type {
   CephStatus,
   Certificate,
   GuestRequirements,
-  GuestRow,
+  GuestResource,
   HaStatus,
   LrmStatus,
   NodeRow,
-  NodeStatus,
+  NodeStatusReading,
   NodeUpdates,
   NodeVotes,
   ReadError,
@@ -97,7 +97,7 @@ export type NodeModel = {
   readonly stopping?: 'rebooting' | 'shut-down'
   /** The node's entry in the cluster resource list. It is set only while the node is online. */
   readonly resourceRow?: NodeRow
-  readonly own?: TrustedReading<NodeStatus>
+  readonly own?: TrustedReading<NodeStatusReading>
   readonly uptimeS?: number
   readonly version?: string
   readonly kernel?: string
@@ -132,7 +132,7 @@ export type GuestModel = {
    */
   readonly frozen?: string
   /** The guest's latest entry in the cluster resource list. */
-  readonly row: GuestRow
+  readonly row: GuestResource
   readonly ageMs: number
   /** The guest's current and requested HA state. Undefined if HA does not manage it. */
   readonly ha?: { readonly state: string; readonly requestState?: string }

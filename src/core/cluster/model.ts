@@ -15,7 +15,7 @@ import {
   getNodeReading,
   newestTrustedReading,
   type TrustedReading,
-  type ViewContext,
+  type TrustedViewContext,
   type ViewField,
   type ViewFieldValue,
 } from './trusted-readings.ts'
@@ -26,7 +26,7 @@ import type { ClusterViews, HaStatus, Section } from './types.ts'
  */
 export function buildClusterModel(views: ClusterViews, now: Instant, pollMs = DEFAULT_POLL_MS): ClusterModel {
   const viewComparison = compareViews(views, now, pollMs)
-  const viewContext: ViewContext = { views, viewComparison, now, pollMs }
+  const viewContext: TrustedViewContext = { views, viewComparison, now, pollMs }
   const trusted = viewComparison.trustedNode !== undefined
   const trustedStatus = views.views[viewComparison.trustedNode ?? '']?.status?.value
   const online = new Set(trustedStatus?.members.filter((member) => member.online).map(({ name }) => name))
@@ -84,7 +84,7 @@ export function buildClusterModel(views: ClusterViews, now: Instant, pollMs = DE
  * already stopped when they were last polled.
  */
 function listQdeviceReadings(
-  context: ViewContext,
+  context: TrustedViewContext,
   isOnline: (node: string) => boolean,
 ): readonly TrustedReading<QDevice>[] {
   return Object.values(context.views.views)
@@ -97,7 +97,7 @@ function listQdeviceReadings(
  * Returns the newest HA status from a responding node. Nodes with quorum are preferred, because a node's copy of the HA
  * status stops being updated when the node loses quorum.
  */
-function lastKnownHaStatus(context: ViewContext): HaStatus | undefined {
+function lastKnownHaStatus(context: TrustedViewContext): HaStatus | undefined {
   const findNewestReading = (quality: ViewQuality) =>
     Object.values(context.views.views)
       .filter(
@@ -112,7 +112,7 @@ function lastKnownHaStatus(context: ViewContext): HaStatus | undefined {
 
 /** Returns the newest reading of `field` from any node. This provides the last known value when no node has quorum. */
 function lastKnownReading<F extends ViewField>(
-  context: ViewContext,
+  context: TrustedViewContext,
   field: F,
 ): TrustedReading<ViewFieldValue<F>> | undefined {
   const readings = Object.values(context.views.views).flatMap((view) => getNodeReading(context, view, field) ?? [])
@@ -123,7 +123,7 @@ function lastKnownReading<F extends ViewField>(
  * Merges the replication jobs of all nodes. Each job is reported by its source node, which changes when the guest
  * migrates. If several nodes report the same job, the newest report is used.
  */
-function mergeReplicationJobs(context: ViewContext): readonly ReplicationModel[] {
+function mergeReplicationJobs(context: TrustedViewContext): readonly ReplicationModel[] {
   const jobs = new Map<string, ReplicationModel>()
   for (const view of Object.values(context.views.views)) {
     const reading = getNodeReading(context, view, 'replication')
@@ -138,7 +138,7 @@ function mergeReplicationJobs(context: ViewContext): readonly ReplicationModel[]
   return [...jobs.values()].sort((a, b) => (a.id < b.id ? -1 : 1))
 }
 
-function buildSectionStates(context: ViewContext): ClusterModel['sections'] {
+function buildSectionStates(context: TrustedViewContext): ClusterModel['sections'] {
   const states = SECTIONS.flatMap((section: Section) => {
     const reading = newestTrustedReading(context, section === 'node' ? 'own' : section)
     const state: SectionState =

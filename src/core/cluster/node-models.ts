@@ -4,11 +4,11 @@ import type { ViewQuality } from './agreement.ts'
 import { maintenanceFactKey } from './change-times.ts'
 import type { NodeModel } from './model-types.ts'
 import { SECTIONS } from './sections.ts'
-import { getNodeReading, type TrustedReading, type ViewContext, type ViewField } from './trusted-readings.ts'
-import type { ClusterStatus, HaStatus, Member, NodeUpdates, NodeView, Resources } from './types.ts'
+import { getNodeReading, type TrustedReading, type TrustedViewContext, type ViewField } from './trusted-readings.ts'
+import type { ClusterStatus, CorosyncMember, HaStatus, NodeUpdates, NodeView, Resources } from './types.ts'
 
 export type NodeModelInputs = {
-  readonly viewContext: ViewContext
+  readonly viewContext: TrustedViewContext
   readonly trustedStatus: ClusterStatus | undefined
   readonly margin: QuorumMargin | undefined
   readonly ha: TrustedReading<HaStatus> | undefined
@@ -69,7 +69,7 @@ function buildNodeModel(name: string, sources: NodeModelInputs): NodeModel {
   }
 }
 
-function isNodePresent(name: string, { views, viewComparison }: ViewContext): boolean | undefined {
+function isNodePresent(name: string, { views, viewComparison }: TrustedViewContext): boolean | undefined {
   const findNewestView = (standing: ViewQuality) =>
     Object.values(viewComparison.views)
       .filter((view) => view.node !== name && view.viewQuality === standing)
@@ -135,7 +135,7 @@ function stopKindFromLrm(
  */
 const MAINTENANCE_EXIT_DELAY_MS = 60_000
 
-function isLeavingMaintenance(name: string, { views, now }: ViewContext): boolean {
+function isLeavingMaintenance(name: string, { views, now }: TrustedViewContext): boolean {
   return Object.values(views.views).some(({ ha }) => {
     const changedAt = ha?.since?.[maintenanceFactKey(name)]
     return changedAt !== undefined && elapsedMs(changedAt, now) < MAINTENANCE_EXIT_DELAY_MS
@@ -148,7 +148,7 @@ function findLrm(name: string, ha: HaStatus) {
 
 /** Returns the fields that come from the node's own endpoint. */
 function selfReportedFields(
-  context: ViewContext,
+  context: TrustedViewContext,
   view: NodeView | undefined,
   online: boolean | undefined,
   rowUptimeS: number | undefined,
@@ -178,12 +178,12 @@ function isRebootRequired({ runningKernel, newestKernel }: NodeUpdates): boolean
   return runningKernel !== newestKernel
 }
 
-function lastKnownMember(context: ViewContext, name: string): Member | undefined {
+function lastKnownMember(context: TrustedViewContext, name: string): CorosyncMember | undefined {
   const views = Object.values(context.views.views)
   return views.flatMap(({ status }) => status?.value.members ?? []).find((member) => member.name === name)
 }
 
-function computeSectionAges({ now }: ViewContext, view: NodeView): NodeModel['sectionAgesMs'] {
+function computeSectionAges({ now }: TrustedViewContext, view: NodeView): NodeModel['sectionAgesMs'] {
   const ages = SECTIONS.flatMap((section) => {
     const reading = view[section === 'node' ? 'own' : section]
     return reading === undefined ? [] : [[section, elapsedMs(reading.at, now)] as const]

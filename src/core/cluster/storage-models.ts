@@ -1,9 +1,9 @@
 import type { StorageModel } from './model-types.ts'
-import { getNodeReading, type TrustedReading, type ViewContext } from './trusted-readings.ts'
+import { getNodeReading, type TrustedReading, type TrustedViewContext } from './trusted-readings.ts'
 import type { Resources, StorageRow, StorageStatus } from './types.ts'
 
 export type StorageModelInputs = {
-  readonly viewContext: ViewContext
+  readonly viewContext: TrustedViewContext
   readonly resources: TrustedReading<Resources> | undefined
   readonly isOnline: (node: string) => boolean
 }

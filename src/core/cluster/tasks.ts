@@ -1,11 +1,11 @@
-import { getNodeReading, newestTrustedReading, type ViewContext } from './trusted-readings.ts'
+import { getNodeReading, newestTrustedReading, type TrustedViewContext } from './trusted-readings.ts'
 import type { Task } from './types.ts'
 
 /**
  * Returns all known tasks, newest first. Running tasks of an offline node are omitted as outdated, unless the node
  * itself reported them recently.
  */
-export function mergeTaskLists(context: ViewContext, isOnline: (node: string) => boolean): readonly Task[] {
+export function mergeTaskLists(context: TrustedViewContext, isOnline: (node: string) => boolean): readonly Task[] {
   const byId = new Map<string, Task>()
   for (const task of newestTrustedReading(context, 'tasks')?.value ?? []) {
     if (task.endS !== undefined || isOnline(task.node)) byId.set(task.upid, task)

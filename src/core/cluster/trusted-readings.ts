@@ -18,7 +18,7 @@ export type TrustedReading<T> = {
 export type ViewField = Exclude<Section, 'node'> | 'own'
 export type ViewFieldValue<F extends ViewField> = NonNullable<NodeView[F]>['value']
 
-export type ViewContext = {
+export type TrustedViewContext = {
   readonly views: ClusterViews
   readonly viewComparison: ViewComparison
   readonly now: Instant
@@ -30,7 +30,7 @@ export type ViewContext = {
  * nodes may be outdated. If a node has stopped responding, its last reading is still used until it becomes stale.
  */
 export function newestTrustedReading<F extends ViewField>(
-  context: ViewContext,
+  context: TrustedViewContext,
   field: F,
 ): TrustedReading<ViewFieldValue<F>> | undefined {
   let best: TrustedReading<ViewFieldValue<F>> | undefined
@@ -44,7 +44,7 @@ export function newestTrustedReading<F extends ViewField>(
 
 /** Returns the latest value that one particular node reported for a field. */
 export function getNodeReading<F extends ViewField>(
-  context: ViewContext,
+  context: TrustedViewContext,
   view: NodeView,
   field: F,
 ): TrustedReading<ViewFieldValue<F>> | undefined {

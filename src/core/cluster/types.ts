@@ -50,7 +50,7 @@ export type SectionValues = {
   readonly tasks: readonly Task[]
   readonly backups: BackupSettings
   readonly replication: readonly ReplicationStatus[]
-  readonly node: NodeStatus
+  readonly node: NodeStatusReading
   readonly storage: readonly StorageStatus[]
   readonly services: readonly ServiceState[]
   readonly updates: NodeUpdates
@@ -66,7 +66,7 @@ export type NodeView = { readonly [S in Exclude<Section, 'node'>]?: TimedReading
   readonly node: string
   readonly endpoint: string
   /** The status of the node itself, which no other node reports. */
-  readonly own?: TimedReading<NodeStatus>
+  readonly own?: TimedReading<NodeStatusReading>
   readonly errors: Readonly<Partial<Record<Section, ReadError>>>
 }
 
@@ -88,9 +88,9 @@ export type ClusterStatus = {
   readonly name?: string
   readonly quorate: boolean
   readonly configVersion?: number
-  readonly members: readonly Member[]
+  readonly members: readonly CorosyncMember[]
 }
-export type Member = {
+export type CorosyncMember = {
   readonly name: string
   readonly nodeId: number
   readonly ip?: string
@@ -144,11 +144,11 @@ export type HaService = {
 }
 
 export type Resources = {
-  readonly guests: readonly GuestRow[]
+  readonly guests: readonly GuestResource[]
   readonly nodes: readonly NodeRow[]
   readonly storages: readonly StorageRow[]
 }
-export type GuestRow = {
+export type GuestResource = {
   /** The guest ID, such as `qemu/100` or `lxc/101`. */
   readonly id: string
   readonly vmid: number
@@ -294,7 +294,7 @@ export type ReplicationStatus = {
   readonly idle?: 'disabled' | 'being removed'
 }
 
-export type NodeStatus = {
+export type NodeStatusReading = {
   readonly uptimeS: number
   readonly bootId?: string
   readonly kernel: string

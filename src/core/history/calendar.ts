@@ -9,7 +9,7 @@ export type CivilTime = {
 }
 
 /** The calendar of a time zone. The caller provides it, because the core has no time zone data. */
-export interface Calendar {
+export interface TimeZoneCalendar {
   /** Converts a timestamp to local time. `weekday` is 0 for Sunday. */
   toLocalTime(wallMs: number): CivilTime & { readonly weekday: number }
   /**
@@ -22,7 +22,7 @@ export interface Calendar {
 const DAY_MS = 86_400_000
 
 /** The UTC calendar, which needs no time zone data. */
-export const UTC: Calendar = {
+export const UTC: TimeZoneCalendar = {
   toLocalTime(wallMs) {
     const days = Math.floor(wallMs / DAY_MS)
     const second = Math.floor((wallMs - days * DAY_MS) / 1000)

@@ -1,8 +1,8 @@
-import type { Sample } from './series.ts'
+import type { HistorySample } from './series.ts'
 
 /** Returns one value for each column of a chart, or undefined for columns without data. */
 export function chartColumnValues(
-  samples: readonly Sample[],
+  samples: readonly HistorySample[],
   span: { readonly fromS: number; readonly toS: number; readonly stepS: number },
   width: number,
 ): readonly (number | undefined)[] {

@@ -1,11 +1,11 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { type Calendar, UTC } from './calendar.ts'
+import { type TimeZoneCalendar, UTC } from './calendar.ts'
 import { parsePastTime } from './parse-time.ts'
 
 /** This is a Saturday. */
 const NOON = Date.UTC(2025, 2, 1, 12)
-const at = (text: string, nowMs = NOON, calendar: Calendar = UTC) => {
+const at = (text: string, nowMs = NOON, calendar: TimeZoneCalendar = UTC) => {
   const moment = parsePastTime(text, nowMs, calendar)
   return moment === undefined ? undefined : `${new Date(moment.wallMs).toISOString()} ${moment.precision}`
 }
@@ -66,7 +66,7 @@ describe('time parsing', () => {
     // This zone is UTC until 2025-02-28T02:00Z, and UTC+1 after that.
     const jump = Date.UTC(2025, 1, 28, 2)
     const hour = 3_600_000
-    const calendar: Calendar = {
+    const calendar: TimeZoneCalendar = {
       toLocalTime: (wallMs) => UTC.toLocalTime(wallMs >= jump ? wallMs + hour : wallMs),
       toWallMs: (civil) => {
         const summer = UTC.toWallMs(civil) - hour

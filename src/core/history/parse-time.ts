@@ -1,4 +1,4 @@
-import { type Calendar, type CivilTime, UTC } from './calendar.ts'
+import { type CivilTime, type TimeZoneCalendar, UTC } from './calendar.ts'
 
 /**
  * A point in time given by the user. If only a day was given, `precision` is `day` and `wallMs` is the start of that
@@ -26,7 +26,7 @@ const MAX_INPUT_LENGTH = 40
  * 03:00`, `2 days ago`, `-2h`, `2h` or `now`. A bare time or weekday means its most recent occurrence. Input without a
  * zone uses `calendar`. Returns undefined for anything else, including dates that do not exist.
  */
-export function parsePastTime(text: string, nowMs: number, calendar: Calendar): ParsedTime | undefined {
+export function parsePastTime(text: string, nowMs: number, calendar: TimeZoneCalendar): ParsedTime | undefined {
   const input = text.trim().toLowerCase().replaceAll(/\s+/g, ' ')
   if (input.length === 0 || input.length > MAX_INPUT_LENGTH) return undefined
   if (input === 'now') return { wallMs: nowMs, precision: 'moment' }
@@ -37,7 +37,7 @@ const DATE_PATTERN =
   /^(\d{4})-(\d\d)-(\d\d)(?:[t ](\d{1,2}):(\d\d)(?::(\d\d)(?:\.\d+)?)?)? ?(?:(z|utc)|([+-])(\d\d):?(\d\d))?$/
 
 /** Parses ISO 8601 and its common informal variants. */
-function parseDate(input: string, calendar: Calendar): ParsedTime | undefined {
+function parseDate(input: string, calendar: TimeZoneCalendar): ParsedTime | undefined {
   const match = DATE_PATTERN.exec(input)
   if (match === null) return undefined
   const [, year, month, day, hour, minute, second, utc, sign, zoneHours, zoneMinutes] = match
@@ -64,7 +64,7 @@ function isValidCivilTime(civil: CivilTime): boolean {
  * Parses `-2h30m`, `2h30m`, `2h ago`, `2 days ago` or `an hour ago`. Whole days are subtracted as calendar days, so the
  * local time of day stays the same across a daylight saving change.
  */
-function parseRelative(input: string, nowMs: number, calendar: Calendar): ParsedTime | undefined {
+function parseRelative(input: string, nowMs: number, calendar: TimeZoneCalendar): ParsedTime | undefined {
   const match = /^(?:-(.+)|(.+) ago|(\d.*))$/.exec(input)
   const span = (match?.[1] ?? match?.[2] ?? match?.[3] ?? '').replace(/^an? (?=\w)/, '1 ')
   const parts = [...span.matchAll(/(\d{1,6}(?:\.\d{1,3})?) ?([a-z]+)/g)]
@@ -90,7 +90,7 @@ function unitLengthMs(word: string): number | undefined {
 }
 
 /** Parses a day name, a time of day, or both in either order. */
-function parseNamedDay(input: string, nowMs: number, calendar: Calendar): ParsedTime | undefined {
+function parseNamedDay(input: string, nowMs: number, calendar: TimeZoneCalendar): ParsedTime | undefined {
   const words = input.split(/[ ,]+/).filter((word) => !FILLER_WORDS.has(word))
   const times = words.map(parseTimeOfDay)
   const timeOfDay = times.find((time) => time !== undefined)

@@ -1,8 +1,12 @@
 import type { HistoryUnit, RrdPoint, SeriesDefinition } from './metrics.ts'
 
 /** A point of a time series. `value` is undefined if nothing was recorded. */
-export type Sample = { readonly timeS: number; readonly value?: number }
-export type HistorySeries = { readonly name: string; readonly unit: HistoryUnit; readonly samples: readonly Sample[] }
+export type HistorySample = { readonly timeS: number; readonly value?: number }
+export type HistorySeries = {
+  readonly name: string
+  readonly unit: HistoryUnit
+  readonly samples: readonly HistorySample[]
+}
 export type SeriesSummary = { readonly min: number; readonly avg: number; readonly max: number }
 
 /**
@@ -23,7 +27,7 @@ export function combineSeries(definition: SeriesDefinition, sources: readonly (r
   }
   const samples = [...sums]
     .sort(([a], [b]) => a - b)
-    .map(([timeS, { value, total, hasSamples }]): Sample => {
+    .map(([timeS, { value, total, hasSamples }]): HistorySample => {
       if (!hasSamples) return { timeS }
       return { timeS, value: definition.readTotal === undefined ? value : value / total }
     })
@@ -76,7 +80,7 @@ export function pointsInRange<T extends { readonly timeS: number }>(
 }
 
 /** Returns the minimum, mean and maximum, or undefined if nothing was recorded. */
-export function summarizeSamples(samples: readonly Sample[]): SeriesSummary | undefined {
+export function summarizeSamples(samples: readonly HistorySample[]): SeriesSummary | undefined {
   const values = samples.flatMap(({ value }) => (value === undefined ? [] : [value]))
   if (values.length === 0) return undefined
   const total = values.reduce((sum, value) => sum + value, 0)
@@ -88,6 +92,6 @@ export function summarizeSamples(samples: readonly Sample[]): SeriesSummary | un
 }
 
 /** Returns the sample whose time step contains `timeS`. */
-export function sampleAt(samples: readonly Sample[], timeS: number, stepS: number): Sample | undefined {
+export function sampleAt(samples: readonly HistorySample[], timeS: number, stepS: number): HistorySample | undefined {
   return samples.findLast((sample) => sample.timeS <= timeS && timeS < sample.timeS + stepS)
 }

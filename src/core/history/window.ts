@@ -1,5 +1,5 @@
 import type { Result } from '../result.ts'
-import type { Calendar } from './calendar.ts'
+import type { TimeZoneCalendar } from './calendar.ts'
 import { INVALID_TIME_HINT, type ParsedTime, parsePastTime } from './parse-time.ts'
 
 /** The time range to show. `atMs` is the point in time that the user asked about. */
@@ -18,7 +18,7 @@ const DAY_MS = 24 * HOUR_MS
 export function parseTimeWindow(
   { at, from, to }: HistoryWindowOptions,
   nowMs: number,
-  calendar: Calendar,
+  calendar: TimeZoneCalendar,
 ): HistoryWindowResult {
   if (at !== undefined && (from !== undefined || to !== undefined)) {
     return { ok: false, sentence: '--at cannot be combined with --from or --to.' }
@@ -51,7 +51,7 @@ function invalidTimeError(option: string, text: string): { readonly sentence: st
  * Returns a time range around a point in time. Older data has a lower resolution, so the range is wider for older
  * times.
  */
-function windowAroundTime(moment: ParsedTime, nowMs: number, calendar: Calendar): HistoryWindow {
+function windowAroundTime(moment: ParsedTime, nowMs: number, calendar: TimeZoneCalendar): HistoryWindow {
   const { wallMs, precision } = moment
   if (precision === 'day') return { fromMs: wallMs, toMs: Math.min(nowMs, rangeEndMs(moment, calendar)) }
   const ageMs = nowMs - wallMs
@@ -60,7 +60,7 @@ function windowAroundTime(moment: ParsedTime, nowMs: number, calendar: Calendar)
 }
 
 /** Returns the given point in time, or the following midnight if the user gave only a day. */
-function rangeEndMs({ wallMs, precision }: ParsedTime, calendar: Calendar): number {
+function rangeEndMs({ wallMs, precision }: ParsedTime, calendar: TimeZoneCalendar): number {
   if (precision === 'moment') return wallMs
   const civil = calendar.toLocalTime(wallMs)
   return calendar.toWallMs({ ...civil, day: civil.day + 1 })

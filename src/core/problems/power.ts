@@ -1,4 +1,4 @@
-import { formatCount, formatList, guestTitle } from '../format.ts'
+import { formatCount, formatGuestTitle, formatList } from '../format.ts'
 import { hostsShutDownByPlan } from '../queries/plan-progress.ts'
 import { activePowerOutage, getPowerSource } from '../queries/supply.ts'
 import type { OutageHostStep, PowerOutage, StoredUpsState } from '../state/features/ups.ts'
@@ -134,7 +134,7 @@ function describeOutageEffects(
   const blockedGuests = Object.values(outage.guests).filter(
     ({ heldUp, step }) => heldUp === 'start' && step !== 'running',
   )
-  const names = blockedGuests.map(({ name, guest }) => guestTitle(name, guest))
+  const names = blockedGuests.map(({ name, guest }) => formatGuestTitle(name, guest))
   const effects: readonly (readonly [number, Consequence])[] = [
     [downHosts.length, { severity: 'critical', sentence: formatNamesWithState(downHosts, 'not responding') }],
     [blockedGuests.length, { severity: 'warning', sentence: `${formatNameList(names)} cannot be started yet` }],

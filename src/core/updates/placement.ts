@@ -1,5 +1,5 @@
 import type { Hold } from '../codes.ts'
-import { asClause, formatList, guestTitle } from '../format.ts'
+import { asClause, formatGuestTitle, formatList } from '../format.ts'
 import {
   acceptsGuests,
   availableMemoryBytes,
@@ -149,7 +149,7 @@ function findTargetRejection(
 }
 
 function createPlacement({ guest, name }: UpdateGuest, way: GuestHandling, description: string): Placement {
-  return { guest, name, handling: way, sentence: `${guestTitle(name, guest)} ${description}.` }
+  return { guest, name, handling: way, sentence: `${formatGuestTitle(name, guest)} ${description}.` }
 }
 
 function createMigrationPlacement(guest: UpdateGuest, target: string, byHa: boolean): Placement {

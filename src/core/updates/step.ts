@@ -30,7 +30,7 @@ import { awaitWindow, checkAllHosts, checkHost, isWindowOpen } from './steps/che
 import { drain, enterMaintenance } from './steps/drain.ts'
 import { finishHost, observeCanary } from './steps/finish.ts'
 import { awaitBoot, reboot } from './steps/reboot.ts'
-import { leaveMaintenance, returnGuests, startGuests } from './steps/restore.ts'
+import { leaveMaintenance, restoreGuestStates, returnGuests } from './steps/restore.ts'
 import { upgrade, upgradeUnitName, watchUpgrade } from './steps/upgrade.ts'
 
 const MAX_PACKAGE_CHECK_AGE_MS = 10 * 60_000
@@ -182,7 +182,7 @@ export function advanceHostUpdate(editor: UpdateRunEditor, observation: UpdateOb
     case 'booting':
       return host.proof?.cut ? awaitRecoveryTestBoot(editor, observation) : awaitBoot(editor, observation)
     case 'starting-guests':
-      return runRestoreStep(editor, observation, startGuests)
+      return runRestoreStep(editor, observation, restoreGuestStates)
     case 'leaving-maintenance':
       return runRestoreStep(editor, observation, leaveMaintenance)
     case 'returning-guests':

@@ -1,4 +1,4 @@
-import { formatDurationText, formatList, guestTitle } from '../format.ts'
+import { formatDurationText, formatGuestTitle, formatList } from '../format.ts'
 import type { PowerOutage } from '../state/features/ups.ts'
 import type { State } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
@@ -42,7 +42,7 @@ export function listNotRestored({ hosts, guests, clusters }: PowerOutage): reado
       .map(({ host }) => host),
     ...Object.values(guests)
       .filter(({ step }) => step !== 'running')
-      .map(({ name, guest }) => guestTitle(name, guest)),
+      .map(({ name, guest }) => formatGuestTitle(name, guest)),
   ]
 }
 

@@ -1,5 +1,5 @@
 import { INITIAL_ATTEMPT, isInFlight, sendPlanAction } from '../actions/attempt.ts'
-import { asClause, formatDurationText, formatList, guestTitle } from '../format.ts'
+import { asClause, formatDurationText, formatGuestTitle, formatList } from '../format.ts'
 import { isShutdownOver } from '../queries/plan-progress.ts'
 import { getMainsConfirmation, isHostOnBattery } from '../queries/supply.ts'
 import type { HostProgress, UpsOutageUsage } from '../state/features/ups.ts'
@@ -226,7 +226,10 @@ function reportStuck(edit: OutageEditor, missing: readonly HostProgress[]): void
     ]),
     ...Object.values(edit.outage.guests)
       .filter(({ step }) => step !== 'running')
-      .map(({ name, guest, attempt }) => `${guestTitle(name, guest)} is not running${errorSuffix(attempt.lastError)}`),
+      .map(
+        ({ name, guest, attempt }) =>
+          `${formatGuestTitle(name, guest)} is not running${errorSuffix(attempt.lastError)}`,
+      ),
   ]
   edit.report(
     'power-return-stuck',

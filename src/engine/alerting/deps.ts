@@ -25,7 +25,7 @@ export const ALERT_OBSERVATION_CODES = [
   'drill-passed',
   'alert-path-mistake',
 ] as const
-export type AlertObservation = {
+export type AlertingObservation = {
   readonly code: (typeof ALERT_OBSERVATION_CODES)[number]
   readonly sentence: string
   /** The affected channel, if the observation concerns one. */
@@ -67,7 +67,7 @@ export type AlertPathDeps = {
    * function is not set, alerts are not grouped into problems.
    */
   readonly site?: () => ProblemContext
-  readonly onObserved: (observation: AlertObservation) => void
+  readonly onObserved: (observation: AlertingObservation) => void
   readonly log: (level: LogLevel, sentence: string) => void
 }
 

@@ -3,7 +3,7 @@ import type { Clock } from '../../ports/clock.ts'
 import type { FirstChannelBackfill, RemovedChannels } from './delivery/dead-letters.ts'
 import { expireDeliveries } from './delivery/dead-letters.ts'
 import type { Relay } from './delivery/relay.ts'
-import type { AlertObservation, LogLevel } from './deps.ts'
+import type { AlertingObservation, LogLevel } from './deps.ts'
 import { type FlushResult, flushDueGroups } from './grouping/groups.ts'
 import { escalateDueNotifications } from './grouping/notifications.ts'
 import { InboxProcessor } from './intake/inbox.ts'
@@ -21,7 +21,7 @@ export type DispatcherDeps = {
   readonly sweep: MutingSweep
   readonly removedChannels: RemovedChannels
   readonly firstChannelBackfill: FirstChannelBackfill
-  readonly observe: (observation: AlertObservation) => void
+  readonly observe: (observation: AlertingObservation) => void
   readonly log: (level: LogLevel, sentence: string) => void
 }
 

@@ -7,7 +7,7 @@ import { formatDurationText } from '../../core/format.ts'
 import { failure } from '../../core/result.ts'
 import type { AlertStore, TransactionResult } from '../../ports/alert-store.ts'
 import type { AlertingResponse, SilenceRequest } from '../../ports/alerting.ts'
-import type { AlertingSetup, AlertObservation } from './deps.ts'
+import type { AlertingObservation, AlertingSetup } from './deps.ts'
 import { reviewIncidentNotifications } from './grouping/notifications.ts'
 import { writeIncidentChange } from './intake/incidents.ts'
 import { listRelatedIncidentIds, listSiblingIncidents } from './problems/records.ts'
@@ -91,7 +91,7 @@ type ReplayDeps = {
   readonly store: AlertStore
   readonly transactions: TransactionRunner
   readonly setup: AlertingSetup
-  readonly observe: (observation: AlertObservation) => void
+  readonly observe: (observation: AlertingObservation) => void
 }
 
 /** Resends undelivered messages (dead letters). `filter` can restrict them to the given IDs or to one channel. */

@@ -5,7 +5,7 @@ import { formatDurationText } from '../../core/format.ts'
 import type { Instant } from '../../core/time.ts'
 import type { AlertRows, AlertStore, DeliveryQuery, TransactionResult } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { AlertingSetup, AlertObservation, LogLevel } from './deps.ts'
+import type { AlertingObservation, AlertingSetup, LogLevel } from './deps.ts'
 import type { Muting } from './intake/muting.ts'
 
 /**
@@ -30,7 +30,7 @@ export type AfterCommitEffects = {
    * retry backoff.
    */
   readonly wakeChannel: (channel: string, urgent: boolean) => void
-  readonly observe: (observation: AlertObservation) => void
+  readonly observe: (observation: AlertingObservation) => void
   /** Requests a re-evaluation of silences and inhibitions, for the muted incidents or for all firing ones. */
   readonly reevaluateMuting: (at: 'muted' | 'firing') => void
   readonly onDrillAlertReceived: (update: AlertUpdate) => void

@@ -1,7 +1,7 @@
 import { listActiveHolds } from '../../core/actions/holds.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
-import { formatCount, guestTitle } from '../../core/format.ts'
+import { formatCount, formatGuestTitle } from '../../core/format.ts'
 import { buildInventory, hasTag, runsWatchdog } from '../../core/patching/inventory.ts'
 import {
   findUsableBackup,
@@ -181,7 +181,7 @@ export class PatchingService implements Patching {
     if (runsWatchdog(guest, this.#deps.ownAddresses())) return refuse(`The watchdog itself runs in ${name}.`)
     if (patchingSnapshots.at(-1) !== snapshot)
       return refuse(`${snapshot} is not the last snapshot taken before patching ${name}.`)
-    const sentence = `${guestTitle(name, guest.id)} is being rolled back to snapshot ${snapshot}, because patching it failed.`
+    const sentence = `${formatGuestTitle(name, guest.id)} is being rolled back to snapshot ${snapshot}, because patching it failed.`
     this.#deps.dispatch({ kind: 'noted', code: 'patching-rollback', sentence })
     const result = await this.#runSnapshotAction(found, { do: 'roll-back', snapshot })
     return result.outcome === 'done' ? { ok: true, sentence: `${name} was rolled back.` } : refuse(result.sentence)

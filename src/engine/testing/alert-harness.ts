@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises'
 import type { InboxItem, Incident } from '../../core/alert-catalog/types.ts'
 import type { AlertPolicy } from '../../core/alerts/policy.ts'
 import { AlertPath } from '../alerting/alert-path.ts'
-import type { AlertObservation, AlertPathDeps } from '../alerting/deps.ts'
+import type { AlertingObservation, AlertPathDeps } from '../alerting/deps.ts'
 import { FakeChannel } from './alert-channel.ts'
 import { alertPolicy } from './alert-samples.ts'
 import { MemoryAlertStore } from './alert-store.ts'
@@ -41,7 +41,7 @@ export class AlertHarness {
   readonly store: MemoryAlertStore
   readonly policy: AlertPolicy
   readonly channels: ReadonlyMap<string, FakeChannel>
-  readonly observations: AlertObservation[] = []
+  readonly observations: AlertingObservation[] = []
   readonly logMessages: string[] = []
   readonly path: AlertPath
 

@@ -1,4 +1,4 @@
-import { formatDurationText, formatList, guestTitle } from '../../core/format.ts'
+import { formatDurationText, formatGuestTitle, formatList } from '../../core/format.ts'
 import { findUpsUnitPolicy, getStatusReading, hasFreshStatus } from '../../core/queries/supply.ts'
 import type { PowerPlanCluster } from '../../core/state/features/ups-observation.ts'
 import type { State } from '../../core/state/types.ts'
@@ -92,7 +92,7 @@ function checkCluster(state: State, policy: UpsPolicy, watch: ClusterWatch): Pla
   const guests = poweredHosts.flatMap(({ host }) => runningGuestsOfHost(state, host))
   const lockedGuests = guests
     .filter(({ guest }) => guest.locked)
-    .map(({ guest }) => guestTitle(guest.name, guest.guest))
+    .map(({ guest }) => formatGuestTitle(guest.name, guest.guest))
   return [
     okResult(
       cluster,

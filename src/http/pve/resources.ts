@@ -1,9 +1,9 @@
-import type { GuestRow, NodeRow, Resources, StorageRow } from '../../core/cluster/types.ts'
+import type { GuestResource, NodeRow, Resources, StorageRow } from '../../core/cluster/types.ts'
 import { formatLabels, type MetricText } from '../metric-text.ts'
 
 /** The resource rows with their label text, which is computed once because many metric families use it. */
 export type ResourceRows = {
-  readonly guests: readonly (GuestRow & { readonly labels: string; readonly isNodeOnline: boolean })[]
+  readonly guests: readonly (GuestResource & { readonly labels: string; readonly isNodeOnline: boolean })[]
   readonly nodes: readonly (NodeRow & { readonly id: string; readonly labels: string })[]
   readonly storages: readonly (StorageRow & { readonly labels: string; readonly isNodeOnline: boolean })[]
 }

@@ -155,7 +155,7 @@ function findTarget(model: ClusterModel, requestedName: string | undefined): Tar
     const sentence = `Several guests are called ${name}. Specify VMID ${guests.map(({ vmid }) => vmid).join(' or ')}.`
     return { ok: false, code: 'bad-request', sentence }
   }
-  return singleTarget(guest.id, guestTitle(guest), 'guest')
+  return singleTarget(guest.id, formatHistoryTitle(guest), 'guest')
 }
 
 function* listTargetNames({ nodes, storages, guests }: ClusterModel): Generator<string> {
@@ -174,7 +174,7 @@ function wholeClusterTarget({ cluster: name, nodes }: ClusterModel): TargetLooku
   return { ok: true, target: { id: 'cluster', title, subject: 'node', members } }
 }
 
-function guestTitle({ vmid, name, node }: GuestModel): string {
+function formatHistoryTitle({ vmid, name, node }: GuestModel): string {
   return `guest ${name} (${vmid}) on ${node}`
 }
 

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { REGISTRIES } from '../../../src/app/registry.ts'
-import { loadConfiguration } from '../../../src/config/load.ts'
+import { parseConfiguration } from '../../../src/config/load.ts'
 import { formatProblems } from '../../../src/config/problem.ts'
 import { findConfigurationRisks } from '../../../src/config/risks/risks.ts'
 import { showConfiguration } from '../../../src/config/show.ts'
@@ -29,7 +29,7 @@ const SURROUNDINGS = {
 function answer(text: string): string {
   const env = Object.fromEntries([...text.matchAll(/^# env: (\w+)=(.*)$/gm)].map(([, name, value]) => [name, value]))
   const source = text.startsWith('# environment only') ? { env } : { file: FILE, text, env }
-  const loaded = loadConfiguration(source, REGISTRIES)
+  const loaded = parseConfiguration(source, REGISTRIES)
   if (!loaded.ok) return `refused\n${formatProblems(loaded.problems)}\n`
   const warned = loaded.warnings.map(({ code, sentence }) => `warning ${code}: ${sentence}\n`)
   const risky = findConfigurationRisks(loaded.configuration, SURROUNDINGS).map(

@@ -1,6 +1,6 @@
 import type {
   HaStatus,
-  NodeStatus,
+  NodeStatusReading,
   NodeView,
   StorageStatus,
   Task,
@@ -51,7 +51,7 @@ export function readNode(world: World, cluster: Cluster, node: ClusterNode, at: 
   }
 }
 
-function ownOf(world: World, node: ClusterNode): NodeStatus {
+function ownOf(world: World, node: ClusterNode): NodeStatusReading {
   return {
     uptimeS: Math.floor((world.nowMs - node.bootedMs) / 1000),
     kernel: node.runningKernel,

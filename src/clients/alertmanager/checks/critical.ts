@@ -1,9 +1,9 @@
 import { buildConfigFinding } from '../finding.ts'
 import { allMatch } from '../matcher.ts'
-import { type Check, findMatchingRoutes, findReceiverEntry, SAMPLE_CRITICAL_LABELS } from '../model.ts'
+import { type AlertmanagerCheck, findMatchingRoutes, findReceiverEntry, SAMPLE_CRITICAL_LABELS } from '../model.ts'
 
 /** Checks that a critical alert is delivered at any time of day. */
-export const checkCriticalDelivery: Check = (model) => {
+export const checkCriticalDelivery: AlertmanagerCheck = (model) => {
   const { all, notifyingRoutes } = findMatchingRoutes(model, SAMPLE_CRITICAL_LABELS)
   const [first] = all
   // Skip this check if the alert has no route or no receiver, because `checkRootRoute` already reports the error.
@@ -44,7 +44,7 @@ export const checkCriticalDelivery: Check = (model) => {
  * Finds inhibit rules without `equal`. With such a rule, a source alert on one host mutes the target alerts on every
  * host.
  */
-export const checkInhibitScope: Check = ({ inhibitions }) =>
+export const checkInhibitScope: AlertmanagerCheck = ({ inhibitions }) =>
   inhibitions
     .filter(({ equal }) => equal.length === 0)
     .map(({ entry, target, source }) => {

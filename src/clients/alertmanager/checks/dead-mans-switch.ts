@@ -1,22 +1,22 @@
-import { formatDuration } from '../duration.ts'
+import { formatPrometheusDuration } from '../duration.ts'
 import { type AlertmanagerFinding, buildConfigFinding } from '../finding.ts'
 import { allMatch } from '../matcher.ts'
 import {
+  type AlertmanagerCheck,
   type AlertmanagerModel,
-  type Check,
   deadManLabels,
   findMatchingRoutes,
   findReceiverEntry,
   getRouteIntegrations,
   SAMPLE_WARNING_LABELS,
 } from '../model.ts'
-import { effectiveRepeatIntervalMs, matchRoutes, type Route } from '../routes.ts'
+import { type AlertmanagerRoute, effectiveRepeatIntervalMs, matchRoutes } from '../routes.ts'
 
 const SLOW_HEARTBEAT_WARNING_MS = 300_000
 const SLOW_HEARTBEAT_ERROR_MS = 3_600_000
 
 /** Checks that the always-firing alert is routed to a dead man's switch, which notices when the alert stops. */
-export const checkDeadMansSwitch: Check = (model) => {
+export const checkDeadMansSwitch: AlertmanagerCheck = (model) => {
   const { options, route, root } = model
   const routes = findMatchingRoutes(model, deadManLabels(options))
   const [first] = routes.all
@@ -41,16 +41,16 @@ export const checkDeadMansSwitch: Check = (model) => {
   )
 }
 
-function sharedRouteFinding({ options, root }: AlertmanagerModel, route: Route): AlertmanagerFinding {
+function sharedRouteFinding({ options, root }: AlertmanagerModel, route: AlertmanagerRoute): AlertmanagerFinding {
   return buildConfigFinding('warning', 'watchdog-shared', findReceiverEntry(route, root), {
-    sentence: `${options.deadMan} goes to ${route.receiver} together with ordinary alerts, about every ${formatDuration(effectiveRepeatIntervalMs(route))}.`,
+    sentence: `${options.deadMan} goes to ${route.receiver} together with ordinary alerts, about every ${formatPrometheusDuration(effectiveRepeatIntervalMs(route))}.`,
     impact: 'People learn to ignore the repeated message, and will not notice when it stops.',
     remedy:
       'Add a dedicated route above the others that sends this alert to a service that pages you when it stops arriving.',
   })
 }
 
-function checkDedicatedRoute(model: AlertmanagerModel, route: Route): AlertmanagerFinding[] {
+function checkDedicatedRoute(model: AlertmanagerModel, route: AlertmanagerRoute): AlertmanagerFinding[] {
   const { options, root } = model
   const findings: AlertmanagerFinding[] = []
   const intervalMs = effectiveRepeatIntervalMs(route)
@@ -62,7 +62,7 @@ function checkDedicatedRoute(model: AlertmanagerModel, route: Route): Alertmanag
         'watchdog-slow',
         repeat.isPresent ? repeat : route.entry,
         {
-          sentence: `${options.deadMan} is sent to ${route.receiver} only about every ${formatDuration(intervalMs)}.`,
+          sentence: `${options.deadMan} is sent to ${route.receiver} only about every ${formatPrometheusDuration(intervalMs)}.`,
           impact: 'If the alert stops arriving, it will take at least that long to detect the outage.',
           remedy:
             'Set group_interval: 30s and repeat_interval: 45s on the alert’s route, so that the alert is sent every minute.',
@@ -100,7 +100,7 @@ function checkDedicatedRoute(model: AlertmanagerModel, route: Route): Alertmanag
 }
 
 /** Checks that no other alert can inhibit the always-firing alert. */
-export const checkDeadManInhibition: Check = ({ inhibitions, options }) =>
+export const checkDeadManInhibition: AlertmanagerCheck = ({ inhibitions, options }) =>
   inhibitions
     .filter(({ target, source }) => {
       const labels = deadManLabels(options)

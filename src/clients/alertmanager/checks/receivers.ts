@@ -1,11 +1,11 @@
 import { type AlertmanagerFinding, buildConfigFinding } from '../finding.ts'
 import { FILE_REJECTED } from '../grammar/finding-collector.ts'
-import type { Check } from '../model.ts'
+import type { AlertmanagerCheck } from '../model.ts'
 import type { Receiver } from '../receivers.ts'
 import { flattenRoutes } from '../routes.ts'
 
 /** Checks that every route refers to a receiver that exists. */
-export const checkRouteReceivers: Check = ({ route, receivers }) => {
+export const checkRouteReceivers: AlertmanagerCheck = ({ route, receivers }) => {
   const names = new Set(receivers.map(({ name }) => name))
   return flattenRoutes(route).flatMap(({ entry }) => {
     const receiver = entry.get('receiver')
@@ -35,7 +35,7 @@ function unquotedNullFinding(
 }
 
 /** Checks that every receiver has a unique name, at least one integration and a route that uses it. */
-export const checkReceivers: Check = ({ route, receivers }) => {
+export const checkReceivers: AlertmanagerCheck = ({ route, receivers }) => {
   const allRoutes = flattenRoutes(route)
   return receivers.flatMap((receiver, index) => {
     // The grammar check already reports a receiver that is not a map.

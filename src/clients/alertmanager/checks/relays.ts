@@ -1,8 +1,8 @@
 import { buildRelayHookUrl, getUrlHost, isRelayHookUrl, looksLikeLoadBalancer, redactUrl } from '../address.ts'
 import { type AlertmanagerFinding, buildConfigFinding } from '../finding.ts'
 import {
+  type AlertmanagerCheck,
   type AlertmanagerModel,
-  type Check,
   deadManLabels,
   SAMPLE_CRITICAL_LABELS,
   SAMPLE_WARNING_LABELS,
@@ -24,7 +24,7 @@ export function postsToRelay({ options }: Pick<AlertmanagerModel, 'options'>, { 
  * Checks that every alert is sent to two relays. Each relay needs its own `webhook_configs` entry, because Alertmanager
  * tracks delivery per entry.
  */
-export const checkRelayRedundancy: Check = (model) => {
+export const checkRelayRedundancy: AlertmanagerCheck = (model) => {
   const { receivers, root, webhooks, options } = model
   const relayHookGroups = receivers.flatMap((receiver) => {
     const hooks = webhooks.filter((hook) => hook.receiver === receiver && postsToRelay(model, hook))

@@ -1,11 +1,11 @@
 import type { YamlEntry } from '../entry.ts'
 import { type AlertmanagerFinding, buildConfigFinding } from '../finding.ts'
 import { FILE_REJECTED } from '../grammar/finding-collector.ts'
-import type { Check } from '../model.ts'
-import { flattenRoutes, type Route } from '../routes.ts'
+import type { AlertmanagerCheck } from '../model.ts'
+import { type AlertmanagerRoute, flattenRoutes } from '../routes.ts'
 
 /** Checks Alertmanager's requirements for the root route. */
-export const checkRootRoute: Check = ({ route }) => {
+export const checkRootRoute: AlertmanagerCheck = ({ route }) => {
   if (!route.entry.isMap) return []
   const findings: AlertmanagerFinding[] = []
   const reportError = (entry: YamlEntry, sentence: string, remedy: string) =>
@@ -39,7 +39,7 @@ export const checkRootRoute: Check = ({ route }) => {
 }
 
 /** Finds routes that are unreachable because an earlier sibling matches everything and does not continue. */
-export const checkUnreachableRoutes: Check = ({ route }) =>
+export const checkUnreachableRoutes: AlertmanagerCheck = ({ route }) =>
   flattenRoutes(route).flatMap(({ routes }) => {
     const catchAll = routes.findIndex((child) => child.matchers.length === 0 && !child.shouldContinue)
     const unreachableRoutes = catchAll < 0 ? [] : routes.slice(catchAll + 1)
@@ -53,7 +53,7 @@ export const checkUnreachableRoutes: Check = ({ route }) =>
   })
 
 /** Checks that time intervals have unique names and that routes refer only to intervals that are defined. */
-export const checkTimeIntervals: Check = ({ root, route }) => {
+export const checkTimeIntervals: AlertmanagerCheck = ({ root, route }) => {
   const names = ['mute_time_intervals', 'time_intervals']
     .flatMap((key) => root.get(key).items())
     .map((entry) => entry.get('name'))
@@ -73,7 +73,10 @@ function duplicateIntervalFinding(entry: YamlEntry): AlertmanagerFinding {
   })
 }
 
-function findUndefinedIntervals(route: Route, definedNames: ReadonlySet<string | undefined>): AlertmanagerFinding[] {
+function findUndefinedIntervals(
+  route: AlertmanagerRoute,
+  definedNames: ReadonlySet<string | undefined>,
+): AlertmanagerFinding[] {
   return flattenRoutes(route)
     .flatMap(listIntervalReferences)
     .filter((entry) => !definedNames.has(entry.text()))
@@ -86,7 +89,7 @@ function findUndefinedIntervals(route: Route, definedNames: ReadonlySet<string |
     )
 }
 
-function listIntervalReferences({ entry }: Route): YamlEntry[] {
+function listIntervalReferences({ entry }: AlertmanagerRoute): YamlEntry[] {
   return ['mute_time_intervals', 'active_time_intervals'].flatMap((key) => entry.get(key).items())
 }
 
@@ -94,7 +97,7 @@ function listIntervalReferences({ entry }: Route): YamlEntry[] {
  * Finds routes whose `repeat_interval` equals `group_interval`, which makes notifications repeat only every other
  * interval.
  */
-export const checkRepeatInterval: Check = ({ route }) =>
+export const checkRepeatInterval: AlertmanagerCheck = ({ route }) =>
   flattenRoutes(route)
     .filter(({ entry }) => entry.get('repeat_interval').isPresent || entry.get('group_interval').isPresent)
     .filter(({ repeatIntervalMs, groupIntervalMs }) => repeatIntervalMs === groupIntervalMs)

@@ -2,13 +2,13 @@ import { findIncompatibleService, type IncompatibleService, likelyRedirectReason
 import { type AlertmanagerFinding, buildConfigFinding } from '../finding.ts'
 import { isTemplated } from '../go/template.ts'
 import { allMatch } from '../matcher.ts'
-import { type AlertmanagerModel, type Check, SAMPLE_WARNING_LABELS } from '../model.ts'
+import { type AlertmanagerCheck, type AlertmanagerModel, SAMPLE_WARNING_LABELS } from '../model.ts'
 import { type Receiver, type Webhook, webhookUrlEntry } from '../receivers.ts'
 import { flattenRoutes, matchRoutes } from '../routes.ts'
 import { postsToRelay } from './relays.ts'
 
 /** Checks that integrations are notified when an alert is resolved. */
-export const checkSendResolved: Check = (model) =>
+export const checkSendResolved: AlertmanagerCheck = (model) =>
   model.receivers.flatMap((receiver) =>
     receiver.integrations
       .filter(({ entry }) => entry.get('send_resolved').asBoolean() === false)
@@ -49,7 +49,7 @@ function isOnlyDeadMansSwitch({ route, options }: AlertmanagerModel, receiver: R
 }
 
 /** Checks that `max_alerts` does not drop alerts from a notification. */
-export const checkTruncation: Check = (model) =>
+export const checkTruncation: AlertmanagerCheck = (model) =>
   model.webhooks
     .filter(({ entry }) => Number(entry.get('max_alerts').text() ?? 0) > 0)
     .map((hook) => {
@@ -68,7 +68,7 @@ export const checkTruncation: Check = (model) =>
     })
 
 /** Finds webhook URLs that do not accept notifications or are likely to respond with a redirect. */
-export const checkWebhookUrls: Check = ({ webhooks }) =>
+export const checkWebhookUrls: AlertmanagerCheck = ({ webhooks }) =>
   webhooks.flatMap((hook) => {
     const { url } = hook
     if (url === undefined || !URL.canParse(url) || !/^https?:\/\//i.test(url) || isTemplated(url)) return []
@@ -103,7 +103,7 @@ function incompatibleServiceFinding(
  * Finds webhooks that follow redirects, which can lose a notification without any error. Alertmanager follows redirects
  * by default, but a webhook that relies on the default is reported only if it posts to a relay.
  */
-export const checkFollowRedirects: Check = (model) =>
+export const checkFollowRedirects: AlertmanagerCheck = (model) =>
   model.webhooks.flatMap((hook) => {
     const followEntry = hook.httpConfig.get('follow_redirects')
     const flag = followEntry.asBoolean()

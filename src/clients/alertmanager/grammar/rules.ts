@@ -1,4 +1,4 @@
-import { parseDuration } from '../duration.ts'
+import { parsePrometheusDuration } from '../duration.ts'
 import type { YamlEntry } from '../entry.ts'
 import { findTemplateError, isTemplated } from '../go/template.ts'
 import { parseTimeOfDay } from './calendar.ts'
@@ -27,7 +27,7 @@ export const CROSS_FIELD_RULES: Readonly<Record<string, CrossFieldRule>> = {
     checkGroupBy(entry.get('group_by'), collector)
     for (const key of ['group_interval', 'repeat_interval']) {
       const interval = entry.get(key)
-      if (parseDuration(interval.text() ?? '') !== 0) continue
+      if (parsePrometheusDuration(interval.text() ?? '') !== 0) continue
       collector.addError(interval, 'duration-invalid', `\`${key}\` is 0.`, 'Use a duration greater than 0, such as 5m.')
     }
   },

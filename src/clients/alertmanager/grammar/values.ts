@@ -1,4 +1,4 @@
-import { parseDuration } from '../duration.ts'
+import { parsePrometheusDuration } from '../duration.ts'
 import type { YamlEntry } from '../entry.ts'
 import type { FindingCode } from '../finding.ts'
 import { findTemplateError, isTemplated } from '../go/template.ts'
@@ -60,7 +60,7 @@ export const VALUE_VALIDATORS: Readonly<Record<string, ValueValidator>> = {
       ? undefined
       : valueProblem('is not a non-negative number', 'Use a number without quotes.'),
   duration: (text) =>
-    parseDuration(text) === undefined
+    parsePrometheusDuration(text) === undefined
       ? valueProblem('is not a valid duration', DURATION_HINT, 'duration-invalid')
       : undefined,
   goDuration: (text, entry) =>

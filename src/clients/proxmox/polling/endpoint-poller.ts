@@ -3,7 +3,7 @@ import { POLL_LANES, type PollLane } from '../../../core/cluster/sections.ts'
 import type {
   ApiFailure,
   ClusterStatus,
-  GuestRow,
+  GuestResource,
   ReadError,
   Section,
   SectionValues,
@@ -51,7 +51,7 @@ export type PollerDeps = {
   /** The task logs that all endpoints of the cluster share. They can be omitted if there is only one endpoint. */
   readonly logs?: TaskLogs
   /** The most recently listed guests, keyed by ID. All endpoints of the cluster share this map. */
-  readonly guests?: Map<string, GuestRow>
+  readonly guests?: Map<string, GuestResource>
   readonly configuredNode?: string
   /**
    * Reports whether this endpoint should poll the node's own data (`includesNodeData`) and the cluster-wide data

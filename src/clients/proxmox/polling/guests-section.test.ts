@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { GuestRow, Resources } from '../../../core/cluster/types.ts'
+import type { GuestResource, Resources } from '../../../core/cluster/types.ts'
 import { ManualClock } from '../../../engine/testing/manual-clock.ts'
 import { readResources } from '../reading/resources.ts'
 import { fakeEndpoint } from '../testing/fake-endpoint.ts'
@@ -7,7 +7,10 @@ import type { ResponseScript } from '../testing/pve-server.ts'
 import { findSchemaViolations } from '../testing/schema.ts'
 import { GuestsSection } from './guests-section.ts'
 
-function guests(count: number, change: (row: Record<string, unknown>) => object = () => ({})): readonly GuestRow[] {
+function guests(
+  count: number,
+  change: (row: Record<string, unknown>) => object = () => ({}),
+): readonly GuestResource[] {
   const rows = Array.from({ length: count }, (_, i) => {
     const row = { type: i % 5 === 4 ? 'lxc' : 'qemu', vmid: 100 + i, node: 'pve1', name: `g${i}`, status: 'running' }
     return { ...row, ...change(row) }
@@ -22,7 +25,7 @@ function section(
   const clock = new ManualClock()
   const endpoint = fakeEndpoint('x', clock, script)
   const reader = new GuestsSection(() => 0.5)
-  const read = async (rows: readonly GuestRow[], node = 'pve1') => {
+  const read = async (rows: readonly GuestResource[], node = 'pve1') => {
     const before = endpoint.receivedRequests.length
     const resources: Resources = { guests: rows, nodes: [], storages: [] }
     const request: Parameters<GuestsSection['read']>[0]['request'] = (request) =>

@@ -1,4 +1,4 @@
-import type { GuestConfig, GuestRow } from '../../../core/cluster/types.ts'
+import type { GuestConfig, GuestResource } from '../../../core/cluster/types.ts'
 import { elapsedMs, type Instant } from '../../../core/time.ts'
 import type { CallFailure } from '../api/endpoint.ts'
 import { readAgentAddresses, readContainerAddresses, readGuestConfig } from '../reading/guest-config.ts'
@@ -51,7 +51,7 @@ export class GuestsSection implements SectionReader<'guests'> {
     return { ok: true, at: context.now(), value: this.#configsById() }
   }
 
-  #guestsToRefresh(guests: readonly GuestRow[], now: Instant): readonly GuestRow[] {
+  #guestsToRefresh(guests: readonly GuestResource[], now: Instant): readonly GuestResource[] {
     const dueGuests = guests.flatMap((guest) => {
       const cached = this.#cachedGuests.get(guest.id)
       if (cached === undefined) return [{ guest, urgency: Number.POSITIVE_INFINITY }]
@@ -66,7 +66,7 @@ export class GuestsSection implements SectionReader<'guests'> {
       .map(({ guest }) => guest)
   }
 
-  async #readGuest(guest: GuestRow, context: PollContext): Promise<CallFailure | undefined> {
+  async #readGuest(guest: GuestResource, context: PollContext): Promise<CallFailure | undefined> {
     const path = `/nodes/{node}/${guest.type}/{vmid}/config`
     const params = { node: context.node, vmid: guest.vmid }
     const response = await context.request({ method: 'GET', path, params })
@@ -89,7 +89,7 @@ export class GuestsSection implements SectionReader<'guests'> {
    * have no agent.
    */
   async #fetchReportedAddresses(
-    guest: GuestRow,
+    guest: GuestResource,
     config: GuestConfig,
     context: PollContext,
   ): Promise<readonly string[]> {
@@ -119,6 +119,6 @@ export class GuestsSection implements SectionReader<'guests'> {
  * Returns a cache key built from a guest's row in `/cluster/resources`. A change in any of the included fields suggests
  * that the guest's configuration has changed.
  */
-function guestCacheKey({ status, name, tags, lock, template, cpus, memoryMaxBytes, haState }: GuestRow): string {
+function guestCacheKey({ status, name, tags, lock, template, cpus, memoryMaxBytes, haState }: GuestResource): string {
   return JSON.stringify([status, name, tags, lock, template, cpus, memoryMaxBytes, haState])
 }

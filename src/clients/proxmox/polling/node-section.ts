@@ -1,4 +1,4 @@
-import type { NodeStatus } from '../../../core/cluster/types.ts'
+import type { NodeStatusReading } from '../../../core/cluster/types.ts'
 import { optional } from '../../../core/lenient-parse.ts'
 import { elapsedMs } from '../../../core/time.ts'
 import type { ApiResponse } from '../api/endpoint.ts'
@@ -31,7 +31,7 @@ export class NodeSection implements SectionReader<'node'> {
   readonly section = 'node'
   #lastKnownBoot: LastKnownBoot | undefined
 
-  async read(context: PollContext): Promise<SectionOutcome<NodeStatus>> {
+  async read(context: PollContext): Promise<SectionOutcome<NodeStatusReading>> {
     const response = await context.request({ method: 'GET', path: NODE_STATUS_PATH, params: { node: context.node } })
     if (!response.ok) return response
     const status = readNodeStatus(response.value.data)

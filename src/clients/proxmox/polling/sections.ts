@@ -1,5 +1,5 @@
 import { parseCephStatus } from '../../../core/cluster/ceph-status.ts'
-import type { GuestRow, Resources } from '../../../core/cluster/types.ts'
+import type { GuestResource, Resources } from '../../../core/cluster/types.ts'
 import { readBackups, readServerStorages } from '../reading/backups.ts'
 import { readCertificates } from '../reading/certificates.ts'
 import { readHa } from '../reading/ha.ts'
@@ -21,7 +21,7 @@ import { type TaskLogs, TasksSection } from './tasks-section.ts'
 export function createSectionReaders(
   random: () => number,
   logs: TaskLogs,
-  guests: Map<string, GuestRow>,
+  guests: Map<string, GuestResource>,
 ): readonly SectionReader[] {
   return [
     createSingleCallReader('status', '/cluster/status', readClusterStatus),
@@ -47,7 +47,7 @@ export function createSectionReaders(
  * Parses `GET /cluster/resources` and stores the guests in `guestCache`. The next poll uses the cache to fill in fields
  * that Proxmox omits for guests on unreachable nodes.
  */
-function parseResourcesAndCacheGuests(data: unknown, guestCache: Map<string, GuestRow>): Resources | undefined {
+function parseResourcesAndCacheGuests(data: unknown, guestCache: Map<string, GuestResource>): Resources | undefined {
   const resources = readResources(data, guestCache)
   if (resources === undefined) return undefined
   guestCache.clear()

@@ -1,11 +1,11 @@
-import type { NodeStatus } from '../../../core/cluster/types.ts'
+import type { NodeStatusReading } from '../../../core/cluster/types.ts'
 import { asRow, asText, maybeText, numberOrZero } from '../../../core/lenient-parse.ts'
 
 /**
  * Parses `GET /nodes/{node}/status`. The API returns load averages as strings. The kernel release has its own field
  * since Proxmox VE 8.0, and is extracted from `kversion` for older versions.
  */
-export function readNodeStatus(data: unknown): NodeStatus | undefined {
+export function readNodeStatus(data: unknown): NodeStatusReading | undefined {
   const status = asRow(data)
   if (status === undefined || status.uptime === undefined) return undefined
   const memory = asRow(status.memory)

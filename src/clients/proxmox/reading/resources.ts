@@ -1,4 +1,4 @@
-import type { GuestRow, NodeRow, Resources, StorageRow } from '../../../core/cluster/types.ts'
+import type { GuestResource, NodeRow, Resources, StorageRow } from '../../../core/cluster/types.ts'
 import {
   asBoolean,
   asRows,
@@ -16,10 +16,13 @@ import {
  * but still reports their tags and lock (pve-manager, PVE/API2Tools.pm, extract_vm_stats). The name and the template
  * flag are then taken from `previousGuests`, which is keyed by guest ID.
  */
-export function readResources(data: unknown, previousGuests?: ReadonlyMap<string, GuestRow>): Resources | undefined {
+export function readResources(
+  data: unknown,
+  previousGuests?: ReadonlyMap<string, GuestResource>,
+): Resources | undefined {
   const resourceRows = asRows(data)
   if (resourceRows === undefined) return undefined
-  const guests: GuestRow[] = []
+  const guests: GuestResource[] = []
   const nodes: NodeRow[] = []
   const storages: StorageRow[] = []
   for (const row of resourceRows) {
@@ -30,7 +33,11 @@ export function readResources(data: unknown, previousGuests?: ReadonlyMap<string
   return { guests, nodes, storages }
 }
 
-function parseGuestRow(row: Row, type: GuestRow['type'], previousGuests?: ReadonlyMap<string, GuestRow>): GuestRow[] {
+function parseGuestRow(
+  row: Row,
+  type: GuestResource['type'],
+  previousGuests?: ReadonlyMap<string, GuestResource>,
+): GuestResource[] {
   const vmid = maybeNumber(row.vmid)
   if (vmid === undefined) return []
   const id = `${type}/${vmid}`

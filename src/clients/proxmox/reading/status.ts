@@ -1,4 +1,4 @@
-import type { ClusterStatus, Member } from '../../../core/cluster/types.ts'
+import type { ClusterStatus, CorosyncMember } from '../../../core/cluster/types.ts'
 import {
   asBoolean,
   asRows,
@@ -17,7 +17,7 @@ export function readClusterStatus(data: unknown): ClusterStatus | undefined {
   const members = statusRows
     .filter((row) => row.type === 'node' && maybeText(row.name) !== undefined)
     .map(
-      (row): Member => ({
+      (row): CorosyncMember => ({
         name: asText(row.name),
         nodeId: numberOrZero(row.nodeid),
         online: asBoolean(row.online),

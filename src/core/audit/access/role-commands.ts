@@ -11,7 +11,7 @@ export type RoleRequest = {
   readonly major: number
 }
 
-export type Role = {
+export type ProxmoxRole = {
   readonly name: string
   readonly path: string
   readonly privileges: readonly string[]
@@ -72,7 +72,7 @@ function userCommands({ user, token }: RoleRequest): readonly string[] {
  * Returns a read-only role for `/`, and a role for each path that needs more privileges. A role on a subpath replaces
  * the inherited role, so it must repeat the read privileges.
  */
-export function buildRoles({ features, major }: Pick<RoleRequest, 'features' | 'major'>): readonly Role[] {
+export function buildRoles({ features, major }: Pick<RoleRequest, 'features' | 'major'>): readonly ProxmoxRole[] {
   const needs = features.flatMap((feature) => getRequiredPrivileges(feature, major))
   const privilegesAtPath = (path: RequiredPrivilege['path']) =>
     [...new Set(needs.filter((need) => need.path === path).map(({ anyOf }) => anyOf[0] ?? ''))].sort()
@@ -82,7 +82,7 @@ export function buildRoles({ features, major }: Pick<RoleRequest, 'features' | '
     ...privilegesAtPath('/vms'),
     ...privilegesAtPath('/storage'),
   ].filter((privilege) => isAuditPrivilege(privilege))
-  const roles: Role[] = []
+  const roles: ProxmoxRole[] = []
   const addRole = (name: string, path: string, privileges: readonly string[], propagate: boolean, purpose: string) => {
     const uniquePrivileges = [...new Set(privileges)].sort()
     if (uniquePrivileges.length > 0)

@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest'
 import { ago, buildGuestConfig, guest, NOW_S, type TestClusterSpec, task } from '../../cluster/testing/lab.ts'
-import type { GuestRow } from '../../cluster/types.ts'
+import type { GuestResource } from '../../cluster/types.ts'
 import { type CheckScenario, evaluateCheck } from '../testing/scenario.ts'
 import { containerDisks } from './container-disks.ts'
 import { guestsRunning } from './guest-down.ts'
 import { frozenGuests } from './guest-frozen.ts'
 import { oomKills } from './oom-kills.ts'
 
-const clusterWith = (row: Partial<GuestRow>, more: TestClusterSpec = {}): TestClusterSpec => {
+const clusterWith = (row: Partial<GuestResource>, more: TestClusterSpec = {}): TestClusterSpec => {
   const one = guest(100, 'pve1', row)
   return { guests: [one], configs: { [one.id]: buildGuestConfig({ storages: ['nas'] }) }, ...more }
 }
@@ -16,7 +16,7 @@ const PVE1_OFFLINE = { pve1: { noReply: true }, pve2: { sees: ['pve2', 'pve3'] }
 
 describe('frozen guests', () => {
   const FROZEN = ['PveGuestFrozen home/qemu/100']
-  const failing = (row: Partial<GuestRow>, more?: TestClusterSpec) =>
+  const failing = (row: Partial<GuestResource>, more?: TestClusterSpec) =>
     evaluateCheck(frozenGuests, { cluster: clusterWith(row, more) }).failing
   const ended = (type: string, agoS: number) =>
     task(type, 'pve1', '100', { startS: NOW_S - agoS, endS: NOW_S - agoS, status: 'OK' })
@@ -88,7 +88,7 @@ describe('OOM kills', () => {
       `Feb 27 11:28:46 pve1 ${sender}: oom-kill:constraint=CONSTRAINT_NONE,${scope},task_memcg=${group},task=kvm,pid=7`,
     ],
   })
-  const judged = (row: Partial<GuestRow>, scene: CheckScenario) =>
+  const judged = (row: Partial<GuestResource>, scene: CheckScenario) =>
     evaluateCheck(oomKills, { cluster: clusterWith(row), ...scene })
 
   test('a killed VM is reported with the cause, even if HA has already restarted it', () => {
@@ -124,7 +124,8 @@ describe('OOM kills', () => {
   })
 
   test('the alert about a kill survives a restart, and ends when the guest has run for ten minutes', () => {
-    const resolved = (row: Partial<GuestRow>) => judged(row, { open: openAlert('PveGuestOomKilled') }).resolved.length
+    const resolved = (row: Partial<GuestResource>) =>
+      judged(row, { open: openAlert('PveGuestOomKilled') }).resolved.length
     expect([{ status: 'stopped' }, { uptimeS: 599 }, { uptimeS: 600 }].map(resolved)).toEqual([0, 0, 1])
   })
 
@@ -149,7 +150,7 @@ describe('disks of containers', () => {
   })
 
   test('the alert about a full disk does not end because the container has stopped and reports no usage', () => {
-    const resolved = (row: Partial<GuestRow>) =>
+    const resolved = (row: Partial<GuestResource>) =>
       evaluateCheck(containerDisks, {
         cluster: clusterWith({ ...FULL, ...row }),
         open: openAlert('PveGuestDiskFull', 'lxc/100'),

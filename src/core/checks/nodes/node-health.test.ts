@@ -8,7 +8,7 @@ import {
   type TestClusterSpec,
   timedReading,
 } from '../../cluster/testing/lab.ts'
-import type { NodeStatus, NodeView } from '../../cluster/types.ts'
+import type { NodeStatusReading, NodeView } from '../../cluster/types.ts'
 import { type CheckScenario, evaluateCheck, runReadingWithResponses } from '../testing/scenario.ts'
 import { corosyncLinks } from './corosync-links.ts'
 import { nodePressure, zfsCacheReading } from './pressure.ts'
@@ -67,7 +67,7 @@ describe('essential services', () => {
 })
 
 describe('memory and root disks', () => {
-  const using = (own: Partial<NodeStatus>) =>
+  const using = (own: Partial<NodeStatusReading>) =>
     onPve1({ own: timedReading(nodeStatus({ memoryMaxBytes: 100, rootTotalBytes: 100, ...own })) })
 
   test('memory and a root disk over their thresholds are reported, unless an override for the node allows it', () => {

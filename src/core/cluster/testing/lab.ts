@@ -3,10 +3,10 @@ import type {
   ClusterStatus,
   ClusterViews,
   GuestConfig,
-  GuestRow,
+  GuestResource,
   HaStatus,
   NodeRow,
-  NodeStatus,
+  NodeStatusReading,
   NodeView,
   ReplicationStatus,
   StorageRow,
@@ -41,7 +41,7 @@ export type NodeSpec = {
 export type TestClusterSpec = {
   readonly nodes?: readonly string[]
   readonly specs?: Readonly<Record<string, NodeSpec>>
-  readonly guests?: readonly GuestRow[]
+  readonly guests?: readonly GuestResource[]
   readonly configs?: Readonly<Record<string, GuestConfig>>
   readonly tasks?: readonly Task[]
   readonly storages?: readonly StorageRow[]
@@ -118,7 +118,7 @@ export function lrm(node: string, state = 'idle', dead = false): HaStatus['lrms'
   return { node, timestampS: NOW_S, state, dead, watchdog: 'standby', words: `${node} (${state}, watchdog standby)` }
 }
 
-export function nodeStatus(overrides: Partial<NodeStatus> = {}): NodeStatus {
+export function nodeStatus(overrides: Partial<NodeStatusReading> = {}): NodeStatusReading {
   return {
     uptimeS: 500_000,
     bootId: 'boot-1',
@@ -143,7 +143,7 @@ function nodeRow(node: string, online: boolean): NodeRow {
   return { ...base, memoryBytes: 1, memoryMaxBytes: 2, diskBytes: 1, diskMaxBytes: 2 }
 }
 
-export function guest(vmid: number, node: string, overrides: Partial<GuestRow> = {}): GuestRow {
+export function guest(vmid: number, node: string, overrides: Partial<GuestResource> = {}): GuestResource {
   const type = overrides.type ?? 'qemu'
   return {
     id: `${type}/${vmid}`,

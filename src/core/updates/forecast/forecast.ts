@@ -1,5 +1,5 @@
 import type { Hold } from '../../codes.ts'
-import { asClause, formatDurationText, guestTitle } from '../../format.ts'
+import { asClause, formatDurationText, formatGuestTitle } from '../../format.ts'
 import { findHostPolicy } from '../../power/arbiter.ts'
 import { Draft } from '../../state/draft.ts'
 import type { BootFacts, PendingUpgrade } from '../../state/features/update-host.ts'
@@ -122,7 +122,7 @@ function forecastHost(input: UpdateForecastInput, update: HostUpdate, startMs: n
           ]),
       ...(boot === undefined ? [] : guestsStartedByReboot(context)).map(
         ({ name, guest }) =>
-          `${guestTitle(name, guest)} is stopped but has onboot set, so it will start after the reboot and then be shut down again. Turn onboot off if it must not start.`,
+          `${formatGuestTitle(name, guest)} is stopped but has onboot set, so it will start after the reboot and then be shut down again. Turn onboot off if it must not start.`,
       ),
     ],
   }

@@ -22,7 +22,7 @@ const ONBOOT_WAIT_MS = 90_000
  * Starts the guests that were shut down, unless Proxmox has already started them. HA guests are started later, after HA
  * maintenance has ended.
  */
-export function startGuests(editor: UpdateRunEditor, context: HostContext): void {
+export function restoreGuestStates(editor: UpdateRunEditor, context: HostContext): void {
   // The reboot may have started HA guests that are meant to stay stopped. Shut them down before HA is re-armed, because
   // HA ignores a shutdown request for a guest that it regards as stopped.
   if (editor.host.haRelease !== undefined && editor.host.keptStopped?.length) {

@@ -1,4 +1,4 @@
-import { asClause, guestTitle } from '../../format.ts'
+import { asClause, formatGuestTitle } from '../../format.ts'
 import type { GuestProgress } from '../../state/features/ups.ts'
 import type { PowerPlanCluster, PowerPlanGuest } from '../../state/features/ups-observation.ts'
 import { memoizeByCollection } from '../../state/memoize.ts'
@@ -77,7 +77,7 @@ export function recordGuestBlocked(editor: OutageEditor, key: string, reason: st
   const heldUp = isStop ? 'stop' : 'start'
   if (guest.heldUp === heldUp) return
   editor.setGuest(key, { ...guest, heldUp })
-  const summary = `${guestTitle(guest.name, guest.guest)} on ${guest.node} cannot be ${isStop ? 'shut down' : 'started'} now`
+  const summary = `${formatGuestTitle(guest.name, guest.guest)} on ${guest.node} cannot be ${isStop ? 'shut down' : 'started'} now`
   editor.report(
     'power-guest-held-up',
     `${summary}: ${asClause(reason)}. The watchdog will retry, and is continuing with the other guests.`,

@@ -1,5 +1,5 @@
 import { INITIAL_ATTEMPT, isInFlight, mayRetry, sendPlanAction } from '../../actions/attempt.ts'
-import { asClause, formatDurationText, guestTitle } from '../../format.ts'
+import { asClause, formatDurationText, formatGuestTitle } from '../../format.ts'
 import type { GuestProgress } from '../../state/features/ups.ts'
 import type { PowerPlanGuest } from '../../state/features/ups-observation.ts'
 import { memoizeByIdentity } from '../../state/memoize.ts'
@@ -115,6 +115,6 @@ function giveUpStartingGuest(editor: OutageEditor, key: string, guest: GuestProg
   const errorSuffix = error === undefined ? '' : `: ${asClause(error)}`
   editor.report(
     'power-guest-not-back',
-    `${guestTitle(guest.name, guest.guest)} was running before the power failure but is still not running ${formatDurationText(GUEST_START_DEADLINE_MS)} after its node came back${errorSuffix}.`,
+    `${formatGuestTitle(guest.name, guest.guest)} was running before the power failure but is still not running ${formatDurationText(GUEST_START_DEADLINE_MS)} after its node came back${errorSuffix}.`,
   )
 }

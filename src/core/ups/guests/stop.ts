@@ -1,5 +1,5 @@
 import { INITIAL_ATTEMPT, mayRetry, sendPlanAction } from '../../actions/attempt.ts'
-import { asClause, formatDurationText, guestTitle } from '../../format.ts'
+import { asClause, formatDurationText, formatGuestTitle } from '../../format.ts'
 import type { GuestProgress, HostProgress } from '../../state/features/ups.ts'
 import type { PowerPlanGuest } from '../../state/features/ups-observation.ts'
 import { addMs, elapsedMs } from '../../time.ts'
@@ -212,7 +212,7 @@ export function recordGuestStopped(editor: OutageEditor, guest: GuestProgress): 
   if (stopAskedAt !== undefined && attempt.attempts === 1) {
     recordDuration(editor.draft, guestDurationKey(guest.cluster, guest.guest), elapsedMs(stopAskedAt, editor.now))
   }
-  editor.report('power-guest-stopped', `${guestTitle(guest.name, guest.guest)} on ${guest.node} has shut down.`)
+  editor.report('power-guest-stopped', `${formatGuestTitle(guest.name, guest.guest)} on ${guest.node} has shut down.`)
 }
 
 /**
@@ -256,7 +256,7 @@ function runtimeForGuestsMs(editor: OutageEditor, host: HostProgress): number {
 function leaveGuestToNode(editor: OutageEditor, guest: GuestProgress): void {
   if (!isBeingStopped(guest)) return
   editor.setGuest(guestKey(guest), { ...guest, step: 'left' })
-  const guestLabel = `${guestTitle(guest.name, guest.guest)} on ${guest.node}`
+  const guestLabel = `${formatGuestTitle(guest.name, guest.guest)} on ${guest.node}`
   if (guest.stopAskedAt === undefined) {
     const sentence = `${guestLabel} will be stopped when its node shuts down: there was no time left to shut the guest down first.`
     return editor.report('power-guest-left', sentence)

@@ -9,12 +9,12 @@ import {
 } from '../../../ports/power-device.ts'
 import { BACKOFF_AFTER_TIMEOUT_MS, callBudgetMs, MAX_TRIES } from './budget.ts'
 import { armTimer, type Countdown, disarmTimer, rearmTimerIfCancelled } from './device-timer.ts'
-import { failed, type KasaResult, type Outlet, type Sysinfo } from './dialects/dialect.ts'
+import { failed, type KasaOutlet, type KasaResult, type Sysinfo } from './dialects/dialect.ts'
 import type { KasaSettings } from './driver.ts'
 import { DeviceReader, type DeviceSnapshot, toOutletReading } from './reader.ts'
 import { RequestQueue } from './request-queue.ts'
 import { type KasaRuntime, realRuntime } from './runtime.ts'
-import { Account } from './transports/account.ts'
+import { KasaAccount } from './transports/account.ts'
 import { aesHandshake } from './transports/aes.ts'
 import { TransportDetector } from './transports/detect.ts'
 import { alwaysSend, type SendGuard, type Transport } from './transports/exchange.ts'
@@ -32,7 +32,7 @@ const SNAPSHOT_MAX_AGE_MS = 60_000
 
 function createTransports(settings: KasaSettings, runtime: KasaRuntime): Transport[] {
   const { address, port, transport, timeout: timeoutMs } = settings
-  const link = { endpoint: { address, port, timeoutMs }, account: new Account(settings), runtime }
+  const link = { endpoint: { address, port, timeoutMs }, account: new KasaAccount(settings), runtime }
   return [
     new SessionTransport('klap', klapHandshake(link), runtime),
     new SessionTransport('tpap', tpapHandshake(link), runtime),
@@ -41,10 +41,10 @@ function createTransports(settings: KasaSettings, runtime: KasaRuntime): Transpo
   ].filter(({ kind }) => transport === 'auto' || transport === kind)
 }
 
-type FoundOutlet = { readonly info: DeviceSnapshot; readonly outlet: Outlet }
+type FoundOutlet = { readonly info: DeviceSnapshot; readonly outlet: KasaOutlet }
 
 /** Finds an outlet by its zero-based number. Aliases are not used, because a user could change one by accident. */
-function findOutlet(info: Sysinfo, outlet: string): KasaResult<Outlet> {
+function findOutlet(info: Sysinfo, outlet: string): KasaResult<KasaOutlet> {
   const found = info.outlets.find((candidate) => candidate.outlet === outlet)
   if (found !== undefined) return { ok: true, value: found }
   const lastIndex = info.outlets.length - 1

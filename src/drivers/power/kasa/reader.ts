@@ -1,5 +1,5 @@
 import type { OutletReading } from '../../../ports/power-device.ts'
-import type { Dialect, KasaResult, Meter, Outlet, Sysinfo } from './dialects/dialect.ts'
+import type { Dialect, KasaOutlet, KasaResult, Meter, Sysinfo } from './dialects/dialect.ts'
 import { iotDialect } from './dialects/iot.ts'
 import { smartDialect } from './dialects/smart.ts'
 import type { RequestQueue } from './request-queue.ts'
@@ -13,7 +13,7 @@ const MAX_METER_ATTEMPTS = 2
 /** The state of a device from one reading. */
 export type DeviceSnapshot = Sysinfo & { readonly transport: TransportLabel; readonly dialect: Dialect }
 
-export const toOutletReading = ({ outlet, state, alias, faults }: Outlet, watts?: number): OutletReading => ({
+export const toOutletReading = ({ outlet, state, alias, faults }: KasaOutlet, watts?: number): OutletReading => ({
   outlet,
   state,
   watts,
@@ -64,7 +64,7 @@ export class DeviceReader {
    */
   async readMeters(
     snapshot: DeviceSnapshot,
-    outlets: readonly Outlet[],
+    outlets: readonly KasaOutlet[],
     signal: AbortSignal,
   ): Promise<OutletReading[]> {
     const meters = new Set(snapshot.hasEnergyMeter ? snapshot.dialect.meters : [])
@@ -78,7 +78,7 @@ export class DeviceReader {
    * remaining outlets, it removes unsupported methods from `meters`, and clears `meters` if the device sends no valid
    * response.
    */
-  async #readWatts({ target }: Outlet, meters: Set<Meter>, signal: AbortSignal): Promise<number | undefined> {
+  async #readWatts({ target }: KasaOutlet, meters: Set<Meter>, signal: AbortSignal): Promise<number | undefined> {
     for (const meter of meters) {
       const result = await this.#queue.send(meter.message(target), signal, MAX_METER_ATTEMPTS)
       if (result.ok) {

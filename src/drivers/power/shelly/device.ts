@@ -16,7 +16,7 @@ import {
   VerifiedDevice,
 } from '../verified-device.ts'
 import { type ResolvedSettings, ShellyClient } from './client.ts'
-import { GEN_1_API, GEN_2_API, type Relay, type RelaySettings, type ShellyConfig } from './generations.ts'
+import { GEN_1_API, GEN_2_API, type ShellyConfig, type ShellyRelay, type ShellyRelaySettings } from './generations.ts'
 
 /**
  * The maximum age of the relay state that `disarm` writes back to the device to cancel a timer. Writing an older state
@@ -44,7 +44,7 @@ const PROTECTION_DESCRIPTIONS = new Map([
   ['undervoltage', 'undervoltage'],
 ])
 
-function detectFaults(errors: readonly string[], settings: RelaySettings | undefined): OutletReading['faults'] {
+function detectFaults(errors: readonly string[], settings: ShellyRelaySettings | undefined): OutletReading['faults'] {
   const tripReason = errors
     .map((error) => PROTECTION_DESCRIPTIONS.get(error))
     .find((description) => description !== undefined)
@@ -138,7 +138,7 @@ class ShellyProtocol implements DeviceProtocol {
       : SUCCESS_OUTCOME
   }
 
-  async #readRelay(outlet: string, call: DeviceCall): Promise<DeviceOutcome<Relay>> {
+  async #readRelay(outlet: string, call: DeviceCall): Promise<DeviceOutcome<ShellyRelay>> {
     const relays = await this.#generation.relays(this.#client, call)
     if (!relays.ok) return relays
     const relay = relays.value.find((candidate) => candidate.outlet === outlet)

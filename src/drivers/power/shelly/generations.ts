@@ -6,7 +6,7 @@ import type { ShellyClient } from './client.ts'
 // The state of a relay. This file is based on shelly-api-docs.shelly.cloud (Gen 2: Switch, Authentication) and on
 // aioshelly's recordings of a Plug S (firmware 1.14.0) and a Plus 1PM (1.1.0).
 
-export type Relay = {
+export type ShellyRelay = {
   readonly outlet: string
   readonly on: boolean
   readonly watts?: number
@@ -17,7 +17,7 @@ export type Relay = {
   readonly errors: readonly string[]
 }
 
-export type RelaySettings = {
+export type ShellyRelaySettings = {
   readonly name?: string
   /** The state that the relay takes after a power loss. The values differ between generations. */
   readonly initialState?: string
@@ -25,11 +25,11 @@ export type RelaySettings = {
 }
 
 /** The settings made in the app: the name of the device, and the settings of each relay by outlet. */
-export type ShellyConfig = { readonly device?: string; readonly relays: ReadonlyMap<string, RelaySettings> }
+export type ShellyConfig = { readonly device?: string; readonly relays: ReadonlyMap<string, ShellyRelaySettings> }
 
 /** The operations that differ between the Gen 1 and Gen 2 APIs. */
 export interface GenerationApi {
-  relays(client: ShellyClient, call: DeviceCall): Promise<DeviceOutcome<readonly Relay[]>>
+  relays(client: ShellyClient, call: DeviceCall): Promise<DeviceOutcome<readonly ShellyRelay[]>>
   setup(client: ShellyClient, call: DeviceCall): Promise<DeviceOutcome<ShellyConfig>>
   set(client: ShellyClient, command: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<unknown>>
 }
@@ -53,7 +53,7 @@ const gen1StatusSchema = z
     meters: z.array(z.object({ power: wattsSchema, is_valid: z.boolean().optional(), total: wattsSchema })).catch([]),
   })
   .transform(({ relays, meters, overtemperature: isHot }) =>
-    relays.map(({ ison, has_timer, overpower, overtemperature }, index): Relay => {
+    relays.map(({ ison, has_timer, overpower, overtemperature }, index): ShellyRelay => {
       const meter = meters.length === relays.length ? meters[index] : undefined
       // A model without a power meter reports a constant power value and no energy total. If a constant 0 W were
       // treated as a real measurement, the host would appear to be shut down and the watchdog would not recover it.

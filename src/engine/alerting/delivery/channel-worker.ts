@@ -11,7 +11,7 @@ import type { ChannelPolicy } from '../../../core/alerts/policy.ts'
 import { formatDurationText } from '../../../core/format.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Notifier, ReadBackResult, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
-import type { AlertObservation } from '../deps.ts'
+import type { AlertingObservation } from '../deps.ts'
 import { type ChannelHealth, parseStoredHealth } from '../proof/channel-health.ts'
 import { Sleeper } from '../sleeper.ts'
 import { STORE_RETRY_MS } from '../transaction-runner.ts'
@@ -23,7 +23,7 @@ import { AlertResender, type AlertResenderDeps } from './resender.ts'
 export type ChannelWorkerDeps = AlertResenderDeps & {
   readonly otherPaths: OtherDeliveryPaths
   readonly onOutcome: (channel: ChannelPolicy, outcome: SendOutcome) => void
-  readonly observe: (observation: AlertObservation) => void
+  readonly observe: (observation: AlertingObservation) => void
 }
 
 /**

@@ -2,7 +2,7 @@ import type { ChannelPolicy } from '../../../core/alerts/policy.ts'
 import { formatList } from '../../../core/format.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { SendOutcome } from '../../../ports/notifier.ts'
-import type { AlertObservation } from '../deps.ts'
+import type { AlertingObservation } from '../deps.ts'
 
 // This file derives the health of the notification channels and the internet uplink from the results of delivery
 // attempts, and reports changes.
@@ -27,7 +27,7 @@ export const REPORT_FAILING_AFTER_MS = 900_000
 /** The failure codes that are caused by the message rather than the channel. */
 const MESSAGE_FAILURE_CODES: readonly string[] = ['rejected', 'too-large', 'aborted']
 
-export type ChannelHealthUpdate = { readonly health: ChannelHealth; readonly observation?: AlertObservation }
+export type ChannelHealthUpdate = { readonly health: ChannelHealth; readonly observation?: AlertingObservation }
 
 export function updateChannelHealth(
   channel: string,
@@ -108,7 +108,7 @@ export class UplinkMonitor {
   #down: boolean | undefined
 
   /** Records the result of a delivery attempt. Returns an observation to report if the uplink's state has changed. */
-  recordAttempt(channel: ChannelPolicy, outcome: SendOutcome, nowMs: number): AlertObservation | undefined {
+  recordAttempt(channel: ChannelPolicy, outcome: SendOutcome, nowMs: number): AlertingObservation | undefined {
     if (channel.local) return undefined
     const isUnreachable = !outcome.ok && UNREACHABLE_CODES.includes(outcome.code)
     const failingSinceMs = isUnreachable ? (this.#channels.get(channel.name)?.failingSinceMs ?? nowMs) : undefined
@@ -144,15 +144,15 @@ const DEAD_LETTER_REPORT_INTERVAL_MS = 3_600_000
  */
 export class AlertHealthReporter {
   readonly #clock: Clock
-  readonly #onObserved: (observation: AlertObservation) => void
+  readonly #onObserved: (observation: AlertingObservation) => void
   readonly #reportedMs = new Map<string, number>()
 
-  constructor(clock: Clock, onObserved: (observation: AlertObservation) => void) {
+  constructor(clock: Clock, onObserved: (observation: AlertingObservation) => void) {
     this.#clock = clock
     this.#onObserved = onObserved
   }
 
-  readonly observe = (observation: AlertObservation): void => {
+  readonly observe = (observation: AlertingObservation): void => {
     const { code, channel = '' } = observation
     const nowMs = this.#clock.now().monoMs
     if (code === 'dead-letter-gone') this.#reportedMs.delete(channel)

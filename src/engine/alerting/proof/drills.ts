@@ -7,7 +7,7 @@ import type { ChannelTestResult, DrillReport } from '../../../ports/alerting.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Message, ReadBackResult, SendOutcome } from '../../../ports/notifier.ts'
 import type { DirectJob, DirectSender } from '../delivery/direct.ts'
-import type { AlertingSetup, AlertObservation, DrillSettings } from '../deps.ts'
+import type { AlertingObservation, AlertingSetup, DrillSettings } from '../deps.ts'
 import { Sleeper } from '../sleeper.ts'
 import type { TransactionRunner } from '../transaction-runner.ts'
 
@@ -17,7 +17,7 @@ export type DrillDeps = {
   readonly setup: () => AlertingSetup
   readonly testMessageSender: TestMessageSender
   readonly random: () => number
-  readonly observe: (observation: AlertObservation) => void
+  readonly observe: (observation: AlertingObservation) => void
   readonly localMinuteOfDay: (wallMs: number) => number
 }
 

@@ -51,7 +51,7 @@ export const failed = (code: DeviceErrorCode, description: string, mayHaveTakenE
 })
 
 /** An outlet as reported by the device. `target` is used to address commands to the outlet. */
-export type Outlet = {
+export type KasaOutlet = {
   readonly outlet: string
   readonly state: OutletReading['state']
   readonly alias?: string
@@ -66,7 +66,7 @@ export type Sysinfo = {
   readonly alias?: string
   /** Whether the device has an energy meter. It is assumed to have one if it does not list its features. */
   readonly hasEnergyMeter: boolean
-  readonly outlets: readonly Outlet[]
+  readonly outlets: readonly KasaOutlet[]
 }
 
 export type SendRequestFn = (message: KasaRequest) => Promise<KasaResult<JsonObject>>

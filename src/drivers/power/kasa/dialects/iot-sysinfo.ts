@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { z } from 'zod'
 import type { OutletReading } from '../../../../ports/power-device.ts'
-import { aliasField, type ChildTarget, type Outlet, type Sysinfo, sanitizeText } from './dialect.ts'
+import { aliasField, type ChildTarget, type KasaOutlet, type Sysinfo, sanitizeText } from './dialect.ts'
 
 export type ParsedSysinfo =
   | { readonly ok: true; readonly value: Sysinfo }
@@ -68,7 +68,7 @@ export function parseSysinfo(response: unknown): ParsedSysinfo {
   return { ok: true, value }
 }
 
-function parseStripOutlets(info: RawSysinfo): Outlet[] | string {
+function parseStripOutlets(info: RawSysinfo): KasaOutlet[] | string {
   const children = info.children ?? []
   if (info.child_num !== undefined && info.child_num !== children.length) {
     return `the get_sysinfo response declares ${info.child_num} outlets but lists ${children.length}`
@@ -98,7 +98,7 @@ function sortBySocketNumber<T extends { readonly target: { readonly childId: str
   return ordered.every((child) => child !== undefined) ? ordered : children
 }
 
-function parsePlugOutlet(info: RawSysinfo): Outlet[] | string {
+function parsePlugOutlet(info: RawSysinfo): KasaOutlet[] | string {
   const { model = '', child_num: childNum = 0 } = info
   if (childNum > 0 || STRIP_MODEL_PATTERN.test(model))
     return 'the get_sysinfo response does not list the power strip’s outlets'

@@ -7,10 +7,10 @@ import {
   type Dialect,
   failed,
   type JsonObject,
+  type KasaOutlet,
   type KasaRequest,
   type KasaResult,
   type Meter,
-  type Outlet,
   type OutletTarget,
   type ParsedReply,
   type SendRequestFn,
@@ -112,7 +112,7 @@ type Child = z.output<typeof childSchema>
  * Returns the outlet's faults. Any protection status other than `normal` is a fault, including `cooldown`, which
  * follows overheating.
  */
-function parseFaults(info: z.output<typeof relaySchema>): Outlet['faults'] {
+function parseFaults(info: z.output<typeof relaySchema>): KasaOutlet['faults'] {
   const isAbnormal = (status = 'normal') => status !== 'normal'
   const isHot = info.overheated === true || isAbnormal(info.overheat_status)
   const isOverloaded = isAbnormal(info.overcurrent_status) || isAbnormal(info.power_protection_status)
@@ -124,7 +124,7 @@ function parseFaults(info: z.output<typeof relaySchema>): Outlet['faults'] {
   })
 }
 
-function toOutlet(info: z.output<typeof relaySchema>, index: number, target: OutletTarget): Outlet {
+function toOutlet(info: z.output<typeof relaySchema>, index: number, target: OutletTarget): KasaOutlet {
   const { device_on: on, nickname } = info
   const state = on === true ? 'on' : on === false ? 'off' : 'unknown'
   return { outlet: String(index), state, ...aliasField(nickname), faults: parseFaults(info), target }
@@ -138,7 +138,7 @@ async function describeDevice(response: JsonObject, sendRequest: SendRequestFn):
   const model = sanitizeText(info.model ?? '') || 'unknown model'
   // In python-kasa's recorded responses, every plug has a top-level `device_on` field and no strip has one.
   const isPlug = info.device_on !== undefined && !STRIP_MODEL_PATTERN.test(model)
-  const outlets: KasaResult<Outlet[]> = isPlug
+  const outlets: KasaResult<KasaOutlet[]> = isPlug
     ? { ok: true, value: [toOutlet(info, 0, { kind: 'plug' })] }
     : await fetchStripOutlets(sendRequest)
   if (!outlets.ok) return outlets
@@ -149,7 +149,7 @@ async function describeDevice(response: JsonObject, sendRequest: SendRequestFn):
   }
 }
 
-async function fetchStripOutlets(sendRequest: SendRequestFn): Promise<KasaResult<Outlet[]>> {
+async function fetchStripOutlets(sendRequest: SendRequestFn): Promise<KasaResult<KasaOutlet[]>> {
   const children: Child[] = []
   let total = 1
   while (children.length < total) {

@@ -6,7 +6,7 @@ import {
   type ServerResponse,
 } from 'node:http'
 import { type AddressInfo, createServer as createTcp, type Socket, type Server as TcpServer } from 'node:net'
-import type { Credentials } from '../transports/account.ts'
+import type { KasaCredentials } from '../transports/account.ts'
 import { decrypt, deriveKeys, encrypt, type KlapKeys } from '../transports/klap/cipher.ts'
 import { authHash, clientProof, type KlapVersion, serverProof } from '../transports/klap/hash.ts'
 import { readFrame, xorFrame } from '../transports/legacy/cipher.ts'
@@ -36,7 +36,7 @@ export class ScriptedDevice {
   readonly paths: string[] = []
   readonly cookies: (string | undefined)[] = []
   readonly states = [1, 1, 1, 1, 1, 1]
-  credentials: Credentials = { username: 'user@example.com', password: 'sesame-open' }
+  credentials: KasaCredentials = { username: 'user@example.com', password: 'sesame-open' }
   version: KlapVersion = 'v2'
   cookieTimeout = 86_400
   /** Overrides the reply to a message. If it returns undefined, the default reply is sent. */

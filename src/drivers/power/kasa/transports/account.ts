@@ -1,11 +1,11 @@
 import { type Secret, SecretMissing } from '../../../../config/secret.ts'
 
-export type Credentials = { readonly username: string; readonly password: string }
+export type KasaCredentials = { readonly username: string; readonly password: string }
 
-export const TAPO_DEFAULT_ACCOUNT: Credentials = { username: 'test@tp-link.net', password: 'test' }
+export const TAPO_DEFAULT_ACCOUNT: KasaCredentials = { username: 'test@tp-link.net', password: 'test' }
 
 /** These accounts are tried after the configured one, because cloud-bound devices have been seen to revert to them. */
-const DEFAULT_ACCOUNTS: readonly Credentials[] = [
+const DEFAULT_ACCOUNTS: readonly KasaCredentials[] = [
   { username: 'kasa@tp-link.net', password: 'kasaSetup' },
   TAPO_DEFAULT_ACCOUNT,
   { username: '', password: '' },
@@ -20,7 +20,7 @@ const MAX_RECAPITALIZED_WORDS = 5
 type ConfiguredAccount = { readonly username?: string | Secret | undefined; readonly password?: Secret | undefined }
 
 /** The configured TP-Link account. Its secrets are read each time they are used. */
-export class Account {
+export class KasaAccount {
   readonly #config: ConfiguredAccount
   #acceptedUsername: string | undefined
 
@@ -29,7 +29,7 @@ export class Account {
   }
 
   /** Returns the credentials, or a message without secrets that explains why they are unavailable. */
-  read(): Credentials | string {
+  read(): KasaCredentials | string {
     const { username, password } = this.#config
     if (username === undefined || password === undefined) return 'no username and password are configured'
     try {
@@ -44,7 +44,7 @@ export class Account {
    * Yields all plausible credentials, most likely first. Use it only with protocols that can check credentials offline,
    * so that a wrong guess is not a failed login.
    */
-  *candidates(): Generator<Credentials> {
+  *candidates(): Generator<KasaCredentials> {
     const credentials = this.read()
     if (typeof credentials === 'string') return yield* DEFAULT_ACCOUNTS
     yield* [credentials, ...DEFAULT_ACCOUNTS]
@@ -55,12 +55,12 @@ export class Account {
    * Records the capitalization of the username that the device accepted, for later use by protocols that cannot try
    * every variant.
    */
-  rememberAccepted({ username }: Credentials): void {
+  rememberAccepted({ username }: KasaCredentials): void {
     this.#acceptedUsername = username
   }
 
   /** Like `read`, but capitalizes the username as the device last accepted it, if known. */
-  preferredCredentials(): Credentials | string {
+  preferredCredentials(): KasaCredentials | string {
     const credentials = this.read()
     const username = this.#acceptedUsername
     return typeof credentials !== 'string' && username?.toLowerCase() === credentials.username.toLowerCase()

@@ -11,17 +11,17 @@ import {
 import { promisify } from 'node:util'
 import { z } from 'zod'
 import { parseJson } from '../../../../core/json.ts'
-import { type Account, TAPO_DEFAULT_ACCOUNT } from './account.ts'
+import { type KasaAccount, TAPO_DEFAULT_ACCOUNT } from './account.ts'
 import { alwaysSend } from './exchange.ts'
 import { type Endpoint, type Headers, post } from './http.ts'
 import {
   DEFAULT_TIMEOUT_SECONDS,
   type Handshake,
   handshakeFailure,
+  type KasaSession,
   parseFirstReply,
   parseSessionCookie,
   requestFailure,
-  type Session,
   type StepResult,
   type TransportContext,
 } from './session.ts'
@@ -72,7 +72,7 @@ export function aesHandshake(
   }
 }
 
-function buildLoginCandidates(account: Account, mayRevealPassword: boolean): object[] {
+function buildLoginCandidates(account: KasaAccount, mayRevealPassword: boolean): object[] {
   const credentials = account.preferredCredentials()
   const caseVariants =
     typeof credentials === 'string'
@@ -131,7 +131,11 @@ function decryptSessionKey(encryptedKey: string, key: KeyObject): Buffer | undef
   }
 }
 
-async function logIn(tunnel: Tunnel, params: object, signal: AbortSignal): Promise<StepResult<Session> | 'refused'> {
+async function logIn(
+  tunnel: Tunnel,
+  params: object,
+  signal: AbortSignal,
+): Promise<StepResult<KasaSession> | 'refused'> {
   const login = JSON.stringify({ method: 'login_device', params, request_time_milis: Date.now() })
   const reply = await createRequestSender(tunnel, '/app')(login, signal, alwaysSend)
   if (!reply.ok) return handshakeFailure(reply.cause, reply.description)
@@ -143,7 +147,7 @@ async function logIn(tunnel: Tunnel, params: object, signal: AbortSignal): Promi
   return { ok: true, value: { timeoutSeconds: tunnel.timeoutSeconds, request } }
 }
 
-function createRequestSender({ endpoint, headers, key, iv }: Tunnel, path: string): Session['request'] {
+function createRequestSender({ endpoint, headers, key, iv }: Tunnel, path: string): KasaSession['request'] {
   return async (payload, signal, canSend) => {
     const cipher = createCipheriv('aes-128-cbc', key, iv)
     const request = Buffer.concat([cipher.update(payload), cipher.final()]).toString('base64')

@@ -1,6 +1,6 @@
 import { parseJsonObject } from '../../../../core/json.ts'
 import type { KasaRuntime } from '../runtime.ts'
-import type { Account } from './account.ts'
+import type { KasaAccount } from './account.ts'
 import {
   alwaysSend,
   type ExchangeFailure,
@@ -26,16 +26,20 @@ const SINGLE_USE_SESSION_DROPS = 2
 
 export type StepResult<T> = { readonly ok: true; readonly value: T } | ExchangeFailure
 
-export type Session = {
+export type KasaSession = {
   /** The lifetime of the session on the device. */
   readonly timeoutSeconds: number
   request(payload: string, signal: AbortSignal, canSend: SendGuard): Promise<ExchangeResult>
 }
 
 /** Logs in with one protocol and returns the session. */
-export type Handshake = (signal: AbortSignal) => Promise<StepResult<Session>>
+export type Handshake = (signal: AbortSignal) => Promise<StepResult<KasaSession>>
 
-export type TransportContext = { readonly endpoint: Endpoint; readonly account: Account; readonly runtime: KasaRuntime }
+export type TransportContext = {
+  readonly endpoint: Endpoint
+  readonly account: KasaAccount
+  readonly runtime: KasaRuntime
+}
 
 export const handshakeFailure = (cause: FailureCause, description: string): ExchangeFailure => ({
   ok: false,
@@ -77,7 +81,7 @@ export function parseSessionCookie(headers: readonly string[]): { cookie: string
   }
 }
 
-type CachedSession = { readonly session: Session; readonly expiresAtMonoMs: number; wasUsed: boolean }
+type CachedSession = { readonly session: KasaSession; readonly expiresAtMonoMs: number; wasUsed: boolean }
 
 /**
  * A transport that keeps its session between exchanges. It does not retry: after any failure it discards the session,

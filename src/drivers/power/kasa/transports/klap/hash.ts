@@ -1,5 +1,5 @@
 import { createHash, timingSafeEqual } from 'node:crypto'
-import type { Credentials } from '../account.ts'
+import type { KasaCredentials } from '../account.ts'
 
 export type KlapVersion = 'v1' | 'v2'
 
@@ -15,7 +15,7 @@ export const sha256 = (...parts: readonly (Uint8Array | string)[]): Buffer => di
  * Returns the KLAP hash of an account, which is case-sensitive. It is `md5(md5(user) || md5(password))` in v1 and
  * `sha256(sha1(user) || sha1(password))` in v2.
  */
-export function authHash(version: KlapVersion, { username, password }: Credentials): Buffer {
+export function authHash(version: KlapVersion, { username, password }: KasaCredentials): Buffer {
   if (version === 'v1') return digest('md5', digest('md5', username), digest('md5', password))
   return sha256(digest('sha1', username), digest('sha1', password))
 }
@@ -48,8 +48,8 @@ export function matchProof(
   proof: Uint8Array,
   localSeed: Uint8Array,
   remoteSeed: Uint8Array,
-  candidates: Iterable<Credentials>,
-): { version: KlapVersion; authHash: Buffer; credentials: Credentials } | undefined {
+  candidates: Iterable<KasaCredentials>,
+): { version: KlapVersion; authHash: Buffer; credentials: KasaCredentials } | undefined {
   for (const credentials of candidates) {
     for (const version of ['v2', 'v1'] as const) {
       const auth = authHash(version, credentials)

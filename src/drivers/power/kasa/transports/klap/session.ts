@@ -3,9 +3,9 @@ import { type Endpoint, post } from '../http.ts'
 import {
   type Handshake,
   handshakeFailure,
+  type KasaSession,
   parseSessionCookie,
   requestFailure,
-  type Session,
   type TransportContext,
 } from '../session.ts'
 import { decrypt, deriveKeys, encrypt, type KlapKeys, nextSeq } from './cipher.ts'
@@ -64,7 +64,7 @@ function createRequestSender(
   cookie: string,
   keys: KlapKeys,
   version: KlapVersion,
-): Session['request'] {
+): KasaSession['request'] {
   let seq = keys.firstSeq
   return async (payload, signal, canSend) => {
     seq = nextSeq(seq)

@@ -1,5 +1,5 @@
 import { hash, hkdfSync } from 'node:crypto'
-import type { Credentials } from '../account.ts'
+import type { KasaCredentials } from '../account.ts'
 
 /** This seed is public and is the same in every device. */
 const DEFAULT_SEED = 'GqY5o136oa4i6VprTlMW2DpVXxmfW8'
@@ -22,7 +22,7 @@ export function deriveDefaultPasscode(mac: string): string {
  * crypt(3), instead of guessing, because the device would count a wrong guess as a failed login.
  */
 export function deriveAccountPasscode(
-  { username, password }: Credentials,
+  { username, password }: KasaCredentials,
   { type, params = {} }: PasswordFormat,
   mac: string,
 ): string | undefined {

@@ -9,9 +9,9 @@ import {
   DEFAULT_TIMEOUT_SECONDS,
   type Handshake,
   handshakeFailure,
+  type KasaSession,
   parseFirstReply,
   requestFailure,
-  type Session,
   type StepResult,
   type TransportContext,
 } from '../session.ts'
@@ -167,7 +167,7 @@ async function logIn(
   { tpap }: LoginOptions,
   passcode: Passcode,
   signal: AbortSignal,
-): Promise<StepResult<Session>> {
+): Promise<StepResult<KasaSession>> {
   const random = runtime.randomBytes(32)
   const registration = {
     username: tpap.user_hash_type === 1 ? hash('sha256', 'admin').toUpperCase() : hash('md5', 'admin'),
@@ -221,7 +221,7 @@ function createRequestSender(
   path: string,
   sharedKey: Buffer,
   firstSeq: number,
-): Session['request'] {
+): KasaSession['request'] {
   const derive = (name: string, length: number) =>
     Buffer.from(hkdfSync('sha256', sharedKey, `tp-kdf-salt-aes128-${name}`, `tp-kdf-info-aes128-${name}`, length))
   const key = derive('key', 16)
