@@ -40,7 +40,7 @@ async function measureOnce(): Promise<number> {
     let decidedMs = 0
     daemon.subscribe(({ code }) => {
       if (code !== 'host-down') return
-      const evidence = Object.values(daemon.state().hostsNow[HUNG_HOST]?.latest ?? {})
+      const evidence = Object.values(daemon.state().liveHosts[HUNG_HOST]?.latest ?? {})
       decidedMs = Math.max(...evidence.map(({ receivedAt }) => receivedAt.monoMs))
     })
     await site.lab.applyAction({ kind: 'hang', host: HUNG_HOST })

@@ -416,7 +416,7 @@ export class RunningDaemon implements Daemon {
 
   health(): DaemonHealth {
     const { rounds, lateRounds, loopLagMs, skippedRounds } = this.#probeRounds.health()
-    const round = this.#engine.state.roundNow.now
+    const round = this.#engine.state.liveRound.now
     const reasons: string[] = []
     if (!this.#engine.storeOk) reasons.push('The state cannot be written.')
     if (skippedRounds > 0)

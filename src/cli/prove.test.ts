@@ -66,7 +66,7 @@ test.skipIf(missingTerminal)(
 
 test('a host that a test has cut is shown as planned work with an expected end', async () => {
   const { daemon, night } = await openCluster()
-  night.prove({ acceptRisk: true }).until('a missed round', () => (night.sim.state.hostsNow.pve1?.failures ?? 0) > 1)
+  night.prove({ acceptRisk: true }).until('a missed round', () => (night.sim.state.liveHosts.pve1?.failures ?? 0) > 1)
   expect(listProblemViews(daemon)).toMatchObject([
     { title: 'Planned recovery test of pve1', planned: true, severity: 'info', due: { what: 'done' } },
   ])

@@ -129,9 +129,12 @@ test('ups plan applies the assumptions in its options, and reports risks', async
   })
   expect((await command('ups', 'plan', '--runtime', 'soon')).err).toContain('a duration from 1s to 366d, such as 90s')
   const state = served.daemon.current
-  const heard = state.upsNow.rack?.heard as NonNullable<NonNullable<(typeof state.upsNow)['rack']>['heard']>
+  const heard = state.liveUps.rack?.heard as NonNullable<NonNullable<(typeof state.liveUps)['rack']>['heard']>
   const low = { ...heard, runtimeMs: 60_000 }
-  served.daemon.current = { ...state, upsNow: { rack: { unit: 'rack', reading: low, heard: low, told: [] } } }
+  served.daemon.current = {
+    ...state,
+    liveUps: { rack: { unit: 'rack', reading: low, heard: low, reportedProblems: [] } },
+  }
   const short = await command('ups', 'plan')
   expect(short.code).toBe(1)
   expect(short.out).toContain('  ! UPS rack has 1 min')

@@ -139,8 +139,8 @@ function recordClusterViews(draft: Draft, feeds: ClusterFeeds): void {
  */
 function applyNewConfiguration(draft: Draft, readdressedHostNames: readonly string[]): void {
   const names = new Set(draft.state.policy.hosts.map(({ name }) => name))
-  for (const host of Object.keys(draft.state.hostsNow)) if (!names.has(host)) draft.put('hostsNow', host, undefined)
-  for (const host of readdressedHostNames) draft.put('hostsNow', host, undefined)
+  for (const host of Object.keys(draft.state.liveHosts)) if (!names.has(host)) draft.put('liveHosts', host, undefined)
+  for (const host of readdressedHostNames) draft.put('liveHosts', host, undefined)
   draft.report(
     'configuration-loaded',
     `The configuration was loaded with ${formatCount(names.size, 'host')} in ${draft.state.policy.mode} mode.`,

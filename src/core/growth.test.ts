@@ -102,7 +102,7 @@ class Site {
       this.nowMs += INTERVAL_MS
       this.take(roundOf(this.policy, round, round <= 4 ? 'life' : 'silence', this.nowMs))
     }
-    expect(Object.values(this.state.hostsNow).every(({ verdict }) => verdict === 'down')).toBe(true)
+    expect(Object.values(this.state.liveHosts).every(({ verdict }) => verdict === 'down')).toBe(true)
   }
 }
 

@@ -57,14 +57,14 @@ test('an outlet that was found off before its breadcrumb was read is still turne
   const snapshot = initialState(EMPTY_SNAPSHOT, HOSTLESS, at(0))
   const begun = step(snapshot, { kind: 'started', breadcrumbs: [], unreadBreadcrumbs: { lastId: 41 } }, 0)
   expect(begun.meta.meta?.nextId).toBe(42)
-  expect(begun.roundNow.now?.marksUnread).toBe(true)
+  expect(begun.liveRound.now?.hasUnreadBreadcrumbs).toBe(true)
   const person = (monoMs: number): State => ({
     ...begun,
     outlets: { 'strip/1': { key: 'strip/1', lastState: 'off', manuallyOffSince: at(monoMs) } },
   })
   const found: Input = { kind: 'marks-found', breadcrumbs: [breadcrumb({})] }
   const paid = step(person(5_000), found, 10_000)
-  expect(paid.roundNow.now?.marksUnread).toBe(false)
+  expect(paid.liveRound.now?.hasUnreadBreadcrumbs).toBe(false)
   expect(Object.keys(paid.operations)).toEqual(['plan-41'])
   expect(paid.outlets['strip/1']?.manuallyOffSince).toBeUndefined()
   // An outlet that a person turned off before this process started was already known to the process that left the

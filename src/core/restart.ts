@@ -38,7 +38,7 @@ export function resumeAfterRestart(
   for (const { id } of Object.values(draft.state.commands)) draft.put('commands', id, undefined)
   for (const operation of openOperations) resumeOperation(draft, operation)
   reserveIds(draft, breadcrumbs, unreadBreadcrumbs?.lastId ?? 0)
-  if (unreadBreadcrumbs !== undefined) draft.updateProbeRound({ marksUnread: true })
+  if (unreadBreadcrumbs !== undefined) draft.updateProbeRound({ hasUnreadBreadcrumbs: true })
   processBreadcrumbs(draft, breadcrumbs)
   draft.scheduleWakeIn(0)
 }
@@ -63,14 +63,14 @@ function recordMachineBoot(draft: Draft): void {
  * first.
  */
 export function handleLateBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
-  const { startedAt, marksUnread } = getRoundState(draft.state)
+  const { startedAt, hasUnreadBreadcrumbs } = getRoundState(draft.state)
   for (const ref of breadcrumbs) {
     const record = draft.state.outlets[outletKey(ref)]
     const since = record?.manuallyOffSince
     if (record === undefined || since === undefined || elapsedMs(startedAt, since) < 0) continue
     draft.put('outlets', record.key, { ...record, manuallyOffSince: undefined })
   }
-  if (marksUnread === true) draft.updateProbeRound({ marksUnread: false })
+  if (hasUnreadBreadcrumbs === true) draft.updateProbeRound({ hasUnreadBreadcrumbs: false })
   processBreadcrumbs(draft, breadcrumbs)
   draft.scheduleWakeIn(0)
 }

@@ -13,9 +13,17 @@ const record = (host: string, cycles: number): Change => {
   return { collection: 'hosts', key: host, value: { host, cycleTimes: [], outage } }
 }
 const seen: Change = {
-  collection: 'devicesNow',
+  collection: 'liveDevices',
   key: 'strip',
-  value: { device: 'strip', reachable: true, since: AT, readings: {}, highPower: {}, troubleTold: false, failures: 0 },
+  value: {
+    device: 'strip',
+    reachable: true,
+    since: AT,
+    readings: {},
+    highPower: {},
+    failureReported: false,
+    failures: 0,
+  },
 }
 const decision = (changes: Change[], words: Event[] = []): Decision => ({
   state: applyChanges(initialState(EMPTY_SNAPSHOT, POLICY, AT), changes),
@@ -50,7 +58,7 @@ describe('memory', () => {
   test('volatile changes stay in memory, and an empty decision is not committed', () => {
     const { journal, memory } = setUp()
     expect(memory.applyDecision(decision([seen])).outcome).toEqual({ ok: true })
-    expect(memory.state.devicesNow.strip?.reachable).toBe(true)
+    expect(memory.state.liveDevices.strip?.reachable).toBe(true)
     expect(journal.commits).toEqual([])
     memory.applyDecision(decision([seen, record('pve1', 1)], [events('a')]))
     expect(journal.commits).toEqual([{ changes: [record('pve1', 1)], events: [events('a')] }])

@@ -86,7 +86,7 @@ export class DeviceChecks {
 
   #inUse(device: string): boolean {
     // While there is no leader, power operations make no progress, so the device must be checked anyway.
-    if (this.#engine.state.roundNow.now?.pair?.role === 'detached') return false
+    if (this.#engine.state.liveRound.now?.pair?.role === 'detached') return false
     return Object.values(this.#engine.state.operations).some(({ outlets }) =>
       outlets.some(({ ref }) => ref.device === device),
     )

@@ -52,7 +52,7 @@ export class HostArchive implements HostArchiveSource {
    * decision.
    */
   record(state: State, getLatestSample: (host: string) => HostSample | undefined): void {
-    const at = state.roundNow.now?.at
+    const at = state.liveRound.now?.at
     if (at === undefined) return
     const gapMs = this.#lastRound === undefined ? 0 : elapsedMs(this.#lastRound, at)
     const countedMs = gapMs > MAX_GAP_INTERVALS * state.policy.intervalMs ? 0 : gapMs
@@ -61,7 +61,7 @@ export class HostArchive implements HostArchiveSource {
     for (const host of state.policy.hosts) {
       const accumulator = this.#getAccumulator(host.name, Math.floor(at.wallMs / DAY_MS))
       addSample(accumulator, at, getLatestSample(host.name))
-      const verdict = state.hostsNow[host.name]?.verdict ?? 'unknown'
+      const verdict = state.liveHosts[host.name]?.verdict ?? 'unknown'
       if (verdict === 'unknown') continue
       const { today } = accumulator
       if (verdict === 'up') {

@@ -16,7 +16,7 @@ test('a round without a reply has no response time, and an unreachable device ha
   const histories = after(
     healthySiteState(),
     powerCyclingState(),
-    healthySiteState({ hostsNow: {}, devicesNow: { strip: stripNow({ reachable: false }) } }),
+    healthySiteState({ liveHosts: {}, liveDevices: { strip: stripNow({ reachable: false }) } }),
   )
   expect(histories.replies('pve2', 30)).toEqual(['all', 'none', 'unknown'])
   expect(histories.replies('pve2', 1)).toEqual(['unknown'])

@@ -33,7 +33,7 @@ export class HostHistories implements HostHistorySource {
 
   /** Records the results of the current probe round. Call this once after each round. */
   record(state: State, stats: readonly ProbeStats[]): void {
-    const round = state.roundNow.now
+    const round = state.liveRound.now
     if (round === undefined) return
     const { hosts } = state.policy
     if (hosts !== this.#hosts) this.#reindexHosts(hosts)
@@ -99,10 +99,10 @@ export class HostHistories implements HostHistorySource {
  * BMC probe, are ignored.
  */
 function summarizeReplies(state: State, host: HostPolicy): ReplyStatus {
-  const latest = state.hostsNow[host.name]?.latest ?? {}
+  const latest = state.liveHosts[host.name]?.latest ?? {}
   const results = host.channels.filter(({ proves }) => proves !== 'none').map(({ name }) => latest[name]?.says)
   if (results.includes('life')) {
-    const isWedging = (state.hostsNow[host.name]?.wedgedRounds ?? 0) > 0
+    const isWedging = (state.liveHosts[host.name]?.wedgedRounds ?? 0) > 0
     return !isWedging && results.every((result) => result === 'life') ? 'all' : 'some'
   }
   return results.length > 0 && results.every((result) => result === 'silence') ? 'none' : 'unknown'

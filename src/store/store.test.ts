@@ -100,7 +100,7 @@ describe('commit and load', () => {
     const store = openOrFail(directory)
     store.commit([putHost('pve1')], [])
     const before = statSync(`${file()}-wal`)
-    const volatile: Change = { collection: 'devicesNow', key: 'strip', value: undefined }
+    const volatile: Change = { collection: 'liveDevices', key: 'strip', value: undefined }
     expect(store.commit([], [])).toEqual({ ok: true })
     expect(store.commit([volatile], [])).toEqual({ ok: true })
     const after = statSync(`${file()}-wal`)

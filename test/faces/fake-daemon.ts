@@ -55,7 +55,7 @@ export class FakeDaemon implements Daemon {
   }
 
   explain(host: string): HostExplanation | undefined {
-    const known = this.current.hostsNow[host]
+    const known = this.current.liveHosts[host]
     if (!this.current.policy.hosts.some(({ name }) => name === host)) return undefined
     return {
       host,
@@ -132,7 +132,7 @@ export class FakeDaemon implements Daemon {
     })
     const hosts = this.current.policy.hosts.flatMap(({ name, channels }) =>
       channels.map((channel) =>
-        stat('host', name, channel.name, this.current.hostsNow[name]?.verdict === 'down' ? 'silence' : 'life'),
+        stat('host', name, channel.name, this.current.liveHosts[name]?.verdict === 'down' ? 'silence' : 'life'),
       ),
     )
     const references = this.current.policy.references.map(({ name }) => stat('reference', name, 'icmp', 'life'))

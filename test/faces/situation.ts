@@ -100,7 +100,7 @@ export function stripNow(over: Partial<LiveDeviceState> = {}): LiveDeviceState {
     since: ago(50 * HOUR),
     readings: Object.fromEntries(readings),
     highPower: {},
-    troubleTold: false,
+    failureReported: false,
     identityOk: true,
     failures: 0,
     ...over,
@@ -112,14 +112,14 @@ export function healthySiteState(over: Partial<State> = {}): State {
   const state = initialState(EMPTY_SNAPSHOT, POLICY, ago(50 * HOUR))
   return {
     ...state,
-    hostsNow: Object.fromEntries(POLICY.hosts.map(({ name }) => [name, hostNow(name, 'up')])),
-    devicesNow: { strip: stripNow() },
+    liveHosts: Object.fromEntries(POLICY.hosts.map(({ name }) => [name, hostNow(name, 'up')])),
+    liveDevices: { strip: stripNow() },
     pins: {
       strip: { device: 'strip', deviceId: '8006AF01', model: 'HS300(US)', at: ago(90 * HOUR), aliases: {} },
     },
-    roundNow: {
+    liveRound: {
       now: {
-        ...(state.roundNow.now as NonNullable<State['roundNow']['now']>),
+        ...(state.liveRound.now as NonNullable<State['liveRound']['now']>),
         round: 120,
         at: ago(12 * SECOND),
         lastTickAt: ago(12 * SECOND),
@@ -144,8 +144,8 @@ export function powerCyclingState(): State {
         outage: { id: 'outage-7', startedAt: ago(5 * MINUTE), verdict: 'down', cycles: 2, wouldCycles: 0 },
       },
     },
-    hostsNow: { ...state.hostsNow, pve2: hostNow('pve2', 'down', 8) },
-    devicesNow: { strip: stripNow({ readings: readings as LiveDeviceState['readings'] }) },
+    liveHosts: { ...state.liveHosts, pve2: hostNow('pve2', 'down', 8) },
+    liveDevices: { strip: stripNow({ readings: readings as LiveDeviceState['readings'] }) },
     requests: {
       'claim-3': {
         id: 'claim-3',

@@ -42,7 +42,7 @@ export function onBattery(state: State): State {
     ...state,
     policy: { ...POLICY, ...state.policy, ups: UPS },
     upsUnits: { rack: { unit: 'rack', supply: 'battery', since, lastReplyAt: at, low: false, fsd: 'none' } },
-    upsNow: { rack: { unit: 'rack', reading: heard, heard, told: [] } },
+    liveUps: { rack: { unit: 'rack', reading: heard, heard, reportedProblems: [] } },
     powerOutages: { 'outage-1': outageOf({ step: 'shutting-down', since: ago(MINUTE) }) },
   }
 }

@@ -50,7 +50,7 @@ export class Rig {
 
   host(name: string, part: Partial<LiveHostState>): Announced {
     return this.change((draft) => {
-      draft.put('hostsNow', name, { ...(draft.state.hostsNow[name] as LiveHostState), ...part })
+      draft.put('liveHosts', name, { ...(draft.state.liveHosts[name] as LiveHostState), ...part })
     })
   }
 
@@ -60,7 +60,7 @@ export class Rig {
 
   device(part: Partial<LiveDeviceState>): Announced {
     return this.change((draft) => {
-      draft.put('devicesNow', 'strip', { ...(draft.state.devicesNow.strip as LiveDeviceState), ...part })
+      draft.put('liveDevices', 'strip', { ...(draft.state.liveDevices.strip as LiveDeviceState), ...part })
     })
   }
 

@@ -124,10 +124,10 @@ export class PageSite {
 
   async seesAllUp(): Promise<void> {
     const isSo = () => {
-      const { policy, hostsNow, devicesNow } = this.daemon.state()
+      const { policy, liveHosts, liveDevices } = this.daemon.state()
       return (
-        policy.hosts.every(({ name }) => hostsNow[name]?.verdict === 'up') &&
-        policy.devices.every(({ name }) => devicesNow[name]?.reachable === true)
+        policy.hosts.every(({ name }) => liveHosts[name]?.verdict === 'up') &&
+        policy.devices.every(({ name }) => liveDevices[name]?.reachable === true)
       )
     }
     if (!(await until(isSo))) throw new Error('not every host and device came up')

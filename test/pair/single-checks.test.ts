@@ -61,18 +61,18 @@ const decided = (state: State, input: Partial<PairInput>, now = NOON) =>
   decideWithMultipleInstances(state, { kind: 'pair', pair: FOLLOWER, ...input }, now).state
 
 test('an instance that was suspended drops its verdicts, whether etcd or its own clock reveals the gap', () => {
-  const isDown = (state: State) => state.hostsNow.pve2?.verdict === 'down'
-  const state = healthySiteState({ hostsNow: { pve2: hostNow('pve2', 'down', 8) } })
+  const isDown = (state: State) => state.liveHosts.pve2?.verdict === 'down'
+  const state = healthySiteState({ liveHosts: { pve2: hostNow('pve2', 'down', 8) } })
   const fresh = [decided(state, {}), decided(state, TAKEOVER)]
   const stale = [decided(state, { wasStalled: true }), decided(state, TAKEOVER, addMs(NOON, HOUR_MS))]
   expect([...fresh, ...stale].map(isDown)).toEqual([true, true, false, false])
 })
 
 test('a successor does not trust its own reading of an outlet that the former leader was switching', () => {
-  const { readings } = decided({ ...powerCyclingState(), devicesNow: healthySiteState().devicesNow }, TAKEOVER)
-    .devicesNow[OUTLET.device]!
+  const { readings } = decided({ ...powerCyclingState(), liveDevices: healthySiteState().liveDevices }, TAKEOVER)
+    .liveDevices[OUTLET.device]!
   expect(
-    Object.keys(healthySiteState().devicesNow[OUTLET.device]!.readings).filter((outlet) => !(outlet in readings)),
+    Object.keys(healthySiteState().liveDevices[OUTLET.device]!.readings).filter((outlet) => !(outlet in readings)),
   ).toEqual([OUTLET.outlet])
 })
 
@@ -83,7 +83,7 @@ test('a follower writes none of the rows that a single instance writes at its st
 })
 
 test('a witness reports nothing from an old round, and reports a host alive after one reply from its kernel', () => {
-  const state = healthySiteState({ hostsNow: { pve2: { ...hostNow('pve2', 'down', 8), wedgedRounds: 1 } } })
+  const state = healthySiteState({ liveHosts: { pve2: { ...hostNow('pve2', 'down', 8), wedgedRounds: 1 } } })
   const after = (ms: number) => buildSharedVerdicts(state, addMs(getRoundState(state).at, ms), () => ({ loss: 0 }))
   expect(after(2 * state.policy.intervalMs)).toEqual({ pve2: { verdict: 'wedged', loss: 0 } })
   expect(after(2 * state.policy.intervalMs + 1)).toEqual({})

@@ -94,7 +94,7 @@ describe('Shelly', () => {
     const { rig } = await rigWith(context, ShellyGen1Server, { hasMeter: false })
     await rig.act({ kind: 'hang', host: 'pve1' })
     await rig.until('host-recovered')
-    expect(rig.state.devicesNow.strip?.readings['0']?.watts).toBeUndefined()
+    expect(rig.state.liveDevices.strip?.readings['0']?.watts).toBeUndefined()
   })
 })
 
@@ -126,7 +126,7 @@ describe('Tasmota', () => {
       { site: { ...site, strip: { ...site.strip, outlets: site.strip.outlets.slice(0, 1) } } },
     )
     const strip = await rigWith(context, TasmotaServer, { sharesMeter: true })
-    expect([plug, strip].map(({ rig }) => rig.state.devicesNow.strip?.readings['1']?.watts)).toEqual([60, undefined])
+    expect([plug, strip].map(({ rig }) => rig.state.liveDevices.strip?.readings['1']?.watts)).toEqual([60, undefined])
   })
 
   test('outlet 0, which would be every relay, is refused', async (context) => {

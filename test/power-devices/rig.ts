@@ -108,8 +108,8 @@ export class Rig {
     context.onTestFinished(() => rig.#queues.close())
     rig.dispatch({ kind: 'started', breadcrumbs: [] })
     do await rig.check()
-    while (rig.state.devicesNow.strip?.lastError?.code === 'timeout' && !context.signal.aborted)
-    await rig.until(() => rig.state.hostsNow.pve1?.verdict === 'up')
+    while (rig.state.liveDevices.strip?.lastError?.code === 'timeout' && !context.signal.aborted)
+    await rig.until(() => rig.state.liveHosts.pve1?.verdict === 'up')
     return rig
   }
 

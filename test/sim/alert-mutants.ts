@@ -99,8 +99,8 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     name: 'a hold ends with the process that measured it',
     edits: edit(
       `${OWN}host-conditions.ts`,
-      "return now.heldTold === true ? 'holds' : 'unsure'",
-      "return now.heldTold === true ? 'holds' : 'over'",
+      "return now.holdReported === true ? 'holds' : 'unsure'",
+      "return now.holdReported === true ? 'holds' : 'over'",
     ),
     first: 'alerts: a hold',
   },

@@ -80,7 +80,7 @@ function lastSwitchings(sim: Simulation) {
 /** Acts as an operator who has read the alerts: ends every request and clears every lockout. */
 function restore(sim: Simulation, setup: Setup, safety: Safety): void {
   sim.order({ by, order: 'resume', target: '*' })
-  for (const { device, identityOk } of Object.values(sim.state.devicesNow)) {
+  for (const { device, identityOk } of Object.values(sim.state.liveDevices)) {
     if (identityOk === false) sim.order({ by, order: 'accept-device', device })
   }
   for (const { name } of setup.policy.hosts) {

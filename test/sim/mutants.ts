@@ -328,7 +328,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'a hold is reported only the first time',
-    edits: edit('operations/prechecks.ts', '      heldTold: undefined,\n', ''),
+    edits: edit('operations/prechecks.ts', '      holdReported: undefined,\n', ''),
     first: 'paused: a second hold',
   },
   {

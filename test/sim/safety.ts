@@ -324,7 +324,7 @@ export class Safety implements Watch {
     if (now.monoMs - heard.lastLookAtMs > 2 * policy.intervalMs) this.fail(`${what} on a stale look`)
     if (this.ledger.referencesSaid !== true) this.fail(`${what} while no reference answers`)
     if (now.monoMs - this.ledger.graceFromMs < policy.startupGraceMs) this.fail(`${what} within the start-up grace`)
-    if (after.roundNow.now?.storeOk === false) this.fail(`${what} while the state cannot be written`)
+    if (after.liveRound.now?.storeOk === false) this.fail(`${what} while the state cannot be written`)
     for (const request of Object.values(after.requests)) {
       if (
         request.goal === 'hands-off' &&
@@ -383,7 +383,7 @@ export class Safety implements Watch {
   #holdIsReported(after: State, now: Instant): void {
     const { policy } = this.#sim
     if (policy.mode !== 'act' || after.meta.meta?.forcedDryRun !== undefined) this.#dryUntilMs = now.monoMs
-    if (after.roundNow.now?.stopping === true) return
+    if (after.liveRound.now?.stopping === true) return
     for (const host of policy.hosts) {
       const heard = this.ledger.heard.get(host.name)
       if (heard === undefined || heard.deadSinceMs === 0 || host.levels.length === 0) continue

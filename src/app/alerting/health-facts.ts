@@ -23,7 +23,7 @@ export function collectHealthFacts(sources: HealthSources): HealthFacts {
   const { state, now, missedProbeRounds, storeOk, status, oldestPendingTimes, drillIntervalMs, drillsEnabledAtMs } =
     sources
   const toMonoMs = (wallMs: number) => now.monoMs - Math.max(0, now.wallMs - wallMs)
-  const round = state.roundNow.now
+  const round = state.liveRound.now
   const { drill } = status
   const last = drill && {
     atMs: toMonoMs(drill.startedMs),
@@ -43,7 +43,7 @@ export function collectHealthFacts(sources: HealthSources): HealthFacts {
         oldestPendingTimes.criticalMs === undefined ? undefined : toMonoMs(oldestPendingTimes.criticalMs),
       oldestInboxMs: oldestPendingTimes.inboxMs === undefined ? undefined : toMonoMs(oldestPendingTimes.inboxMs),
     },
-    devices: Object.values(state.devicesNow).map(({ device, reachable, since }) => {
+    devices: Object.values(state.liveDevices).map(({ device, reachable, since }) => {
       return { name: device, ...(reachable === false ? { unreachableSinceMs: since.monoMs } : {}) }
     }),
     drill:

@@ -62,7 +62,7 @@ async function waitUntilAllUp({ daemon, clock, signal }: TourContext): Promise<b
   const deadlineMs = clock.now().monoMs + STEP_TIMEOUT_MS
   while (!signal.aborted && clock.now().monoMs < deadlineMs) {
     const state = daemon.state()
-    if (state.policy.hosts.every(({ name }) => state.hostsNow[name]?.verdict === 'up')) return true
+    if (state.policy.hosts.every(({ name }) => state.liveHosts[name]?.verdict === 'up')) return true
     await clock.sleep(1_000, signal)
   }
   return false

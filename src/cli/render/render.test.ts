@@ -56,7 +56,7 @@ function mistyped(): State {
       { ...each, says: 'probe-broken' as const, proves: 'none' as const, noSuchName: true, detail },
     ]),
   )
-  return { ...state, hostsNow: { ...state.hostsNow, pve3: { ...seen, latest } } }
+  return { ...state, liveHosts: { ...state.liveHosts, pve3: { ...seen, latest } } }
 }
 
 function trouble(): State {
@@ -76,8 +76,8 @@ function trouble(): State {
         lockout: { at: ago(HOUR), sentence: 'Five power cycles did not bring it back.' },
       },
     },
-    hostsNow: {
-      ...state.hostsNow,
+    liveHosts: {
+      ...state.liveHosts,
       pve3: {
         ...hostNow('pve3', 'down', 400),
         refusals: [
@@ -105,7 +105,7 @@ function trouble(): State {
         madeAt: ago(MINUTE),
       },
     },
-    devicesNow: {
+    liveDevices: {
       strip: stripNow({
         readings,
         identityOk: false,
@@ -113,13 +113,13 @@ function trouble(): State {
         lastError: { code: 'timeout', sentence: '192.168.1.205 did not answer within 5 s.' },
       }),
     },
-    roundNow: {
+    liveRound: {
       now: {
-        ...(state.roundNow.now as NonNullable<State['roundNow']['now']>),
+        ...(state.liveRound.now as NonNullable<State['liveRound']['now']>),
         referencesAnswer: false,
         isolatedSince: ago(3 * MINUTE),
         storms: { home: ago(2 * MINUTE) },
-        brokenChannels: ['icmp'],
+        brokenProbes: ['icmp'],
       },
     },
   }
@@ -221,7 +221,7 @@ describe('rendering of status and explain', () => {
       ...stripNow().readings,
       '3': { state: 'on' as const, alias: 'x\u001b[2Jy\nz', at: ago(SECOND) },
     }
-    const state = healthySiteState({ devicesNow: { strip: stripNow({ readings }) } })
+    const state = healthySiteState({ liveDevices: { strip: stripNow({ readings }) } })
     const text = renderOutletTable(listOutletViews(state, ahead(0)), bare).join('\n')
     expect(text).not.toContain('\u001b')
     expect(text).toContain('x\\u001b[2Jy z')

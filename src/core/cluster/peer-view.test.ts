@@ -44,7 +44,7 @@ describe('the cluster view for the guards', () => {
       tasks: {},
       cleanStops: {},
       inMaintenance: [],
-      carriesUs: [],
+      watchdogHosts: [],
       boots: Object.fromEntries(['pve1', 'pve2', 'pve3'].map((node) => [node, { at: ago(500_005), readAt: ago(5) }])),
       size: 3,
       words: { pve1: word('pve2', 'pve3'), pve2: word('pve1', 'pve3'), pve3: word('pve1', 'pve2') },
@@ -204,10 +204,10 @@ describe("maintenance, clean stops and the watchdog's own guest", () => {
 
   it("the node of the guest with the watchdog's address is found, if that guest is running or may be", () => {
     const us = { 'qemu/100': buildGuestConfig({ addresses: ['10.0.0.50'] }) }
-    expect(peers({ guests: [guest(100, 'pve2')], configs: us }, ['10.0.0.50'])?.carriesUs).toEqual(['pve2'])
-    expect(peers({ guests: [guest(100, 'pve2')], configs: us }, ['10.0.0.51'])?.carriesUs).toEqual([])
+    expect(peers({ guests: [guest(100, 'pve2')], configs: us }, ['10.0.0.50'])?.watchdogHosts).toEqual(['pve2'])
+    expect(peers({ guests: [guest(100, 'pve2')], configs: us }, ['10.0.0.51'])?.watchdogHosts).toEqual([])
     const copy = guest(100, 'pve2', { status: 'stopped' })
-    expect(peers({ guests: [copy], configs: us }, ['10.0.0.50'])?.carriesUs).toEqual([])
+    expect(peers({ guests: [copy], configs: us }, ['10.0.0.50'])?.watchdogHosts).toEqual([])
   })
 
   it('a clean stop counts only while the node is gone', () => {

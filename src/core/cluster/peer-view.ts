@@ -84,7 +84,7 @@ export function buildPeerViewFromModel(
     tasks: byHost(describeCriticalTasksByNode(model)),
     cleanStops: byHost(stops),
     inMaintenance: hostsMatching(({ inMaintenance }) => inMaintenance),
-    carriesUs: toHosts(ownNodes),
+    watchdogHosts: toHosts(ownNodes),
     boots: byHost(computeBootTimes(model.nodes)),
     size: model.nodes.length,
     words: byHost(Object.fromEntries(peerReports)),

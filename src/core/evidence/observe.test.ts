@@ -28,7 +28,7 @@ function roundWith(says: Evidence['says'], detail: string) {
     detail,
   }
   const decision = decide(state, { kind: 'round', round: 1, evidence: [answer] }, now)
-  const { referencesAnswer } = applyChanges(state, decision.changes).roundNow.now ?? {}
+  const { referencesAnswer } = applyChanges(state, decision.changes).liveRound.now ?? {}
   return { events: decision.events.map(({ code }) => code), referencesAnswer }
 }
 
@@ -54,11 +54,11 @@ test('each probe result counts only for its own host, in any order and with any 
     fc.property(fc.array(answer), (answers) => {
       const evidence = answers.map((each) => ({ ...common, ...each }))
       const input = { kind: 'round', round: 1, evidence } as const
-      const { hostsNow } = decide(initialState(EMPTY_SNAPSHOT, policy, at(0)), input, at(1_000)).state
-      expect(Object.keys(hostsNow)).toEqual(hosts)
+      const { liveHosts } = decide(initialState(EMPTY_SNAPSHOT, policy, at(0)), input, at(1_000)).state
+      expect(Object.keys(liveHosts)).toEqual(hosts)
       for (const name of hosts) {
         const own = evidence.filter(({ host }) => host === name)
-        expect(hostsNow[name]?.latest).toEqual(Object.fromEntries(own.map((each) => [each.channel, each])))
+        expect(liveHosts[name]?.latest).toEqual(Object.fromEntries(own.map((each) => [each.channel, each])))
       }
     }),
     { seed: 1 },

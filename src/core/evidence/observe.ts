@@ -34,7 +34,7 @@ export function discardEvidenceAfterStall(draft: Draft): void {
       `The watchdog was suspended for ${formatDurationText(Math.max(monoGap, wallGap))}. Earlier probe results were discarded, and the startup grace period has restarted.`,
     )
     for (const host of draft.state.policy.hosts)
-      draft.put('hostsNow', host.name, initialLiveHostState(host.name, draft.now))
+      draft.put('liveHosts', host.name, initialLiveHostState(host.name, draft.now))
     draft.updateProbeRound({
       lastTickAt: draft.now,
       graceFrom: draft.now,
@@ -46,7 +46,7 @@ export function discardEvidenceAfterStall(draft: Draft): void {
   }
   // `lastTickAt` is updated only occasionally, so that most decisions do not change the state. It is still precise
   // enough to detect a process stall of two probe intervals.
-  if (monoGap > limit / 40 || wallGap > limit / 40) draft.put('roundNow', 'now', { ...round, lastTickAt: draft.now })
+  if (monoGap > limit / 40 || wallGap > limit / 40) draft.put('liveRound', 'now', { ...round, lastTickAt: draft.now })
 }
 
 /**
@@ -77,12 +77,12 @@ export function recordExtraProbeResults(draft: Draft, byHost: EvidenceByHost): v
     const host = getPolicyIndex(draft.state.policy).host(name)
     if (host === undefined) continue
     const before = getLiveHostState(draft, name)
-    draft.put('hostsNow', name, { ...before, ...lastReplyTimes(results, before) })
+    draft.put('liveHosts', name, { ...before, ...lastReplyTimes(results, before) })
   }
 }
 
 export function getLiveHostState(draft: Draft, host: string): LiveHostState {
-  return draft.state.hostsNow[host] ?? initialLiveHostState(host, draft.now)
+  return draft.state.liveHosts[host] ?? initialLiveHostState(host, draft.now)
 }
 
 function initialLiveHostState(host: string, now: Instant): LiveHostState {
@@ -124,7 +124,7 @@ function observeHost(draft: Draft, host: HostPolicy, results: readonly Evidence[
     contradictedSince,
     healthySince: verdict !== 'up' || roundResult !== 'up' ? undefined : (before.healthySince ?? draft.now),
   }
-  draft.put('hostsNow', host.name, after)
+  draft.put('liveHosts', host.name, after)
   reportHostChanges(draft, host, before, after, results)
 }
 
@@ -274,7 +274,7 @@ export function observeReferences(draft: Draft, roundNumber: number, byHost: Evi
     const ms = elapsedMs(round.isolatedSince, draft.now)
     draft.report('self-isolated-over', `The reference targets are responding again after ${formatDurationText(ms)}.`)
   }
-  draft.put('roundNow', 'now', { ...round, round: roundNumber, at: draft.now, referencesAnswer, isolatedSince })
+  draft.put('liveRound', 'now', { ...round, round: roundNumber, at: draft.now, referencesAnswer, isolatedSince })
 }
 
 function hostsNotKnownOff(state: State): readonly HostPolicy[] {
@@ -287,7 +287,7 @@ function hostsNotKnownOff(state: State): readonly HostPolicy[] {
  * broken just because the name of a monitored host does not resolve.
  */
 function observeBrokenProbes(draft: Draft, byHost: EvidenceByHost): void {
-  const before = getRoundState(draft.state).brokenChannels
+  const before = getRoundState(draft.state).brokenProbes
   const brokenProbes = new Map<string, string>()
   for (const [host, results] of byHost) {
     for (const { says, channel, detail, noSuchName } of results) {
@@ -306,5 +306,5 @@ function observeBrokenProbes(draft: Draft, byHost: EvidenceByHost): void {
   for (const channel of before) {
     if (!brokenProbes.has(channel)) draft.report('probe-mended', `The ${channel} probe is working again.`)
   }
-  draft.updateProbeRound({ brokenChannels: [...brokenProbes.keys()] })
+  draft.updateProbeRound({ brokenProbes: [...brokenProbes.keys()] })
 }

@@ -24,12 +24,12 @@ describe('hosts that a reload readdresses', () => {
     const dead = {
       ...healthySiteState(),
       policy: moved,
-      hostsNow: { ...healthySiteState().hostsNow, pve2: hostNow('pve2', 'down', 3) },
+      liveHosts: { ...healthySiteState().liveHosts, pve2: hostNow('pve2', 'down', 3) },
     }
     const decision = decide(dead, { kind: 'configured', policy: moved, readdressedHosts: ['pve2'] }, NOON)
     expect(decision.effects).toEqual([])
     const after = applyChanges(dead, decision.changes)
-    expect(after.hostsNow.pve2).toBeUndefined()
+    expect(after.liveHosts.pve2).toBeUndefined()
     const round = [{ ...hostNow('pve2', 'down').latest.icmp, sentAt: ago(0), receivedAt: NOON, round: 121 }]
     const next = decide(after, { kind: 'round', round: 121, evidence: round as never }, NOON)
     expect(next.events.map(({ code }) => code)).not.toContain('cycle-planned')

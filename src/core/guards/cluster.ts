@@ -141,7 +141,7 @@ function describeRivalPartition({ state, host }: GuardContext, unreachableVotes:
   const isKnownOff = knownOffPredicate(state)
   const isOff = (name: string) => {
     const other = getPolicyIndex(state.policy).host(name)
-    if (name === host.name || other === undefined || state.hostsNow[name]?.verdict === 'up') return false
+    if (name === host.name || other === undefined || state.liveHosts[name]?.verdict === 'up') return false
     return awayBefore.includes(name) || isKnownOff(other)
   }
   const voters = [...Object.entries(hosts).filter(([name]) => !isOff(name)), ...Object.entries(others)]

@@ -38,7 +38,7 @@ const HOLD_ACTION_BY_PURPOSE: Readonly<Record<RequestPurpose, SwitchPurpose>> = 
   recovery: 'switch-recovery',
 }
 
-const isMultiInstance = (state: State) => state.roundNow.now?.pair !== undefined
+const isMultiInstance = (state: State) => state.liveRound.now?.pair !== undefined
 const applicableGuards = (state: State) => (isMultiInstance(state) ? MULTI_INSTANCE_GUARDS : SINGLE_INSTANCE_GUARDS)
 
 /**
@@ -124,7 +124,7 @@ function buildGuardContext(
     state,
     now,
     host,
-    liveHostState: state.hostsNow[host.name],
+    liveHostState: state.liveHosts[host.name],
     record: getHostRecord(state, host.name),
     purpose,
     unresponsive,

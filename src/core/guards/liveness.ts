@@ -58,10 +58,10 @@ function checkWedged({ host, liveHostState }: GuardContext): string | undefined 
 }
 
 function checkSelfIsolated({ state }: GuardContext): string | undefined {
-  const { referencesAnswer, isolatedSince, brokenChannels } = getRoundState(state)
+  const { referencesAnswer, isolatedSince, brokenProbes } = getRoundState(state)
   if (referencesAnswer === true) return undefined
-  if (referencesAnswer === false && isolatedSince === undefined && brokenChannels.length > 0) {
-    return `No reference target could be probed: the ${formatList(brokenChannels)} probe is not working.`
+  if (referencesAnswer === false && isolatedSince === undefined && brokenProbes.length > 0) {
+    return `No reference target could be probed: the ${formatList(brokenProbes)} probe is not working.`
   }
   if (referencesAnswer === false)
     return 'No reference target responded to the last check: the problem may be the watchdog’s own network.'
@@ -69,8 +69,9 @@ function checkSelfIsolated({ state }: GuardContext): string | undefined {
 }
 
 function checkStartupGrace({ state, now }: GuardContext): string | undefined {
-  const { graceFrom, marksUnread } = getRoundState(state)
-  if (marksUnread === true) return 'The watchdog is still checking which outlets it turned off before it restarted.'
+  const { graceFrom, hasUnreadBreadcrumbs } = getRoundState(state)
+  if (hasUnreadBreadcrumbs === true)
+    return 'The watchdog is still checking which outlets it turned off before it restarted.'
   const remainingMs = state.policy.startupGraceMs - elapsedMs(graceFrom, now)
   if (remainingMs <= 0) return undefined
   return `The watchdog has only just started or resumed, and will wait another ${formatDurationText(remainingMs)} before acting.`

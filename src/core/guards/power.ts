@@ -55,7 +55,7 @@ function checkAlreadyBooting({ state, host }: GuardContext): string | undefined 
   if (activePowerOutage(state)?.hosts[host.name]?.offAt === undefined || state.policy.standbyWatts === 0)
     return undefined
   const watts = (host.levels[0] ?? []).map(
-    ({ device, outlet }) => state.devicesNow[device]?.readings[outlet]?.watts ?? 0,
+    ({ device, outlet }) => state.liveDevices[device]?.readings[outlet]?.watts ?? 0,
   )
   const sum = watts.reduce((total, outletWatts) => total + outletWatts, 0)
   return sum > state.policy.standbyWatts
@@ -89,7 +89,7 @@ function checkRunsWatchdog({ state, host, purpose }: GuardContext): string | und
     if (node === undefined || unmatched === undefined || !Object.hasOwn(unmatched, host.name)) continue
     return `The watchdog runs in a guest on node ${node}, which may be ${host.name}. ${unmatched[host.name]}`
   }
-  if (getClusterFeeds(state).peers[host.cluster]?.carriesUs.includes(host.name) === true) {
+  if (getClusterFeeds(state).peers[host.cluster]?.watchdogHosts.includes(host.name) === true) {
     return `The watchdog runs in a guest on ${host.name}.`
   }
   if (!host.runsHere) return undefined
@@ -97,7 +97,7 @@ function checkRunsWatchdog({ state, host, purpose }: GuardContext): string | und
 }
 
 function checkDeviceIdentity({ state, host }: GuardContext): string | undefined {
-  const mismatchedOutlet = listHostOutlets(host).find(({ device }) => state.devicesNow[device]?.identityOk === false)
+  const mismatchedOutlet = listHostOutlets(host).find(({ device }) => state.liveDevices[device]?.identityOk === false)
   if (mismatchedOutlet === undefined) return undefined
   return `${mismatchedOutlet.device} does not match its pinned identity. If it was replaced, run proxmox-watchdog devices accept ${mismatchedOutlet.device}.`
 }
@@ -106,7 +106,7 @@ function checkDeviceReachable({ state, host, ownOperation }: GuardContext): stri
   if (host.levels.length === 0 || reachableLevels(state, host, ownOperation?.level ?? 0).length > 0) return undefined
   const devices = [...new Set(listHostOutlets(host).map(({ device }) => device))]
   const reasons = devices.map((device) => {
-    const error = state.devicesNow[device]?.lastError
+    const error = state.liveDevices[device]?.lastError
     return `${device}: ${error?.sentence ?? 'not checked yet'}`
   })
   return `${host.name} has no usable power device (${reasons.join('; ')}).`
@@ -205,7 +205,7 @@ function checkStandbyDraw({ state, host }: GuardContext): string | undefined {
   if (limit <= 0 || outlets.length === 0) return undefined
   let total = 0
   for (const { device, outlet } of outlets) {
-    const reading = state.devicesNow[device]?.readings[outlet]
+    const reading = state.liveDevices[device]?.readings[outlet]
     if (reading?.watts === undefined || reading.state !== 'on') return undefined
     total += reading.watts
   }

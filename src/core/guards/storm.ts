@@ -23,7 +23,7 @@ export function unresponsiveHostNames(state: State, cluster: string): string[] {
   const unresolvableNames: string[] = []
   const isKnownOff = knownOffPredicate(state)
   for (const host of getPolicyIndex(state.policy).clusters.get(cluster) ?? []) {
-    const liveState = state.hostsNow[host.name]
+    const liveState = state.liveHosts[host.name]
     if (isAlive(liveState)) continue
     const isLockedOut = state.hosts[host.name]?.lockout !== undefined
     if (isLockedOut || isKnownOff(host) || isManagedElsewhere(state, host)) continue
@@ -116,7 +116,7 @@ function findStormCanary({
   if (canaryByCluster.has(cluster)) return canaryByCluster.get(cluster)
   const names = new Set(unresponsive(cluster).names)
   const isDown = ({ name, levels }: HostPolicy) =>
-    names.has(name) && levels.length > 0 && state.hostsNow[name]?.verdict === 'down'
+    names.has(name) && levels.length > 0 && state.liveHosts[name]?.verdict === 'down'
   const host = state.policy.hosts.find((candidate) => isDown(candidate) && !isBlockedByOtherGuard(candidate))
   canaryByCluster.set(cluster, host?.name)
   return host?.name

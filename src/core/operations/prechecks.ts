@@ -121,12 +121,12 @@ function beginPowerCut(draft: Draft, operation: PowerOperation): void {
   const slowestCommandMs = Math.max(...operation.outlets.map((outlet) => getSlowestCommandMs(draft, outlet)))
   const cycleSuffix = countCycle(draft, operation)
   recordRecoveryTestCut(draft, operation, { hasBegun: true })
-  const liveState = draft.state.hostsNow[operation.target]
+  const liveState = draft.state.liveHosts[operation.target]
   if (liveState !== undefined) {
-    draft.put('hostsNow', operation.target, {
+    draft.put('liveHosts', operation.target, {
       ...liveState,
       refusedSince: undefined,
-      heldTold: undefined,
+      holdReported: undefined,
       abandoned: undefined,
     })
   }
@@ -175,7 +175,7 @@ function respondingNeighbourHosts(draft: Draft, operation: PowerOperation): stri
   const names: string[] = []
   for (const host of draft.state.policy.hosts) {
     if (host.name === operation.target || names.length >= 64) continue
-    const liveState = draft.state.hostsNow[host.name]
+    const liveState = draft.state.liveHosts[host.name]
     if (liveState?.verdict !== 'up' || liveState.failures > 0) continue
     const isNeighbour =
       host.cluster === targetHost?.cluster || host.levels.flat().some(({ device }) => devices.has(device))
@@ -198,10 +198,10 @@ export function cancelOperation(
   draft.put('operations', operation.id, undefined)
   endRequest(draft, operation.request.id)
   recordRecoveryTestCut(draft, operation, { failure: { code, sentence } })
-  const liveState = draft.state.hostsNow[operation.target]
+  const liveState = draft.state.liveHosts[operation.target]
   if (liveState !== undefined && operation.purpose === 'recovery') {
     const times = (liveState.abandoned?.times ?? 0) + 1
-    draft.put('hostsNow', operation.target, { ...liveState, abandoned: { at: draft.now, times, sentence } })
+    draft.put('liveHosts', operation.target, { ...liveState, abandoned: { at: draft.now, times, sentence } })
   }
   draft.report(
     'cycle-abandoned',

@@ -53,7 +53,7 @@ export function handleCommandResult(draft: Draft, id: string, result: CommandRes
 function storeReading(draft: Draft, command: Command, reading: TimedOutletReading): void {
   const { device, outlet } = command.ref
   const before = getLiveDeviceState(draft, device)
-  draft.put('devicesNow', device, { ...before, readings: { ...before.readings, [outlet]: reading } })
+  draft.put('liveDevices', device, { ...before, readings: { ...before.readings, [outlet]: reading } })
 }
 
 function handleIdentifyResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
@@ -68,7 +68,7 @@ function handleIdentifyResult(draft: Draft, operation: PowerOperation, command: 
   }
   const reading = result.reading
   const identityOk = checkIdentity(draft, device, result.identity, reading === undefined ? {} : { [outlet]: reading })
-  draft.put('devicesNow', device, { ...getLiveDeviceState(draft, device), reachable: true, identityOk, failures: 0 })
+  draft.put('liveDevices', device, { ...getLiveDeviceState(draft, device), reachable: true, identityOk, failures: 0 })
   const mismatch = { code: 'identity-mismatch', sentence: `${device} does not match its pinned identity.` }
   updateOutletProgress(draft, operation.id, command.outletIndex, {
     identityOk,

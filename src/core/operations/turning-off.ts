@@ -40,7 +40,7 @@ export function stepTurningOff(draft: Draft, operation: PowerOperation): void {
 /** Returns a reason to abort if a user or the device itself has turned an outlet back on after it was confirmed off. */
 export function abortReasonIfBackOn(draft: Draft, { outlets }: PowerOperation): PowerOperation['aborted'] {
   for (const { ref, step, offConfirmedAt } of outlets) {
-    const device = draft.state.devicesNow[ref.device]
+    const device = draft.state.liveDevices[ref.device]
     const reading = device?.identityOk === false ? undefined : device?.readings[ref.outlet]
     if (step !== 'off' || reading?.state !== 'on' || offConfirmedAt === undefined) continue
     if (reading.at.bootId === offConfirmedAt.bootId && reading.at.monoMs <= offConfirmedAt.monoMs) continue

@@ -156,8 +156,8 @@ function acceptDevice(draft: Draft, order: Extract<OperatorRequest, { order: 'ac
     )
   }
   draft.put('pins', order.device, undefined)
-  const deviceState = draft.state.devicesNow[order.device]
-  if (deviceState !== undefined) draft.put('devicesNow', order.device, { ...deviceState, identityOk: undefined })
+  const deviceState = draft.state.liveDevices[order.device]
+  if (deviceState !== undefined) draft.put('liveDevices', order.device, { ...deviceState, identityOk: undefined })
   const sentence = `The identity of ${order.device} will be pinned the next time it responds. Verify each of its hosts: proxmox-watchdog outlets verify HOST.`
   draft.report('identity-accepted', `${order.by}: ${sentence}`, { device: order.device })
   for (const host of getPolicyIndex(draft.state.policy).hostsOnDevice(order.device)) {

@@ -99,7 +99,7 @@ function resolveSwitchTarget(draft: Draft, order: SwitchOrder): string | undefin
  * been read yet.
  */
 function hasOutlet(draft: Draft, ref: DeviceRef): boolean {
-  const readings = draft.state.devicesNow[ref.device]?.readings
+  const readings = draft.state.liveDevices[ref.device]?.readings
   if (readings !== undefined && Object.keys(readings).length > 0) return readings[ref.outlet] !== undefined
   return findOutletPolicy(draft.state, ref) !== undefined
 }
@@ -143,7 +143,7 @@ function isTurnedOffByWatchdog({ state }: Draft, target: string): boolean {
  */
 function isDownWithPower(draft: Draft, host: HostPolicy): boolean {
   const { state, now } = draft
-  const liveState = state.hostsNow[host.name]
+  const liveState = state.liveHosts[host.name]
   if (liveState === undefined || isTurnedOffByWatchdog(draft, host.name)) return false
   if (requestsForTarget(state, host.name).some(({ goal }) => goal === 'off')) return false
   const isShutDown = getClusterFeeds(state).peers[host.cluster]?.cleanStops[host.name]?.kind === 'shut-down'
@@ -152,7 +152,7 @@ function isDownWithPower(draft: Draft, host: HostPolicy): boolean {
   if (listHostOutlets(host).some((ref) => state.outlets[outletKey(ref)]?.manuallyOffSince !== undefined)) return false
   const { intervalMs, deviceCheckMs } = state.policy
   return (host.levels[0] ?? []).every(({ device, outlet }) => {
-    const { reachable, identityOk, readings } = state.devicesNow[device] ?? {}
+    const { reachable, identityOk, readings } = state.liveDevices[device] ?? {}
     const reading = readings?.[outlet]
     if (reachable !== true || identityOk === false || reading?.state !== 'on') return false
     if (elapsedMs(reading.at, now) > 2 * deviceCheckMs) return false

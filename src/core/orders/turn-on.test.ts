@@ -8,8 +8,8 @@ import type { State } from '../state/types.ts'
 
 function turnOn(host: Partial<HostPolicy> = {}, over: Partial<State> = {}) {
   const hosts = POLICY.hosts.map((each) => (each.name === 'pve4' ? { ...each, ...host } : each))
-  const hostsNow = { ...healthySiteState().hostsNow, pve4: hostNow('pve4', 'down', 8) }
-  const state = healthySiteState({ policy: { ...POLICY, mode: 'dry-run', hosts }, hostsNow, ...over })
+  const liveHosts = { ...healthySiteState().liveHosts, pve4: hostNow('pve4', 'down', 8) }
+  const state = healthySiteState({ policy: { ...POLICY, mode: 'dry-run', hosts }, liveHosts, ...over })
   const order = { order: 'switch', by: 'anna', target: 'pve4', goal: 'on', reason: 'work', protected: false } as const
   const { effects, state: after } = decide(state, { kind: 'operator', order }, NOON)
   return { answer: effects.find(({ kind }) => kind === 'answer'), effects, operations: Object.values(after.operations) }
@@ -54,6 +54,6 @@ describe('turning on a host that is down while its outlet is on', () => {
     ['is unknown', stripNow({ readings: { 5: { state: 'unknown', at: NOON } } })],
     ['comes from a device that no longer responds', stripNow({ reachable: false })],
   ])('turning on a dead host still sends the ON if the reading %s', (_, strip) => {
-    expect(turnOn({}, { devicesNow: { strip } }).operations).toMatchObject([{ kind: 'on' }])
+    expect(turnOn({}, { liveDevices: { strip } }).operations).toMatchObject([{ kind: 'on' }])
   })
 })

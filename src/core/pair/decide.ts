@@ -60,21 +60,26 @@ function applyPairInput(draft: Draft, { pair, rows = [], takeover, uncertaintyRe
 /** Clears the recorded guard refusals and mass failures, which only the leader keeps up to date. */
 function clearRefusals(draft: Draft): void {
   draft.updateProbeRound({ storms: {}, stormCanary: undefined })
-  for (const liveState of Object.values(draft.state.hostsNow)) {
+  for (const liveState of Object.values(draft.state.liveHosts)) {
     if (liveState.refusals.length === 0 && liveState.refusedSince === undefined) continue
-    draft.put('hostsNow', liveState.host, { ...liveState, refusals: [], refusedSince: undefined, heldTold: undefined })
+    draft.put('liveHosts', liveState.host, {
+      ...liveState,
+      refusals: [],
+      refusedSince: undefined,
+      holdReported: undefined,
+    })
   }
 }
 
 function clearEvidence(draft: Draft): void {
-  for (const host of Object.keys(draft.state.hostsNow)) draft.put('hostsNow', host, undefined)
+  for (const host of Object.keys(draft.state.liveHosts)) draft.put('liveHosts', host, undefined)
   draft.updateProbeRound({ graceFrom: draft.now, referencesAnswer: undefined })
 }
 
 function trackMissingWitnesses(draft: Draft): void {
   const { pair } = getRoundState(draft.state)
   if (pair === undefined) return
-  const unconfirmedHosts = Object.values(draft.state.hostsNow).filter(
+  const unconfirmedHosts = Object.values(draft.state.liveHosts).filter(
     ({ host, verdict }) =>
       (verdict === 'down' || verdict === 'wedged') && countWitnesses(pair, host) < pair.policy.witnesses,
   )

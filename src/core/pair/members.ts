@@ -18,14 +18,14 @@ function abbreviatedList(names: readonly string[]): string {
 
 /** Returns the problems that would make this instance a poor leader, such as "cannot write its state". */
 export function listInstanceProblems(state: State): string[] {
-  const { storeOk, isolatedSince, brokenChannels } = getRoundState(state)
+  const { storeOk, isolatedSince, brokenProbes } = getRoundState(state)
   const unreachable = state.policy.devices
     .map(({ name }) => name)
-    .filter((name) => state.devicesNow[name]?.reachable === false)
+    .filter((name) => state.liveDevices[name]?.reachable === false)
   return [
     ...(storeOk ? [] : ['cannot write its state']),
     ...(isolatedSince === undefined ? [] : ['cannot reach any reference target']),
-    ...brokenChannels.map((probe) => `cannot use the ${probe} probe`),
+    ...brokenProbes.map((probe) => `cannot use the ${probe} probe`),
     ...unreachable.slice(0, MAX_LISTED_UNREACHABLE_DEVICES).map((name) => `cannot reach ${name}`),
   ]
 }
@@ -52,7 +52,7 @@ export function buildSharedVerdicts(
   const { at, referencesAnswer } = getRoundState(state)
   if (elapsedMs(at, now) > 2 * state.policy.intervalMs) return {}
   const hosts: Record<string, SharedVerdict> = {}
-  for (const liveState of Object.values(state.hostsNow)) {
+  for (const liveState of Object.values(state.liveHosts)) {
     const verdict = toSharedVerdict(liveState)
     if (verdict === 'unknown' || (verdict === 'down' && referencesAnswer !== true)) continue
     hosts[liveState.host] = { verdict, ...measure(liveState.host) }

@@ -70,14 +70,14 @@ function recordLocalObservations(draft: Draft, input: Input, isDetached: boolean
 
 /** Evaluates the alerts on a reduced state that contains only this instance's own data. */
 function evaluateLocalAlerts(draft: Draft, input: Input): void {
-  const { policy, alerts, roundNow } = draft.state
+  const { policy, alerts, liveRound } = draft.state
   const disabledAlerts = [...SHARED_ALERTS, ...(policy.disabledAlerts ?? [])]
   const state = {
     ...initialState(EMPTY_SNAPSHOT, { ...policy, hosts: [], devices: [], ups: undefined, disabledAlerts }, draft.now),
     alerts: Object.fromEntries(Object.entries(alerts).filter(([, { name }]) => LOCAL_ALERTS.has(name))),
   }
   const localDraft = new Draft(state, draft.now)
-  localDraft.put('roundNow', 'now', roundNow.now)
+  localDraft.put('liveRound', 'now', liveRound.now)
   append(localDraft.events, draft.events)
   updateBuiltInAlerts(localDraft, state, input)
   for (const change of localDraft.changes) {
@@ -111,7 +111,7 @@ function monitorOperation(draft: Draft, operation: PowerOperation): void {
   if (operation.kind !== 'cycle') return
   const isOn = outlets.every(({ ref, offCommittedAt }) => {
     if (offCommittedAt === undefined) return true
-    const reading = draft.state.devicesNow[ref.device]?.readings[ref.outlet]
+    const reading = draft.state.liveDevices[ref.device]?.readings[ref.outlet]
     return reading?.state === 'on' && isReached(addMs(offCommittedAt, operation.holdMs), reading.at)
   })
   if (isOn) {

@@ -65,10 +65,10 @@ export function outletsPossiblyOff(state: State): { operation: PowerOperation; o
  * that the outlet is on again.
  */
 function discardReading(draft: Draft, { ref }: OutletProgress): void {
-  const device = draft.state.devicesNow[ref.device]
+  const device = draft.state.liveDevices[ref.device]
   if (device === undefined) return
   const { [ref.outlet]: _stale, ...readings } = device.readings
-  draft.put('devicesNow', ref.device, { ...device, readings })
+  draft.put('liveDevices', ref.device, { ...device, readings })
 }
 
 /**

@@ -52,7 +52,7 @@ export function previewNextDecision({ state, at }: StateSnapshot): Plan {
 function planHost(state: State, name: string, at: Instant): HostPlan {
   const explanation = explainHost(state, name, at) as Explanation
   const host = findHostPolicy(state, name)
-  const liveHost = state.hostsNow[name]
+  const liveHost = state.liveHosts[name]
   const isDead = liveHost?.verdict === 'down' || liveHost?.verdict === 'wedged'
   const shouldCheckGuards = host !== undefined && isDead && findTargetOperation(state, name) === undefined
   return {

@@ -249,7 +249,7 @@ export function createOperation(
  * probe, because the operator would not want to cut power to a host that has just come back.
  */
 function appearsDead(draft: Draft, target: string): boolean {
-  const liveHost = draft.state.hostsNow[target]
+  const liveHost = draft.state.liveHosts[target]
   if (liveHost?.verdict !== 'down') return false
   return liveHost.lastLifeAt === undefined || elapsedMs(liveHost.lastLifeAt, draft.now) > draft.state.policy.intervalMs
 }

@@ -11,7 +11,7 @@ import { findOutletConflict, type OutletConflict } from './outlet-conflicts.ts'
 export function reachableLevels(state: State, host: HostPolicy, from: number): number[] {
   const levels: number[] = []
   for (let level = from; level < host.levels.length; level += 1) {
-    if (host.levels[level]?.every(({ device }) => state.devicesNow[device]?.reachable === true)) levels.push(level)
+    if (host.levels[level]?.every(({ device }) => state.liveDevices[device]?.reachable === true)) levels.push(level)
   }
   return levels
 }

@@ -120,7 +120,7 @@ test('after a strip is replaced by a smaller one, its extra outlets are forgotte
   state = step(state, { kind: 'operator', order: { by: 'op', order: 'accept-device', device: 'strip' } })
   state = step(state, read('SMALL', 3))
   expect(listOutletConflicts(state, pve4)).toMatchObject([{ code: 'outlet-missing' }])
-  expect(Object.keys(state.devicesNow.strip?.readings ?? {})).toEqual(['0', '1', '2'])
+  expect(Object.keys(state.liveDevices.strip?.readings ?? {})).toEqual(['0', '1', '2'])
 })
 
 describe('migrating a state from before proven outlets were stored', () => {

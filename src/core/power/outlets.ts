@@ -36,13 +36,13 @@ export function findOutletPolicy(state: State, ref: DeviceRef): OutletPolicy | u
 
 export function getLiveDeviceState(draft: Draft, device: string): LiveDeviceState {
   return (
-    draft.state.devicesNow[device] ?? {
+    draft.state.liveDevices[device] ?? {
       device,
       reachable: undefined,
       since: draft.now,
       readings: {},
       highPower: {},
-      troubleTold: false,
+      failureReported: false,
       failures: 0,
     }
   )
@@ -96,7 +96,7 @@ export function observeDevice(
   { device, identity, readings: polledReadings, coversAllOutlets = false }: Extract<Input, { kind: 'device-read' }>,
 ): void {
   const before = getLiveDeviceState(draft, device)
-  if (before.troubleTold) {
+  if (before.failureReported) {
     draft.report('power-device-back', `The power device ${device} is responding again.`, { device })
   }
   const identityOk =
@@ -109,13 +109,13 @@ export function observeDevice(
     coversAllOutlets && identityOk !== false
       ? keepPolledOutlets(polledReadings, before, readings)
       : { ...before.readings, ...readings }
-  draft.put('devicesNow', device, {
+  draft.put('liveDevices', device, {
     device,
     reachable: true,
     since: before.reachable === true ? before.since : draft.now,
     lastError: undefined,
     failures: 0,
-    troubleTold: false,
+    failureReported: false,
     readings: mergedReadings,
     faults: identityOk === false ? before.faults : observeFaults(draft, before, mergedReadings),
     highPower: trackHighPowerDraw(draft, device, before, readings),
@@ -162,17 +162,17 @@ function dropStaleReadings(
 export function observeDeviceFailure(draft: Draft, device: string, code: string, sentence: string): void {
   const before = getLiveDeviceState(draft, device)
   const failures = before.failures + 1
-  const shouldReport = !before.troubleTold && (failures >= REPORT_AFTER_FAILURES || code === 'credentials-refused')
+  const shouldReport = !before.failureReported && (failures >= REPORT_AFTER_FAILURES || code === 'credentials-refused')
   if (shouldReport) {
     draft.report('power-device-unreachable', `The power device ${device} cannot be used: ${sentence}`, { device })
   }
-  draft.put('devicesNow', device, {
+  draft.put('liveDevices', device, {
     ...before,
     reachable: false,
     since: before.reachable === false ? before.since : draft.now,
     failures,
     lastError: { code, sentence },
-    troubleTold: before.troubleTold || shouldReport,
+    failureReported: before.failureReported || shouldReport,
   })
 }
 
@@ -197,7 +197,7 @@ export function checkIdentity(
     return true
   }
   if (pin.deviceId !== identity.deviceId) {
-    if (draft.state.devicesNow[device]?.identityOk !== false) {
+    if (draft.state.liveDevices[device]?.identityOk !== false) {
       draft.report(
         'identity-mismatch',
         `${device} identifies itself as ${identity.deviceId} (${identity.model}), but ${pin.deviceId} (${pin.model}) was pinned. Its outlets will not be switched. If it was replaced, run proxmox-watchdog devices accept ${device}.`,
@@ -341,7 +341,7 @@ function observeMapping(
 ): void {
   const outlets = host.levels[0] ?? []
   if (outlets.length === 0 || outlets.some((ref) => ref.device !== device)) return
-  const lastResponseAt = draft.state.hostsNow[host.name]?.lastLifeAt
+  const lastResponseAt = draft.state.liveHosts[host.name]?.lastLifeAt
   if (lastResponseAt === undefined) return
   for (const ref of outlets) {
     const earlier = readingIfUnpowered(before.readings[ref.outlet])
@@ -361,7 +361,7 @@ function observeMapping(
  */
 function meterMayLag({ state, now }: Draft, { name }: HostPolicy): boolean {
   const { bootGraceUntil, backAt, outage } = getHostRecord(state, name)
-  const liveHost = state.hostsNow[name]
+  const liveHost = state.liveHosts[name]
   if (bootGraceUntil !== undefined || liveHost?.verdict === 'down') return true
   // The first probe result after the watchdog starts does not mean that the host itself has just started.
   const hasReturned =
@@ -382,12 +382,12 @@ function trackHighPowerDraw(
   before: LiveDeviceState,
   readings: Readonly<Record<string, TimedOutletReading>>,
 ): LiveDeviceState['highPower'] {
-  const highPower: Record<string, { since: LiveDeviceState['since']; told: boolean }> = {}
+  const highPower: Record<string, { since: LiveDeviceState['since']; reported: boolean }> = {}
   for (const [outlet, { watts }] of Object.entries(readings)) {
     const maxWatts = findOutletPolicy(draft.state, { device, outlet })?.maxWatts
     const previous = before.highPower[outlet]
     if (watts === undefined || maxWatts === undefined || watts <= maxWatts) {
-      if (previous?.told === true) {
+      if (previous?.reported === true) {
         draft.report('high-power-over', `Outlet ${device}/${outlet} is back within its power limit.`, {
           device,
           outlet,
@@ -397,15 +397,15 @@ function trackHighPowerDraw(
     }
     const since = previous?.since ?? draft.now
     const ms = elapsedMs(since, draft.now)
-    const isReported = previous?.told === true || ms >= HIGH_POWER_AFTER_MS
-    if (isReported && previous?.told !== true) {
+    const isReported = previous?.reported === true || ms >= HIGH_POWER_AFTER_MS
+    if (isReported && previous?.reported !== true) {
       draft.report(
         'high-power',
         `Outlet ${device}/${outlet} has drawn more than its limit of ${maxWatts} W for ${formatDurationText(ms)} (currently ${Math.round(watts)} W).`,
         { device, outlet },
       )
     }
-    highPower[outlet] = { since, told: isReported }
+    highPower[outlet] = { since, reported: isReported }
   }
   return highPower
 }

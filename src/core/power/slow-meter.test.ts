@@ -12,8 +12,8 @@ function isSuspected(
 ): boolean {
   const before = healthySiteState({
     hosts: { pve2: { host: 'pve2', cycleTimes: [], ...record } },
-    hostsNow: { ...healthySiteState().hostsNow, pve2: { ...hostNow('pve2', 'up'), ...seen } },
-    devicesNow: { strip: stripNow({ readings: { 1: { state, watts: 0, at: ago(20 * SECOND) } } }) },
+    liveHosts: { ...healthySiteState().liveHosts, pve2: { ...hostNow('pve2', 'up'), ...seen } },
+    liveDevices: { strip: stripNow({ readings: { 1: { state, watts: 0, at: ago(20 * SECOND) } } }) },
   })
   const { events } = decide(
     before,

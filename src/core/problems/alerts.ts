@@ -70,7 +70,7 @@ function isTransientAfterRecovery(site: ProblemContext, { isPending, name, label
 
 export function hasRecentlyRecovered({ state, now }: ProblemContext, host: string): boolean {
   const { outage, backAt } = state.hosts[host] ?? {}
-  const liveHost = state.hostsNow[host]
+  const liveHost = state.liveHosts[host]
   const isRecent = [outage?.recoveredAt, backAt].some((at) => at !== undefined && elapsedMs(at, now) < REJOIN_MS)
   return isRecent && liveHost?.verdict === 'up' && liveHost.failures === 0
 }

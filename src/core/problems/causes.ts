@@ -244,7 +244,7 @@ function findReportedCause(site: ProblemContext, alert: ProblemAlert): Cause | u
 
 /** Describes a host that its cluster reports as offline, but that the probes do not consider down. */
 function describeUnconfirmedFailure(site: ProblemContext, host: string): Partial<Cause> {
-  const liveHost = site.state.hostsNow[host]
+  const liveHost = site.state.liveHosts[host]
   if (liveHost === undefined) return {}
   if (hasRecentlyRecovered(site, host))
     return { title: `${host} is coming back`, detail: undefined, doing: 'Waiting for it to rejoin its cluster' }

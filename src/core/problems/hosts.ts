@@ -35,12 +35,12 @@ export function listHostCauses(site: ProblemContext, excludedHosts: ReadonlySet<
   for (const host of state.policy.hosts) {
     const { name, cluster } = host
     if (excludedHosts.has(name)) continue
-    const liveHost = state.hostsNow[name]
+    const liveHost = state.liveHosts[name]
     const details = describeHostState(site, host, requests.get(name) ?? [])
     const clusters = liveHost?.verdict === 'up' && liveHost.failures === 0 ? [] : [cluster]
     if (details !== undefined)
       causes.push({ id: `host/${name}`, kind: 'host', host: name, cluster, hosts: [name], clusters, ...details })
-    else if (liveHost?.verdict === 'unknown' && (state.roundNow.now?.round ?? 0) > 0) unknownHosts.push(liveHost)
+    else if (liveHost?.verdict === 'unknown' && (state.liveRound.now?.round ?? 0) > 0) unknownHosts.push(liveHost)
   }
   return [
     ...mergeStormCauses(site, causes),
@@ -56,7 +56,7 @@ function describeHostState(
   requests: readonly PowerRequest[],
 ): CauseDetails | undefined {
   const { state } = site
-  const liveHost = state.hostsNow[host.name]
+  const liveHost = state.liveHosts[host.name]
   const requestedState = describeMaintenance(host, requests) ?? describeOffRequest(host.name, requests)
   if (requestedState !== undefined) return requestedState
   const hasFailed = liveHost?.verdict === 'down' || liveHost?.verdict === 'wedged'
@@ -210,8 +210,8 @@ function describeRequestedOperation(
     const sinceMs = due.atMs - host.bootGraceMs
     return { ...PLANNED_WORK, title: `${name} is starting`, doing: 'Waiting for it to boot', due, sinceMs }
   }
-  if (state.hostsNow[name]?.verdict === 'wedged' || !isKeptOffOnRequest(state, host)) return undefined
-  const sinceMs = (state.hostsNow[name]?.verdictSince ?? now).wallMs
+  if (state.liveHosts[name]?.verdict === 'wedged' || !isKeptOffOnRequest(state, host)) return undefined
+  const sinceMs = (state.liveHosts[name]?.verdictSince ?? now).wallMs
   return { ...PLANNED_WORK, title: `${name} is switched off on request`, sinceMs }
 }
 
@@ -249,14 +249,14 @@ function describeCleanStop(
     stop === undefined ? 0 : (isReboot ? bootGraceMs : CLEAN_SHUTDOWN_GRACE_MS) - elapsedMs(stop.at, now)
   if (stop !== undefined && remainingMs > 0) {
     const common = { ...PLANNED_WORK, sinceMs: stop.at.wallMs }
-    const { verdict, verdictSince = now } = state.hostsNow[name] ?? {}
+    const { verdict, verdictSince = now } = state.liveHosts[name] ?? {}
     const isStarting = verdict === 'up' && verdictSince.wallMs > stop.at.wallMs
     if (isStarting) return { ...common, title: `${name} is starting`, doing: 'Waiting for it to rejoin its cluster' }
     if (!isReboot) return { ...common, title: `${name} was shut down cleanly`, doing: 'The watchdog will leave it off' }
     const due = { what: 'back', atMs: now.wallMs + remainingMs } as const
     return { ...common, title: `${name} is rebooting`, doing: 'Waiting for it to boot', due }
   }
-  const liveHost = state.hostsNow[name]
+  const liveHost = state.liveHosts[name]
   if (liveHost?.verdict !== 'up' || peers?.inMaintenance.includes(name) !== true) return undefined
   return { ...PLANNED_WORK, title: `${name} is in maintenance mode in Proxmox`, sinceMs: liveHost.verdictSince.wallMs }
 }
@@ -285,7 +285,7 @@ function listOutletCauses(
  */
 function mergeStormCauses({ state }: ProblemContext, causes: readonly Cause[]): readonly Cause[] {
   let merged = causes
-  for (const [cluster, since] of Object.entries(state.roundNow.now?.storms ?? {})) {
+  for (const [cluster, since] of Object.entries(state.liveRound.now?.storms ?? {})) {
     const stormCauses = merged.filter(
       (cause) => cause.cluster === cluster && !cause.planned && cause.sinceMs >= since.wallMs,
     )

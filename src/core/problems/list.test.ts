@@ -32,7 +32,7 @@ const outline = (state: State, ...alerts: Incident[]) =>
 function withDown(hosts: readonly string[], over: Partial<State> = {}): State {
   const state = healthySiteState(over)
   const down = hosts.map((host) => [host, hostNow(host, 'down', 3)])
-  return { ...state, hostsNow: { ...state.hostsNow, ...Object.fromEntries(down) } }
+  return { ...state, liveHosts: { ...state.liveHosts, ...Object.fromEntries(down) } }
 }
 
 test('a healthy site has no problems', () => {
@@ -105,8 +105,8 @@ test('acknowledging a warning does not cover a critical consequence', () => {
 
 test('hosts that fail together in a storm are one problem', () => {
   const state = withDown(['pve1', 'pve2', 'pve3'])
-  const now = { ...state.roundNow.now, storms: { home: ago(3 * MINUTE) } } as NonNullable<State['roundNow']['now']>
-  expect(list({ ...state, roundNow: { now } })).toMatchObject([
+  const now = { ...state.liveRound.now, storms: { home: ago(3 * MINUTE) } } as NonNullable<State['liveRound']['now']>
+  expect(list({ ...state, liveRound: { now } })).toMatchObject([
     { title: 'pve1, pve2 and pve3 are down', needsPerson: true },
   ])
 })

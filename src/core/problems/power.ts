@@ -31,7 +31,7 @@ export function findPowerFailureCause(site: ProblemContext): Cause | undefined {
   if (outage === undefined) return { ...common, planned: false, severity: 'warning' }
   const leasedHosts = listRequests(state.requests).flatMap(({ purpose, target }) => (purpose === 'ups' ? [target] : []))
   const affectedHosts = listHostsInSteps(outage, 'stopping-guests', 'shutting-down', 'off', 'not-off', 'starting', 'on')
-  const recoveredHosts = listHostsInSteps(outage, 'on').filter((host) => state.hostsNow[host]?.verdict === 'up')
+  const recoveredHosts = listHostsInSteps(outage, 'on').filter((host) => state.liveHosts[host]?.verdict === 'up')
   const impact = {
     hosts: [...new Set([...leasedHosts, ...(hostsShutDownByPlan(state) ?? []), ...recoveredHosts])],
     clusters: [...new Set(affectedHosts.flatMap((host) => outage.hosts[host]?.cluster ?? []))],
@@ -68,7 +68,7 @@ export function findPowerFailureCause(site: ProblemContext): Cause | undefined {
 }
 
 function describeBattery({ state }: ProblemContext, stored: StoredUpsState): string {
-  const { chargePercent, runtimeMs } = state.upsNow[stored.unit]?.heard ?? stored
+  const { chargePercent, runtimeMs } = state.liveUps[stored.unit]?.heard ?? stored
   const facts = [
     ...(chargePercent === undefined ? [] : [`is at ${Math.round(chargePercent)} %`]),
     ...(runtimeMs === undefined ? [] : [`will last about ${formatRoundedDuration(runtimeMs)}`]),
@@ -126,7 +126,7 @@ function describeOutageEffects(
 ): readonly Consequence[] {
   const offHosts = listHostsInSteps(outage, 'off')
   const downHosts = listHostsInSteps(outage, 'running').filter(
-    (host) => leasedHosts.includes(host) && state.hostsNow[host]?.verdict === 'down',
+    (host) => leasedHosts.includes(host) && state.liveHosts[host]?.verdict === 'down',
   )
   const stoppedCount = Object.values(outage.guests).filter(
     ({ step }) => step === 'stopped' || step === 'to-start',

@@ -23,7 +23,7 @@ export function buildResolutionSummary(
   if (
     cause.kind === 'host' &&
     host !== undefined &&
-    site.state.hostsNow[host]?.verdict === 'up' &&
+    site.state.liveHosts[host]?.verdict === 'up' &&
     !isCauseFiring(members)
   ) {
     const title = `${host} is back after ${formatRoundedDuration(atMs - cause.sinceMs)}`

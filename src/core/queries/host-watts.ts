@@ -5,10 +5,10 @@ import type { State } from '../state/types.ts'
  * Returns a host's power draw for display. Only the first set of outlets that is reachable and metered is used, because
  * the fallback outlets measure the same load and would count it twice.
  */
-export function hostWatts({ devicesNow }: State, { levels }: HostPolicy): number | undefined {
+export function hostWatts({ liveDevices }: State, { levels }: HostPolicy): number | undefined {
   for (const level of levels) {
-    if (level.some(({ device }) => devicesNow[device]?.reachable !== true)) continue
-    const readings = level.map(({ device, outlet }) => devicesNow[device]?.readings[outlet]?.watts ?? Number.NaN)
+    if (level.some(({ device }) => liveDevices[device]?.reachable !== true)) continue
+    const readings = level.map(({ device, outlet }) => liveDevices[device]?.readings[outlet]?.watts ?? Number.NaN)
     const metered = readings.filter(Number.isFinite)
     if (metered.length > 0) return metered.reduce((sum, watts) => sum + watts)
   }

@@ -21,7 +21,7 @@ export function listPossiblePowerRestorations(state: State, host: HostPolicy): r
     if (restoredAt !== undefined) restorations.push({ at: restoredAt, description: `UPS ${unit} came back` })
     // upsd may start long after mains power returns. Until then, the only sign that power is back is that other nodes
     // and power devices respond again.
-    const silentSince = state.upsNow[unit]?.silentSince
+    const silentSince = state.liveUps[unit]?.silentSince
     if (silentSince === undefined) continue
     restorations.push(...listNeighbourRestorations(state, host).filter(({ at }) => elapsedMs(silentSince, at) > 0))
   }
@@ -30,7 +30,7 @@ export function listPossiblePowerRestorations(state: State, host: HostPolicy): r
 
 function listNeighbourRestorations(state: State, host: HostPolicy): readonly PowerRestoration[] {
   const boots = Object.entries(getClusterFeeds(state).peers[host.cluster]?.boots ?? {})
-  const devices = listHostOutlets(host).flatMap(({ device }) => state.devicesNow[device] ?? [])
+  const devices = listHostOutlets(host).flatMap(({ device }) => state.liveDevices[device] ?? [])
   return [
     ...boots.filter(([name]) => name !== host.name).map(([name, { at }]) => ({ at, description: `${name} booted` })),
     ...devices

@@ -43,7 +43,7 @@ const findActiveOutage = memoizeByCollection((outages: State['powerOutages']) =>
 
 /** Reports whether the UPS has returned a usable status within its `deadMs`. */
 export function hasFreshStatus(state: State, unit: UpsUnitPolicy, now: Instant): boolean {
-  const lastReading = state.upsNow[unit.name]?.heard
+  const lastReading = state.liveUps[unit.name]?.heard
   return lastReading !== undefined && elapsedMs(lastReading.at, now) <= unit.deadMs
 }
 
@@ -69,7 +69,7 @@ export function getPowerSource(state: State, unit: UpsUnitPolicy, now: Instant):
   if (row === undefined) return 'unknown'
   if (hasFreshStatus(state, unit, now)) return row.supply
   if (row.supply === 'unknown') return 'unknown'
-  const silentSince = state.upsNow[unit.name]?.silentSince ?? row.lastReplyAt
+  const silentSince = state.liveUps[unit.name]?.silentSince ?? row.lastReplyAt
   if (row.supply === 'battery') {
     const noReplyMs = Math.max(elapsedMs(row.lastReplyAt, now), elapsedMs(silentSince, now))
     return noReplyMs <= batteryEmptyAfterMs(row) ? 'battery' : 'unknown'
@@ -87,7 +87,7 @@ export function getPowerSource(state: State, unit: UpsUnitPolicy, now: Instant):
  * UPS unresponsive for `UNRESPONSIVE_UPS_BLOCK_MS`.
  */
 export function getUpsUnblockReason(state: State, unit: UpsUnitPolicy, now: Instant): string | undefined {
-  const silentSince = state.upsNow[unit.name]?.silentSince
+  const silentSince = state.liveUps[unit.name]?.silentSince
   if (silentSince === undefined || getPowerSource(state, unit, now) !== 'unknown') return undefined
   const row = state.upsUnits[unit.name]
   const observedSilenceMs = elapsedMs(silentSince, now)
@@ -113,7 +113,7 @@ function batteryEmptyAfterMs({ runtimeMs }: Partial<StoredUpsState> = {}): numbe
  */
 function deliversMains(state: State, policy: UpsPolicy, name: string, now: Instant): boolean {
   const unit = findUpsUnitPolicy(policy, name)
-  const liveUps = state.upsNow[name]
+  const liveUps = state.liveUps[name]
   if (unit === undefined || getStatusReading(liveUps)?.status.includes('OFF') === true) return false
   const supply = state.upsUnits[name]?.supply
   if (hasFreshStatus(state, unit, now)) return supply === 'mains'
@@ -160,7 +160,7 @@ export function isAnyUpsOnBattery(state: State, now: Instant): boolean {
 export function upsesInUnknownState(state: State, now: Instant): readonly string[] {
   const units = state.policy.ups?.units ?? []
   return units
-    .filter((unit) => getPowerSource(state, unit, now) === 'unknown' && !reportsOutputOff(state.upsNow[unit.name]))
+    .filter((unit) => getPowerSource(state, unit, now) === 'unknown' && !reportsOutputOff(state.liveUps[unit.name]))
     .filter((unit) => getUpsUnblockReason(state, unit, now) === undefined)
     .map(({ name }) => name)
 }
@@ -182,6 +182,6 @@ export function getMainsConfirmation(
   const respondingUnits = (affectedUnits.length === 0 ? policy.units : affectedUnits).filter((unit) =>
     hasFreshStatus(state, unit, now),
   )
-  if (respondingUnits.some(({ name }) => state.upsNow[name]?.heard?.status.includes('OL') === true)) return 'said'
+  if (respondingUnits.some(({ name }) => state.liveUps[name]?.heard?.status.includes('OL') === true)) return 'said'
   return respondingUnits.some(({ name }) => state.upsUnits[name]?.supply === 'unknown') ? 'awaited' : 'nobody'
 }

@@ -42,7 +42,7 @@ export function cachedUnresponsiveHosts(state: State): UnresponsiveHostLookup {
 export function explainHost(state: State, name: string, now: Instant): Explanation | undefined {
   const host = findHostPolicy(state, name)
   if (host === undefined) return undefined
-  const liveState = state.hostsNow[name]
+  const liveState = state.liveHosts[name]
   return {
     host: name,
     verdict: liveState?.verdict ?? 'unknown',
@@ -61,7 +61,7 @@ export function explainHost(state: State, name: string, now: Instant): Explanati
 }
 
 function describeVerdict(state: State, host: HostPolicy, now: Instant): string {
-  const liveState = state.hostsNow[host.name]
+  const liveState = state.liveHosts[host.name]
   const outage = getHostRecord(state, host.name).outage
   if (liveState === undefined) return `${host.name} has not been probed yet.`
   const duration = formatDurationText(elapsedMs(liveState.verdictSince, now))
@@ -76,7 +76,7 @@ function describeVerdict(state: State, host: HostPolicy, now: Instant): string {
 function describeNextAction(state: State, host: HostPolicy, now: Instant): Explanation['next'] {
   const operation = findTargetOperation(state, host.name)
   if (operation !== undefined) return describeNextOperationStep(operation, now)
-  const liveState = state.hostsNow[host.name]
+  const liveState = state.liveHosts[host.name]
   const { failureThreshold, intervalMs } = state.policy
   const nextRound = addMs(getRoundState(state).at, intervalMs)
   if (liveState === undefined || liveState.verdict === 'unknown')

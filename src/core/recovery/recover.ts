@@ -38,7 +38,7 @@ export function recoverHosts(draft: Draft): void {
   if (hosts.length === 0) return
   const isOffOnPurpose = intentionallyOffPredicate(draft.state)
   for (const host of hosts) {
-    const liveState = draft.state.hostsNow[host.name]
+    const liveState = draft.state.liveHosts[host.name]
     if (liveState === undefined) continue
     advanceMappingVerification(draft, host, liveState)
     resendWakeOnLan(draft, host, liveState)
@@ -54,7 +54,7 @@ export function recoverHosts(draft: Draft): void {
  * so `recoverHosts` skips them.
  */
 function isHealthyWithoutRecord(state: State, host: string): boolean {
-  const liveState = state.hostsNow[host]
+  const liveState = state.liveHosts[host]
   return (
     liveState !== undefined && isAlive(liveState) && !wasRecoveryBlocked(liveState) && state.hosts[host] === undefined
   )
@@ -66,11 +66,11 @@ function wasRecoveryBlocked({ refusals, refusedSince, abandoned }: LiveHostState
 
 function handleRespondingHost(draft: Draft, host: HostPolicy, liveState: LiveHostState): void {
   if (wasRecoveryBlocked(liveState)) {
-    draft.put('hostsNow', host.name, {
+    draft.put('liveHosts', host.name, {
       ...liveState,
       refusals: [],
       refusedSince: undefined,
-      heldTold: undefined,
+      holdReported: undefined,
       abandoned: undefined,
     })
   }
@@ -244,13 +244,13 @@ function recordRefusals(
   const isBlocked = codes.length > 0 || liveState.abandoned !== undefined
   const refusedSince = isExpectedHold ? undefined : (liveState.refusedSince ?? (isBlocked ? draft.now : undefined))
   const blockedMs = refusedSince === undefined ? 0 : elapsedMs(refusedSince, draft.now)
-  const shouldAlert = isBlocked && liveState.heldTold !== true && blockedMs >= draft.state.policy.heldAlertAfterMs
+  const shouldAlert = isBlocked && liveState.holdReported !== true && blockedMs >= draft.state.policy.heldAlertAfterMs
   if (changed || shouldAlert || refusedSince !== liveState.refusedSince) {
-    draft.put('hostsNow', host.name, {
+    draft.put('liveHosts', host.name, {
       ...liveState,
       refusals,
       refusedSince,
-      heldTold: shouldAlert || liveState.heldTold,
+      holdReported: shouldAlert || liveState.holdReported,
     })
   }
   const eventFields = { host: host.name, guards: codes }

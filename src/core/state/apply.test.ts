@@ -20,12 +20,12 @@ test('applying a change returns a new state and does not modify the given one', 
 test('applying a change keeps the identity of unchanged collections', () => {
   const after = applyChanges(before, [put('a', { key: 'a' })])
   expect(after.hosts).toBe(before.hosts)
-  expect(after.roundNow).toBe(before.roundNow)
+  expect(after.liveRound).toBe(before.liveRound)
   expect(applyChanges(before, [])).toBe(before)
 })
 
 test('observations are not part of the durable state', () => {
   expect(isDurable(put('a'))).toBe(true)
-  expect(isDurable({ collection: 'hostsNow', key: 'a', value: undefined })).toBe(false)
+  expect(isDurable({ collection: 'liveHosts', key: 'a', value: undefined })).toBe(false)
   expect(Object.keys(toDurableSnapshot(before)).sort()).toEqual(Object.keys(EMPTY_SNAPSHOT).sort())
 })

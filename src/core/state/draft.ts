@@ -55,7 +55,7 @@ export class Draft {
   }
 
   updateProbeRound(patch: Partial<ProbeRoundState>): void {
-    this.put('roundNow', 'now', { ...getRoundState(this.state), ...patch })
+    this.put('liveRound', 'now', { ...getRoundState(this.state), ...patch })
   }
 
   updateMeta(patch: Partial<Meta>): void {

@@ -24,16 +24,16 @@ export function initialState(snapshot: Snapshot, policy: Policy, now: Instant): 
     referencesAnswer: undefined,
     storms: {},
     storeOk: true,
-    brokenChannels: [],
+    brokenProbes: [],
     stopping: false,
   }
   return {
     ...snapshot,
-    hostsNow: {},
-    devicesNow: {},
-    roundNow: { now: round },
+    liveHosts: {},
+    liveDevices: {},
+    liveRound: { now: round },
     feeds: {},
-    upsNow: {},
+    liveUps: {},
     powerSites: {},
     policy,
   }
@@ -42,7 +42,7 @@ export function initialState(snapshot: Snapshot, policy: Policy, now: Instant): 
 export const EMPTY_CLUSTER_FEEDS: ClusterFeeds = { peers: {}, peersConfigured: [] }
 
 export function getRoundState(state: State): ProbeRoundState {
-  return state.roundNow.now as ProbeRoundState
+  return state.liveRound.now as ProbeRoundState
 }
 
 export function getMeta(state: State): Meta {

@@ -31,6 +31,14 @@ const ROWS: Record<keyof typeof STORED_FIELD_NAMES, { stored: object; code: obje
       onFailureReported: 7,
     },
   },
+  liveHosts: { stored: { heldTold: 1 }, code: { holdReported: 1 } },
+  liveDevices: {
+    stored: { troubleTold: 1, highPower: { told: { told: 2 } } },
+    code: { failureReported: 1, highPower: { told: { reported: 2 } } },
+  },
+  liveRound: { stored: { brokenChannels: 1, marksUnread: 2 }, code: { brokenProbes: 1, hasUnreadBreadcrumbs: 2 } },
+  liveUps: { stored: { told: 1 }, code: { reportedProblems: 1 } },
+  feeds: { stored: { peers: { main: { carriesUs: 1 } } }, code: { peers: { main: { watchdogHosts: 1 } } } },
   commands: { stored: { intent: 1, leg: 2, attempt: 3 }, code: { operation: 1, outletIndex: 2, attempt: 3 } },
   outlets: {
     stored: { personOffSince: 1, offOnPurpose: { claim: 2 } },
@@ -115,6 +123,10 @@ test('the sample rows cover every entry of the table', () => {
 test.each([
   ['requests', 'claims'],
   ['operations', 'intents'],
+  ['liveHosts', 'hostsNow'],
+  ['liveDevices', 'devicesNow'],
+  ['liveRound', 'roundNow'],
+  ['liveUps', 'upsNow'],
   ['hosts', 'hosts'],
   ['unknown', 'unknown'],
 ])('the collection %s is stored as %s', (name, storedName) => {
@@ -145,8 +157,8 @@ test.each([[undefined], [null], ['text'], [[1]], [{ hosts: null, stages: 3, gues
   },
 )
 
-test('only the durable collections of a state are translated', () => {
-  const rest = { policy: { operations: 1 }, hostsNow: { pve1: { phase: 2 } } }
+test('the collections of a state are translated, but not its policy', () => {
+  const rest = { policy: { operations: 1 }, powerSites: { main: { phase: 2 } } }
   const stored = { claims: {}, intents: { 'plan-1': ROWS.operations.stored }, ...rest }
   const state = { requests: {}, operations: { 'plan-1': ROWS.operations.code }, ...rest }
   expect([toStoredState(state), fromStoredState(stored)]).toEqual([stored, state])

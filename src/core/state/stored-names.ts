@@ -1,5 +1,5 @@
 import { isRecord } from '../json.ts'
-import type { DurableCollectionName, DurableCollections } from './types.ts'
+import type { CollectionName, Collections } from './types.ts'
 
 // Released versions read the same database, etcd keys and exported states, so stored collections and fields keep their
 // original names. Adding an entry here renames a field in the code only. Changing or removing a stored name breaks
@@ -9,7 +9,11 @@ import type { DurableCollectionName, DurableCollections } from './types.ts'
 export const STORED_COLLECTION_NAMES = {
   requests: 'claims',
   operations: 'intents',
-} as const satisfies { readonly [C in DurableCollectionName]?: string }
+  liveHosts: 'hostsNow',
+  liveDevices: 'devicesNow',
+  liveRound: 'roundNow',
+  liveUps: 'upsNow',
+} as const satisfies { readonly [C in CollectionName]?: string }
 
 /**
  * The stored name of each field that has a different name in the code. The paths consist of the names used in the code,
@@ -61,8 +65,14 @@ export const STORED_FIELD_NAMES = {
   },
   disarms: { permanent: 'forGood', mustRearmHa: 'haAsked', muxModified: 'muxTouched' },
   meta: { recordsProvenOutlets: 'notesProofs', inheritedPowerOns: 'inheritedDebts' },
+  // The following collections are not durable. Their stored names appear only in exported states.
+  liveHosts: { holdReported: 'heldTold' },
+  liveDevices: { failureReported: 'troubleTold', 'highPower.*.reported': 'told' },
+  liveRound: { brokenProbes: 'brokenChannels', hasUnreadBreadcrumbs: 'marksUnread' },
+  liveUps: { reportedProblems: 'told' },
+  feeds: { 'peers.*.watchdogHosts': 'carriesUs' },
 } as const satisfies {
-  readonly [C in DurableCollectionName]?: { readonly [P in FieldPath<DurableCollections[C][string]>]?: string }
+  readonly [C in CollectionName]?: { readonly [P in FieldPath<Collections[C][string]>]?: string }
 }
 
 /** The path of every field in `T`. */
@@ -154,7 +164,7 @@ export function fromStoredBreadcrumb(storedBreadcrumb: unknown): unknown {
   return translate(storedBreadcrumb, BREADCRUMB_RENAMES, 'from-stored')
 }
 
-/** Converts the durable collections of a state to their stored form, and leaves the rest unchanged. */
+/** Converts the collections of a state to their stored form, and leaves the policy unchanged. */
 export function toStoredState(state: object): Record<string, unknown> {
   return Object.fromEntries(
     Object.entries(state).map(([name, rows]) => [toStoredCollection(name), translateRows(name, rows, 'to-stored')]),

@@ -213,7 +213,7 @@ export type LiveHostState = {
   readonly healthySince?: Instant
   readonly refusals: readonly Hold<GuardCode>[]
   readonly refusedSince?: Instant
-  readonly heldTold?: boolean
+  readonly holdReported?: boolean
   /** The last operation that was cancelled before cutting power, and the number of consecutive cancellations. */
   readonly abandoned?: { readonly at: Instant; readonly times: number; readonly sentence: string }
 }
@@ -225,10 +225,10 @@ export type LiveDeviceState = {
   readonly lastError?: { readonly code: string; readonly sentence: string }
   readonly readings: Readonly<Record<string, TimedOutletReading>>
   /** The time since which each outlet has exceeded its power limit. */
-  readonly highPower: Readonly<Record<string, { readonly since: Instant; readonly told: boolean }>>
+  readonly highPower: Readonly<Record<string, { readonly since: Instant; readonly reported: boolean }>>
   /** The faults that the last check found in outlets that feed hosts, by outlet. */
   readonly faults?: Readonly<Record<string, readonly OutletFault[]>>
-  readonly troubleTold: boolean
+  readonly failureReported: boolean
   readonly identityOk?: boolean
   readonly failures: number
 }
@@ -249,10 +249,10 @@ export type ProbeRoundState = {
   readonly storms: Readonly<Record<string, Instant>>
   readonly stormCanary?: { readonly host: string; readonly at: Instant }
   readonly storeOk: boolean
-  readonly brokenChannels: readonly string[]
+  readonly brokenProbes: readonly string[]
   readonly stopping: boolean
   /** Whether some breadcrumb files, which record outlets that an earlier process turned off, have not been read yet. */
-  readonly marksUnread?: boolean
+  readonly hasUnreadBreadcrumbs?: boolean
   /** The state of the other instances, or undefined if the watchdog runs as a single instance. */
   readonly pair?: MultiInstanceStatus
 }
@@ -318,7 +318,7 @@ export type ClusterPeerStatus = {
   readonly cleanStops: Readonly<Record<string, { readonly kind: 'rebooting' | 'shut-down'; readonly at: Instant }>>
   readonly inMaintenance: readonly string[]
   /** The hosts that run a guest with one of the watchdog's own addresses. */
-  readonly carriesUs: readonly string[]
+  readonly watchdogHosts: readonly string[]
   /**
    * The boot time of each host, calculated from the uptime that the host reports. `readAt` is when the uptime was read.
    */
@@ -358,11 +358,11 @@ export type UnreachableVotes = {
 }
 
 export type VolatileCollections = {
-  hostsNow: Record<string, LiveHostState>
-  devicesNow: Record<string, LiveDeviceState>
-  roundNow: Record<string, ProbeRoundState>
+  liveHosts: Record<string, LiveHostState>
+  liveDevices: Record<string, LiveDeviceState>
+  liveRound: Record<string, ProbeRoundState>
   feeds: Record<string, ClusterFeeds & { readonly key: 'feeds' }>
-  upsNow: Record<string, LiveUpsState>
+  liveUps: Record<string, LiveUpsState>
   powerSites: Record<string, PowerPlanCluster>
 }
 

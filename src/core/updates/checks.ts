@@ -57,7 +57,7 @@ function nodeBlockers(state: State, { clusterState, node: ownNode }: HostContext
     if (!online) return [{ code: 'node-offline', sentence: `${node} is offline.` }]
     return [
       // Corosync takes seconds to notice a failed node, so the probes may detect it first.
-      ...waitIf((state.hostsNow[host]?.failures ?? 0) > 0, 'node-offline', `${node} is not responding to probes.`),
+      ...waitIf((state.liveHosts[host]?.failures ?? 0) > 0, 'node-offline', `${node} is not responding to probes.`),
       ...waitIf(stopping, 'node-stopping', `${node} is shutting down, or is restarting its HA service.`),
       ...waitIf(
         switchingTargets.includes(host),
@@ -129,7 +129,7 @@ export function updateStartBlockers(state: State, policy: UpdatesPolicy, context
   const staleJobs = replication.filter(({ isStale }) => isStale).map(({ job }) => job)
   const lowChargeUnits = (state.policy.ups?.units ?? [])
     .map(({ name }) => name)
-    .filter((name) => (state.upsNow[name]?.heard?.chargePercent ?? 100) < policy.minChargePercent)
+    .filter((name) => (state.liveUps[name]?.heard?.chargePercent ?? 100) < policy.minChargePercent)
   return [
     ...stopIf(missing.length > 0, 'privileges', `The API token lacks ${formatList(missing)}.`),
     ...waitIf(node.inMaintenance, 'maintenance', `${node.node} is in HA maintenance.`),

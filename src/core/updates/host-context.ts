@@ -80,6 +80,6 @@ export function isWatchdogHost(state: State, name: string): boolean {
   const host = state.policy.hosts.find((candidate) => candidate.name === name)
   return (
     host !== undefined &&
-    (host.runsHere || getClusterFeeds(state).peers[host.cluster]?.carriesUs.includes(name) === true)
+    (host.runsHere || getClusterFeeds(state).peers[host.cluster]?.watchdogHosts.includes(name) === true)
   )
 }

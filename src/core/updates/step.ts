@@ -111,7 +111,7 @@ function stepRun(draft: Draft, run: UpdateRun, input: Input): void {
 function isHostUpAfterUpdateStopped(state: State, run: UpdateRun): boolean {
   const host = currentHost(run)
   if (!hasUpdateStopped(run) || host?.step !== 'booting' || host.upSinceStop) return false
-  const hostStatus = state.hostsNow[host.host]
+  const hostStatus = state.liveHosts[host.host]
   return hostStatus?.verdict === 'up' && hostStatus.failures === 0 && hostStatus.wedgedRounds === 0
 }
 

@@ -42,7 +42,7 @@ export function predictRecovery(input: WhatIfInput, failure: SimulatedFailure): 
   const measured = (time: 'noticeMs' | 'readyMs' | 'bootMs') => lastMeasuredMs(state, host.name, time)
   const noticeMs = measured('noticeMs') ?? state.policy.failureThreshold * state.policy.intervalMs
   const bootMs = measured('readyMs') ?? measured('bootMs')
-  const verdict = state.hostsNow[host.name]?.verdict
+  const verdict = state.liveHosts[host.name]?.verdict
   const isDown = verdict === 'down' || verdict === 'wedged'
   const simulatedState = isDown ? state : simulateFailure(input, failure, noticeMs)
   const holds = listPowerCutHolds(simulatedState, host, 'recovery', now)
@@ -75,14 +75,14 @@ function simulateFailure({ state, now, path }: WhatIfInput, failure: SimulatedFa
   )
   for (const other of failedHosts) markDown(draft, other)
   for (const { kind, name, addresses } of path.relied) {
-    const device = kind === 'power-device' ? state.devicesNow[name] : undefined
+    const device = kind === 'power-device' ? state.liveDevices[name] : undefined
     if (device === undefined || !addresses.some(isLost)) continue
     const lastError = { code: 'unreachable', sentence: `it would fail together with ${host.name}` }
-    draft.put('devicesNow', name, { ...device, reachable: false, lastError })
+    draft.put('liveDevices', name, { ...device, reachable: false, lastError })
   }
   const round = getRoundState(state)
   const survivor = state.policy.hosts.find(
-    (other) => !failedHosts.includes(other) && isAlive(state.hostsNow[other.name]),
+    (other) => !failedHosts.includes(other) && isAlive(state.liveHosts[other.name]),
   )
   const replies = [
     ...failedHosts.map(({ name }) => [name, false] as const),
@@ -131,7 +131,7 @@ function markDown(draft: Draft, { name, channels, rescueWaitMs = 0 }: HostPolicy
     // A probe that is currently broken is assumed to stay broken, so it gives no evidence that the host is down.
     return [channel, last?.says === 'probe-broken' ? last : buildEvidence(name, channel, 'silence', now)]
   })
-  draft.put('hostsNow', name, {
+  draft.put('liveHosts', name, {
     ...before,
     ...{ lastLifeAt, lastUserlandLifeAt: lastLifeAt, latest: Object.fromEntries(latest) },
     ...{ verdict: 'down', verdictSince: addMs(now, -rescueWaitMs), failures: failureThreshold },
@@ -152,7 +152,7 @@ function removeFromCluster(draft: Draft, { host, membership, relocatesWatchdog }
     // If no other node is left to report, the last report becomes stale and nothing confirms the failure.
     ...(after ?? { words: { [host.name]: { quorate: false, seenBy: [] } }, tasks: {} }),
     ...{ unmatched: before.unmatched, cleanStops: before.cleanStops, inMaintenance: before.inMaintenance },
-    carriesUs: relocatesWatchdog ? [] : before.carriesUs,
+    watchdogHosts: relocatesWatchdog ? [] : before.watchdogHosts,
   }
   draft.put('feeds', 'feeds', { ...feeds, key: 'feeds', peers: { ...feeds.peers, [host.cluster]: view } })
 }

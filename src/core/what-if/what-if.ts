@@ -31,7 +31,7 @@ export function predictEachHostFailure(input: WhatIfInput): readonly WhatIfResul
 export function predictHostFailure(input: WhatIfInput, host: HostPolicy): WhatIfResult {
   const cluster = input.clusters.find(({ model }) => model.cluster === host.cluster)
   const node = findHostNodeName(input, host)
-  const isDown = ['down', 'wedged'].includes(input.state.hostsNow[host.name]?.verdict ?? '')
+  const isDown = ['down', 'wedged'].includes(input.state.liveHosts[host.name]?.verdict ?? '')
   const prediction = cluster && node !== undefined && !isDown ? predictCluster(cluster, node, host.name) : undefined
   const ip = cluster?.model.nodes.find(({ name }) => name === node)?.ip
   const machine = {

@@ -9,7 +9,7 @@ const round = async (targets: ProbeTarget[]) => targets.map(({ id, address }) =>
 const icmp = { schema: { parse: () => ({}) }, create: async () => ({ round }) } as unknown as ProbeDriver
 
 function probe(name: string, addresses: string[], known: string[], verdict = 'unknown') {
-  const state = () => ({ hostsNow: { web: { verdict } } }) as unknown as State
+  const state = () => ({ liveHosts: { web: { verdict } } }) as unknown as State
   const probes = new GuestProbes({
     icmp,
     state,

@@ -9,7 +9,7 @@ type Guest = Pick<GuestModel, 'name' | 'addresses'>
 type GuestProbeDeps = {
   readonly icmp: ProbeDriver
   readonly hosts: () => readonly Host[]
-  readonly state: () => Pick<State, 'hostsNow'>
+  readonly state: () => Pick<State, 'liveHosts'>
   readonly ownAddresses: () => readonly string[]
 }
 
@@ -46,7 +46,7 @@ export class GuestProbes {
     const { icmp, hosts, state, ownAddresses } = this.#deps
     const host = findHostForGuest(hosts(), guest, knownAddresses)
     if (host !== undefined) {
-      const verdict = state().hostsNow[host.name]?.verdict
+      const verdict = state().liveHosts[host.name]?.verdict
       const isAlive = verdict === 'up' || verdict === 'wedged'
       return { responded: isAlive ? [host.address] : [], unresponsive: verdict === 'down' ? [host.address] : [] }
     }

@@ -39,7 +39,7 @@ export async function checkPowerFailurePlan(deps: UpsPlanCheckDeps): Promise<rea
 
 function checkUps({ state, clock, ups }: UpsPlanCheckDeps, policy: UpsPolicy, name: string): PlanCheckResult[] {
   const unit = findUpsUnitPolicy(policy, name)
-  const upsStatus = state().upsNow[name]
+  const upsStatus = state().liveUps[name]
   const results: PlanCheckResult[] = []
   if (unit === undefined || !hasFreshStatus(state(), unit, clock.now())) {
     results.push(failedResult(name, upsStatus?.reading.sentence ?? 'It has not responded yet.'))
@@ -205,7 +205,7 @@ function checkStartMethod(
   }
   const refs = state.policy.hosts.find(({ name }) => name === host)?.levels[0] ?? []
   return refs.map(({ device, outlet }) => {
-    const deviceStatus = state.devicesNow[device]
+    const deviceStatus = state.liveDevices[device]
     if (deviceStatus?.reachable !== true) return failedResult(host, `Its power device ${device} is not responding.`)
     return okResult(
       host,

@@ -20,7 +20,7 @@ export function collectHosts(state: State, put: SampleRecorder): void {
 
 function collectHost(host: HostPolicy, state: State, put: SampleRecorder): void {
   const labels = { host: host.name, cluster: host.cluster }
-  const hostStatus = state.hostsNow[host.name]
+  const hostStatus = state.liveHosts[host.name]
   const record = state.hosts[host.name]
   const verdict = hostStatus?.verdict ?? 'unknown'
   put('proxmox_watchdog_host_up', labels, asNumber(verdict === 'up'))
@@ -65,7 +65,7 @@ export function collectProbes(state: State, stats: readonly ProbeStats[], put: S
       asNumber(referenceStats.some((stat) => stat.last?.outcome === 'life')),
     )
   }
-  const round = state.roundNow.now
+  const round = state.liveRound.now
   put('proxmox_watchdog_self_isolated', {}, asNumber(round?.isolatedSince !== undefined))
   for (const cluster of new Set(clusters.values())) {
     put('proxmox_watchdog_storm', { cluster }, asNumber(round?.storms[cluster] !== undefined))

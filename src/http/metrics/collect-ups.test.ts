@@ -18,11 +18,11 @@ function samples(state: State): Record<string, number> {
 }
 
 const unresponsive = (state: State): State => {
-  const { rack } = state.upsNow
+  const { rack } = state.liveUps
   if (rack === undefined) return state
   const heard = rack.heard === undefined ? {} : { heard: { ...rack.heard, at: ago(5 * MINUTE) } }
   const reading = { ups: 'rack', at: ago(SECOND), hearing: 'unreachable', connection: 1, status: [] } as const
-  return { ...state, upsNow: { rack: { ...rack, ...heard, reading, silentSince: ago(4 * MINUTE) } } }
+  return { ...state, liveUps: { rack: { ...rack, ...heard, reading, silentSince: ago(4 * MINUTE) } } }
 }
 
 describe('metrics of UPSes', () => {
@@ -77,8 +77,8 @@ describe('metrics of UPSes', () => {
   })
 
   it('the UPS metrics exist before the first reading', () => {
-    const { upsNow: _, upsUnits: __, powerOutages: ___, ...state } = onBattery(healthySiteState())
-    const fresh = samples({ ...state, upsNow: {}, upsUnits: {}, powerOutages: {} })
+    const { liveUps: _, upsUnits: __, powerOutages: ___, ...state } = onBattery(healthySiteState())
+    const fresh = samples({ ...state, liveUps: {}, upsUnits: {}, powerOutages: {} })
     expect(fresh).toMatchObject({ 'ups_heard{ups="rack"}': 0, 'power_failure{phase="on-battery"}': 0 })
     expect(Object.keys(fresh).some((name) => name.startsWith('ups_heard_age'))).toBe(false)
   })

@@ -49,7 +49,7 @@ function collectUpsUnit(state: State, policy: UpsPolicy, name: string, now: Inst
   const labels = { ups: name }
   const unit = policy.units.find((candidate) => candidate.name === name)
   const row = state.upsUnits[name]
-  const upsStatus = state.upsNow[name]
+  const upsStatus = state.liveUps[name]
   if (unit === undefined) return
   put('proxmox_watchdog_ups_heard', labels, asNumber(hasFreshStatus(state, unit, now) || reportsOutputOff(upsStatus)))
   if (upsStatus?.heard !== undefined) {
@@ -120,7 +120,7 @@ export function renderNutMetrics(state: State, now: Instant, control: UpsControl
     families.set(name, family)
   }
   for (const unit of state.policy.ups?.units ?? []) {
-    const upsStatus = state.upsNow[unit.name]
+    const upsStatus = state.liveUps[unit.name]
     const statusReading = getStatusReading(upsStatus)
     if (
       statusReading === undefined ? !hasFreshStatus(state, unit, now) : elapsedMs(statusReading.at, now) > unit.deadMs

@@ -70,7 +70,7 @@ function everything() {
   const state = { ...onBattery(powerCyclingState()), updateRuns }
   const resets = () => [{ cluster: 'home', guest: 'qemu/100', counts: { watchdog: 2, probable: 0, recovery: 1 } }]
   Object.assign(served.daemon, { guestWatchdogs: () => ({ resets }) })
-  const round = state.roundNow.now
+  const round = state.liveRound.now
   served.daemon.current = {
     ...state,
     alerts: signs(),
@@ -79,16 +79,16 @@ function everything() {
       pve1: { host: 'pve1', cycleTimes: [], proofs: [{ at: ago(MINUTE), by: 'test', outlets: [], bootMs: MINUTE }] },
       pve3: { host: 'pve3', cycleTimes: [], lockout: { at: ago(MINUTE), sentence: 'Five cycles did not help.' } },
     },
-    hostsNow: {
-      ...state.hostsNow,
+    liveHosts: {
+      ...state.liveHosts,
       pve3: {
-        ...(state.hostsNow.pve3 as never as object),
+        ...(state.liveHosts.pve3 as never as object),
         refusals: [{ code: 'cycle-limit', sentence: 'Five cycles did not help.' }],
       } as never,
     },
-    roundNow: { now: { ...(round as NonNullable<typeof round>), storms: { home: ago(SECOND) } } },
-    devicesNow: {
-      ...state.devicesNow,
+    liveRound: { now: { ...(round as NonNullable<typeof round>), storms: { home: ago(SECOND) } } },
+    liveDevices: {
+      ...state.liveDevices,
       bmc: { ...stripNow({ reachable: false, lastError: { code: 'timeout', sentence: 'No answer.' } }), device: 'bmc' },
     },
     policy: {

@@ -30,7 +30,7 @@ class Site {
   }
 
   run(forMs: number, verdict: 'up' | 'down' | 'unknown' = 'up'): this {
-    const { policy, roundNow } = this.#base
+    const { policy, liveRound } = this.#base
     const hosts = policy.hosts.filter(({ name }) => name === 'pve2')
     for (let passed = 0; passed < forMs; passed += INTERVAL) {
       this.now = addMs(this.now, INTERVAL)
@@ -38,8 +38,8 @@ class Site {
         ...this.#base,
         requests: this.requests,
         policy: { ...policy, hosts, intervalMs: INTERVAL },
-        roundNow: { now: { ...roundNow.now!, at: this.now } },
-        hostsNow: { pve2: hostNow('pve2', verdict, 0) },
+        liveRound: { now: { ...liveRound.now!, at: this.now } },
+        liveHosts: { pve2: hostNow('pve2', verdict, 0) },
       }
       this.archive.record(state, () => ({ at: this.now, responseTimeMs: 0.3, watts: 60 }))
       this.archive.saveIfDue()

@@ -20,7 +20,7 @@ const firing = (...incidents: Incident[]) => ({
   alerting: Object.assign(new FakeAlerting(), { incidents, known: { firing: { info: incidents.length } } }),
 })
 const pve2 = (now: LiveHostState) => ({
-  current: healthySiteState({ hostsNow: { ...healthySiteState().hostsNow, pve2: now } }),
+  current: healthySiteState({ liveHosts: { ...healthySiteState().liveHosts, pve2: now } }),
 })
 
 function inMaintenance() {
@@ -54,7 +54,7 @@ test.each<[string, Partial<FakeDaemon>, string, string]>([
   ],
   [
     'the first round',
-    { current: healthySiteState({ hostsNow: {} }), wrong: { ready: false } },
+    { current: healthySiteState({ liveHosts: {} }), wrong: { ready: false } },
     'unknown',
     'Waiting for the first probe results.',
   ],
@@ -82,7 +82,7 @@ test('a host that is down for maintenance is shown calmly, with the action that 
 
 test('a missed round and an unreachable strip are shown in their rows before they are problems', async () => {
   expect((await look(pve2(hostNow('pve2', 'up', 1)))).hosts[0]).toMatchObject({ state: 'no reply', tone: 'warning' })
-  const current = healthySiteState({ devicesNow: { strip: stripNow({ reachable: false }) } })
+  const current = healthySiteState({ liveDevices: { strip: stripNow({ reachable: false }) } })
   expect((await look({ current })).devices[0]).toMatchObject({ tone: 'warning', stale: true })
 })
 

@@ -116,7 +116,7 @@ function listClearedSafeguards(order: OperatorRequest, state: State): string[] {
 function findUnblockedHosts(before: State, after: State, now: Instant): string[] {
   const isBlocked = (state: State, host: HostPolicy) =>
     listPowerCutHolds(state, host, 'recovery', now, undefined, cachedUnresponsiveHosts(state)).length > 0
-  const isUnresponsive = ({ name }: HostPolicy) => ['down', 'wedged'].includes(before.hostsNow[name]?.verdict ?? '')
+  const isUnresponsive = ({ name }: HostPolicy) => ['down', 'wedged'].includes(before.liveHosts[name]?.verdict ?? '')
   return before.policy.hosts
     .filter((host) => isUnresponsive(host) && !isBlocked(after, host) && isBlocked(before, host))
     .map(({ name }) => name)

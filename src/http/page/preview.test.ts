@@ -35,7 +35,8 @@ function ordered(state: State, order: OperatorRequest): State {
 }
 
 const cycle = (target: string) => ({ order: 'switch', goal: 'cycle', target, reason: 'test' }) as const
-const dead = () => healthySiteState({ hostsNow: { ...healthySiteState().hostsNow, pve2: hostNow('pve2', 'down', 8) } })
+const dead = () =>
+  healthySiteState({ liveHosts: { ...healthySiteState().liveHosts, pve2: hostNow('pve2', 'down', 8) } })
 
 test.each(['pve2', 'strip/1'])(
   'the preview for a cycle of %s names what loses power, quotes the guards and requires typing the name',

@@ -29,8 +29,8 @@ function siteOf(count: number) {
   const state: State = {
     ...healthySiteState(),
     policy: { ...POLICY, hosts, devices },
-    hostsNow: Object.fromEntries(hosts.map(({ name }) => [name, hostNow(name, 'up')])),
-    devicesNow: Object.fromEntries(devices.map(({ name }) => [name, { ...stripNow(), device: name }])),
+    liveHosts: Object.fromEntries(hosts.map(({ name }) => [name, hostNow(name, 'up')])),
+    liveDevices: Object.fromEntries(devices.map(({ name }) => [name, { ...stripNow(), device: name }])),
   }
   return { daemon: new FakeDaemon(state), reads: () => reads }
 }

@@ -40,7 +40,7 @@ export function probeStatKey(targetKind: ProbeStats['targetKind'], target: strin
 
 export function toHostView(policy: HostPolicy, explanation: HostExplanation | undefined, context: ViewContext): Host {
   const { state, now } = context
-  const liveState = state.hostsNow[policy.name]
+  const liveState = state.liveHosts[policy.name]
   const record = state.hosts[policy.name]
   const outlets = context.outletsByHost.get(policy.name) ?? []
   return {
@@ -104,7 +104,7 @@ const operationTargets = memoizeByCollection(
  * the explanation for such hosts, because evaluating every safety guard is too slow for thousands of hosts.
  */
 export function isHealthy(host: string, { state }: ViewContext): boolean {
-  const liveState = state.hostsNow[host]
+  const liveState = state.liveHosts[host]
   return (
     liveState?.verdict === 'up' &&
     liveState.failures === 0 &&
@@ -114,7 +114,7 @@ export function isHealthy(host: string, { state }: ViewContext): boolean {
 }
 
 function toProbeView(host: string, probe: HostPolicy['channels'][number], context: ViewContext): Probe {
-  const evidence = context.state.hostsNow[host]?.latest[probe.name]
+  const evidence = context.state.liveHosts[host]?.latest[probe.name]
   const stat = context.stats.get(probeStatKey('host', host, probe.name))
   return {
     name: probe.name,

@@ -58,7 +58,7 @@ function outletNames(device: DevicePolicy, state: State): string[] {
   for (const host of getPolicyIndex(state.policy).hostsOnDevice(device.name)) {
     for (const ref of host.levels.flat()) if (ref.device === device.name) names.add(ref.outlet)
   }
-  for (const name of Object.keys(state.devicesNow[device.name]?.readings ?? {})) names.add(name)
+  for (const name of Object.keys(state.liveDevices[device.name]?.readings ?? {})) names.add(name)
   return [...names].sort(compareOutletNames)
 }
 
@@ -72,7 +72,7 @@ function toOutletView(
   const ref = { device: device.name, outlet: name }
   const key = outletKey(ref)
   const policy = getPolicyIndex(state.policy).outlet(ref)
-  const reading = state.devicesNow[device.name]?.readings[name]
+  const reading = state.liveDevices[device.name]?.readings[name]
   const record = state.outlets[key]
   const progressEntries = progressByOutlet(state.operations).get(key) ?? []
   // An invalid meter reading is treated as missing.
@@ -105,7 +105,7 @@ function toOutletView(
 
 export function listDeviceViews(state: State, now: Instant): Device[] {
   return state.policy.devices.map(({ name, driver }) => {
-    const liveState = state.devicesNow[name]
+    const liveState = state.liveDevices[name]
     const pin = state.pins[name]
     const faults = Object.values(liveState?.faults ?? {}).flat()
     return {

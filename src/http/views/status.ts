@@ -17,7 +17,7 @@ export const STATUS_EVENT_COUNT = 10
 export function buildStatusView(daemon: Daemon, recentEvents: readonly StoredEvent[]): Status {
   const context = createViewContext(daemon)
   const { state, now } = context
-  const round = state.roundNow.now
+  const round = state.liveRound.now
   const hosts = state.policy.hosts.map((host) =>
     toHostView(host, isHealthy(host.name, context) ? undefined : daemon.explain(host.name), context),
   )
@@ -39,7 +39,7 @@ export function buildStatusView(daemon: Daemon, recentEvents: readonly StoredEve
     referencesAnswer: round?.referencesAnswer ?? null,
     selfIsolated: mapDefined(round?.isolatedSince, (at) => toPastTime(at, now)),
     storms: Object.entries(round?.storms ?? {}).map(([cluster, at]) => ({ cluster, since: toPastTime(at, now) })),
-    brokenProbes: [...(round?.brokenChannels ?? [])],
+    brokenProbes: [...(round?.brokenProbes ?? [])],
     problems,
     troubles: toLegacyProblems(problems),
     unprotected: daemon.protectionGaps?.().slice(),
@@ -105,7 +105,7 @@ function tryAlertingSummary(daemon: Daemon): Health['alerting'] {
  * Reports whether the state store is writable. Before the first probe round has finished, it is assumed to be writable.
  */
 export function isStoreWritable(daemon: Daemon): boolean {
-  return daemon.state().roundNow.now?.storeOk !== false
+  return daemon.state().liveRound.now?.storeOk !== false
 }
 
 /**

@@ -27,7 +27,7 @@ export function buildUpsStatus(state: State, now: Instant): UpsStatusResponse {
 
 function toUpsUnitView(state: State, unit: UpsUnitPolicy, now: Instant): UpsUnit {
   const row = state.upsUnits[unit.name]
-  const liveState = state.upsNow[unit.name]
+  const liveState = state.liveUps[unit.name]
   const heard = hasFreshStatus(state, unit, now) || reportsOutputOff(liveState)
   const {
     chargePercent,

@@ -48,11 +48,11 @@ export class InProcess {
 
   async seesAllUp(): Promise<void> {
     const isSo = () => {
-      const { policy, hostsNow, devicesNow, operations } = this.daemon.state()
+      const { policy, liveHosts, liveDevices, operations } = this.daemon.state()
       return (
         Object.keys(operations).length === 0 &&
-        policy.hosts.every(({ name }) => hostsNow[name]?.verdict === 'up') &&
-        policy.devices.every(({ name }) => devicesNow[name]?.reachable === true)
+        policy.hosts.every(({ name }) => liveHosts[name]?.verdict === 'up') &&
+        policy.devices.every(({ name }) => liveDevices[name]?.reachable === true)
       )
     }
     if (!(await until(isSo))) throw new Error('not every host and device came up, or a plan is left')

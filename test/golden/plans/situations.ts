@@ -3,24 +3,24 @@ import type { LiveHostState, State } from '../../../src/core/state/types.ts'
 import { ago, HOUR, MINUTE, NOON, SECOND } from '../../faces/clock.ts'
 import { healthySiteState, hostNow, POLICY, powerCyclingState, stripNow } from '../../faces/situation.ts'
 
-type Round = NonNullable<State['roundNow']['now']>
+type Round = NonNullable<State['liveRound']['now']>
 
 function round(over: Partial<Round>, state = healthySiteState()): State {
-  return { ...state, roundNow: { now: { ...(state.roundNow.now as Round), ...over } } }
+  return { ...state, liveRound: { now: { ...(state.liveRound.now as Round), ...over } } }
 }
 
 /** Returns a state in which pve2 has missed three rounds and everything else is healthy. */
 function dead(over: Partial<State> = {}, host: Partial<LiveHostState> = {}): State {
   const state = healthySiteState()
   const pve2 = { ...hostNow('pve2', 'down', 3), ...host }
-  return { ...state, hostsNow: { ...state.hostsNow, pve2 }, ...over }
+  return { ...state, liveHosts: { ...state.liveHosts, pve2 }, ...over }
 }
 
 function unresponsive(names: readonly string[]): State {
   const state = healthySiteState()
-  const hostsNow = { ...state.hostsNow }
-  for (const name of names) hostsNow[name] = hostNow(name, 'down', 3)
-  return { ...state, hostsNow }
+  const liveHosts = { ...state.liveHosts }
+  for (const name of names) liveHosts[name] = hostNow(name, 'down', 3)
+  return { ...state, liveHosts }
 }
 
 function request(part: Partial<State['requests'][string]>): State['requests'] {
@@ -56,7 +56,7 @@ function wedged(): State {
   const latest = { ...seen.latest, 'https:8006': { ...https, proves: 'kernel' as const, detail: 'connection refused' } }
   return {
     ...state,
-    hostsNow: { ...state.hostsNow, pve2: { ...seen, latest, wedgedRounds: 4, lastLifeAt: ago(12 * SECOND) } },
+    liveHosts: { ...state.liveHosts, pve2: { ...seen, latest, wedgedRounds: 4, lastLifeAt: ago(12 * SECOND) } },
   }
 }
 
@@ -94,7 +94,7 @@ export const SITUATIONS: Record<string, State> = {
   paused: dead({ requests: request({}) }),
   maintenance: dead({ requests: request({ target: 'pve2', purpose: 'maintenance', reason: 'new memory' }) }),
   'strip-unreachable': dead({
-    devicesNow: {
+    liveDevices: {
       strip: stripNow({
         reachable: false,
         failures: 3,
@@ -102,7 +102,7 @@ export const SITUATIONS: Record<string, State> = {
       }),
     },
   }),
-  'another-strip': dead({ devicesNow: { strip: stripNow({ identityOk: false }) } }),
+  'another-strip': dead({ liveDevices: { strip: stripNow({ identityOk: false }) } }),
   'mapping-in-doubt': dead({
     hosts: {
       pve2: {
@@ -126,7 +126,7 @@ export const SITUATIONS: Record<string, State> = {
   }),
   'shut-down': dead({
     policy: { ...POLICY, standbyWatts: 5 },
-    devicesNow: {
+    liveDevices: {
       strip: stripNow({ readings: { ...stripNow().readings, '1': { state: 'on', watts: 3.1, at: ago(20 * SECOND) } } }),
     },
   }),
@@ -146,7 +146,7 @@ export const SITUATIONS: Record<string, State> = {
             tasks: {},
             cleanStops: {},
             inMaintenance: [],
-            carriesUs: [],
+            watchdogHosts: [],
           },
         },
       },

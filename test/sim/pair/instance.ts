@@ -60,7 +60,7 @@ export class Instance {
   }
 
   get role() {
-    return this.isRunning ? this.state.roundNow.now?.pair?.role : undefined
+    return this.isRunning ? this.state.liveRound.now?.pair?.role : undefined
   }
 
   start(): void {
@@ -131,7 +131,7 @@ export class Instance {
   }
 
   guards(host: string): string[] {
-    return this.state.hostsNow[host]?.refusals.map(({ code }) => code) ?? []
+    return this.state.liveHosts[host]?.refusals.map(({ code }) => code) ?? []
   }
 
   #journal(): Journal {

@@ -83,7 +83,7 @@ export const STATE_STORIES = {
   async 'without etcd nothing is cut, no budget is spent, and both etcd and the dead host are reported'(site) {
     await site.open()
     site.hang()
-    await site.until('the verdict', 20_000, () => site.a.state.hostsNow.pve1?.failures === 1)
+    await site.until('the verdict', 20_000, () => site.a.state.liveHosts.pve1?.failures === 1)
     site.etcd.isDown = true
     await site.until('the alert', 10_000, () => site.a.fired('WatchdogEtcdUnavailable').length === 1)
     await site.pass(3_000)

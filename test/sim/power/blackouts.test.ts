@@ -86,7 +86,7 @@ test('hosts get their boot grace when their strip is back while upsd is still do
   site.run(HOUR)
   site.stripResponds = true
   site.run(2 * MINUTE)
-  expect(site.state.hostsNow.pve1?.refusals.map(({ code }) => code)).toContain('boot-grace')
+  expect(site.state.liveHosts.pve1?.refusals.map(({ code }) => code)).toContain('boot-grace')
   expect(trouble(site)).toEqual([])
 })
 

@@ -292,7 +292,7 @@ export class PowerNight {
       tasks: {},
       cleanStops: {},
       inMaintenance: [],
-      carriesUs: [],
+      watchdogHosts: [],
       boots: { ...this.#boots },
       ...this.peersSay(),
     }

@@ -11,7 +11,7 @@ import type { Instant } from '../../../src/core/time.ts'
 import type { Core } from '../core.ts'
 
 // Translates between the current field names and those of release 3772619. The release uses the stored names for its
-// state. No field of the policy or of the volatile collections has been renamed.
+// state. No field of the policy has been renamed.
 
 type Names = Readonly<Record<string, string>>
 

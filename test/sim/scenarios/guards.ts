@@ -24,7 +24,7 @@ function feeding(sim: Simulation, view: () => Partial<ClusterPeerStatus> | undef
       tasks: {},
       cleanStops: {},
       inMaintenance: [],
-      carriesUs: [],
+      watchdogHosts: [],
       ...part,
     }
     sim.deliver({
@@ -252,7 +252,7 @@ const seenScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       sim.applyAction({ kind: 'hang', host: 'pve1' })
-      wait(sim, 3 * MINUTE, 'it is nearly down', () => sim.state.hostsNow.pve1?.failures === 2)
+      wait(sim, 3 * MINUTE, 'it is nearly down', () => sim.state.liveHosts.pve1?.failures === 2)
       // The probe breaks after the third round has started and before its result arrives.
       sim.runFor(29.8 * SECOND)
       sim.lies.push({ host: 'pve1', channel: 'icmp', says: 'probe-broken' })

@@ -44,7 +44,7 @@ export const peopleScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       sim.applyAction({ kind: 'hang', host: 'pve1' })
-      wait(sim, 3 * MINUTE, 'it is nearly down', () => sim.state.hostsNow.pve1?.failures === 2)
+      wait(sim, 3 * MINUTE, 'it is nearly down', () => sim.state.liveHosts.pve1?.failures === 2)
       sim.runFor(25 * SECOND)
       sim.applyAction({ kind: 'person-switches', strip: 'strip', outlet: 0, on: false })
       sim.runFor(30 * MINUTE)
@@ -273,7 +273,7 @@ export const peopleScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under, withPolicy({ mode: 'dry-run' }))
       sim.applyAction({ kind: 'hang', host: 'pve1' })
-      wait(sim, 3 * MINUTE, 'it is down', () => sim.state.hostsNow.pve1?.verdict === 'down')
+      wait(sim, 3 * MINUTE, 'it is down', () => sim.state.liveHosts.pve1?.verdict === 'down')
       sim.fault({ kind: 'slow', op: 'arm', ms: 10 * SECOND })
       sim.order(switchOrder('pve1', 'cycle'))
       wait(sim, MINUTE, 'the cycle begins', () => sim.has('cycle-begun', 'pve1'))

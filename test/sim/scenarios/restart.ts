@@ -290,7 +290,7 @@ export const restartScenarios: readonly Scenario[] = [
         const sim = site(under)
         sim.applyAction({ kind: 'cut-net', host: 'pve1' })
         sim.runFor(65 * SECOND)
-        demand(sim, sim.state.hostsNow.pve1?.failures === 2, 'two rounds had no reply')
+        demand(sim, sim.state.liveHosts.pve1?.failures === 2, 'two rounds had no reply')
         sim.pause(10 * MINUTE, counted)
         sim.runFor(10 * MINUTE)
         sim.runFor(45 * SECOND)
@@ -308,7 +308,7 @@ export const restartScenarios: readonly Scenario[] = [
       sim.runFor(80 * SECOND)
       sim.pause(5 * MINUTE, true)
       sim.runFor(5 * MINUTE + SECOND)
-      demand(sim, (sim.state.hostsNow.pve1?.failures ?? 0) === 0, 'an old answer is no answer')
+      demand(sim, (sim.state.liveHosts.pve1?.failures ?? 0) === 0, 'an old answer is no answer')
     },
   },
 ]

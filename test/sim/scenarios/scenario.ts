@@ -47,7 +47,7 @@ export function untilCut(sim: Simulation, host = 'pve1', outlet = 0): void {
 
 /** Returns the guards that currently hold a host. */
 export function guardsOf(sim: Simulation, host: string): string[] {
-  return (sim.state.hostsNow[host]?.refusals ?? []).map(({ code }) => code)
+  return (sim.state.liveHosts[host]?.refusals ?? []).map(({ code }) => code)
 }
 
 /** Checks that this guard holds a hung host, and that the host is not cycled. */

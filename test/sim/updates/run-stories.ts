@@ -180,7 +180,7 @@ export const runStories: Stories = {
     night.stops('upgrade-unreachable')
     sim.crash({ downMs: 20 * MINUTE })
     sim.runFor(40 * MINUTE)
-    expect(sim.state.hostsNow.pve1?.refusals.map(({ code }) => code)).toEqual(['updating'])
+    expect(sim.state.liveHosts.pve1?.refusals.map(({ code }) => code)).toEqual(['updating'])
     expect(sim.order(cycle)).toMatchObject({ ok: true })
   },
 

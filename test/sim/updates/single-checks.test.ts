@@ -89,7 +89,7 @@ const NO_MODULE = { code: 'dkms', blocks: 'reboot', sentence: 'A module is missi
 const IN_THE_CLUSTER: [string, string, Change][] = [
   ['the power of another node is being switched', 'cycle-in-flight', switching('pve2')],
   ['the power of the host itself is being switched', 'cycle-in-flight', switching('pve1')],
-  ['a node has missed a probe', 'node-offline', ({ state }) => Object.assign(state.hostsNow.pve2!, { failures: 1 })],
+  ['a node has missed a probe', 'node-offline', ({ state }) => Object.assign(state.liveHosts.pve2!, { failures: 1 })],
   ['a node is offline', 'node-offline', node({ online: false })],
   ['a node is shutting down', 'node-stopping', node({ stopping: true })],
   ['another node is in maintenance', 'maintenance', node({ inMaintenance: true })],

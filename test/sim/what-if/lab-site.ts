@@ -87,18 +87,18 @@ export class LabSite {
     )
     const peers = buildPeerViewFromModel(facts.model, hosts, path.ownAddresses ?? [], { views })
     draft.put('feeds', 'feeds', { key: 'feeds', peersConfigured: ['main'], peers: peers ? { main: peers } : {} })
-    draft.put('devicesNow', 'strip', {
+    draft.put('liveDevices', 'strip', {
       device: 'strip',
       reachable: true,
       since: now,
       readings: {},
       highPower: {},
-      troubleTold: false,
+      failureReported: false,
       failures: 0,
     })
     for (const { name, running } of this.cluster.nodes) {
       const counts = { failures: running ? 0 : 9, unknownRounds: 0, wedgedRounds: 0 }
-      draft.put('hostsNow', name, {
+      draft.put('liveHosts', name, {
         host: name,
         latest: {},
         verdict: running ? 'up' : 'down',

@@ -18,7 +18,7 @@ const outage = (rig: Rig) => ({
   cycles: 2,
   wouldCycles: 0,
 })
-const held = { refusals: [{ code: 'paused' as const, sentence: 'Paused by root.' }], heldTold: true }
+const held = { refusals: [{ code: 'paused' as const, sentence: 'Paused by root.' }], holdReported: true }
 const round = (rig: Rig, part: Partial<ProbeRoundState>) => rig.round({ round: 200, ...part })
 const say = (rig: Rig, name: 'WatchdogUplinkDown' | 'WatchdogDrillFailed', holds: boolean, sentence: string) =>
   rig.change(undefined, { kind: 'observed', name, subject: '', holds, sentence })
@@ -128,7 +128,7 @@ const EXAMPLES: readonly Example[] = [
     labels: host,
     begin: (rig) => rig.host('pve2', { verdict: 'down', refusedSince: ago(15 * MINUTE), ...held }),
     why: 'Blocked for 15 min: Paused by root.',
-    end: (rig) => rig.host('pve2', { heldTold: undefined, refusedSince: undefined, refusals: [] }),
+    end: (rig) => rig.host('pve2', { holdReported: undefined, refusedSince: undefined, refusals: [] }),
     over: 'The recovery of pve2 is no longer blocked.',
   },
   {
@@ -184,7 +184,7 @@ const EXAMPLES: readonly Example[] = [
     labels: { device: 'strip', outlet: '1' },
     begin(rig) {
       const readings = { '1': { state: 'on' as const, watts: 180.4, at: rig.now } }
-      return rig.device({ highPower: { '1': { since: rig.now, told: false } }, readings })
+      return rig.device({ highPower: { '1': { since: rig.now, reported: false } }, readings })
     },
     why: 'It is drawing 180 W, but its limit is 150 W.',
     end: (rig) => rig.device({ highPower: {}, readings: { '1': { state: 'on', watts: 90, at: rig.now } } }),
@@ -218,9 +218,9 @@ const EXAMPLES: readonly Example[] = [
     name: 'PowerDeviceUnreachable',
     labels: { device: 'strip' },
     begin: (rig) =>
-      rig.device({ reachable: false, troubleTold: true, lastError: { code: 'timeout', sentence: 'No reply.' } }),
+      rig.device({ reachable: false, failureReported: true, lastError: { code: 'timeout', sentence: 'No reply.' } }),
     why: 'No reply. Its hosts cannot be power-cycled until this is fixed.',
-    end: (rig) => rig.device({ reachable: true, troubleTold: false, lastError: undefined }),
+    end: (rig) => rig.device({ reachable: true, failureReported: false, lastError: undefined }),
     over: 'strip is responding again.',
   },
   {
@@ -238,11 +238,11 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) =>
       rig.device({
         reachable: false,
-        troubleTold: true,
+        failureReported: true,
         lastError: { code: 'protocol-unsupported', sentence: 'Use the app' },
       }),
     why: 'Use the app. Its hosts cannot be power-cycled until this is fixed.',
-    end: (rig) => rig.device({ reachable: true, troubleTold: false, lastError: undefined }),
+    end: (rig) => rig.device({ reachable: true, failureReported: false, lastError: undefined }),
     over: 'strip uses a supported protocol again.',
   },
   {
@@ -284,9 +284,9 @@ const EXAMPLES: readonly Example[] = [
   {
     name: 'WatchdogProbeBroken',
     labels: { probe: 'icmp' },
-    begin: (rig) => round(rig, { brokenChannels: ['icmp'] }),
+    begin: (rig) => round(rig, { brokenProbes: ['icmp'] }),
     why: 'Hosts that use this probe will not be power-cycled until it works again.',
-    end: (rig) => round(rig, { brokenChannels: [] }),
+    end: (rig) => round(rig, { brokenProbes: [] }),
     over: 'The icmp probe is working again.',
   },
   {

@@ -18,7 +18,7 @@ type DeviceAlertName = Extract<
   | 'KasaOutletHighPower'
 >
 
-const devicesChanged: Condition['hasInputChanged'] = (before, after) => before.devicesNow !== after.devicesNow
+const devicesChanged: Condition['hasInputChanged'] = (before, after) => before.liveDevices !== after.liveDevices
 
 const outletTrippedCondition = outletFaultCondition(['outlet-tripped'], 'has tripped', 'is no longer tripped')
 
@@ -31,13 +31,13 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
       // errors.
       if (liveState.lastError?.code === CREDENTIALS_REFUSED || liveState.lastError?.code === PROTOCOL_UNSUPPORTED)
         return 'over'
-      return liveState.troubleTold ? 'holds' : 'unsure'
+      return liveState.failureReported ? 'holds' : 'unsure'
     }),
     summary: (_context, device) => `The power device ${device} is not responding`,
     describe: (context, device) =>
       `${lastDeviceErrorMessage(context, device)} Its hosts cannot be power-cycled until this is fixed.`,
     describeResolution(context, device) {
-      const liveState = context.state.devicesNow[device]
+      const liveState = context.state.liveDevices[device]
       if (liveState?.reachable === true) return `${device} is responding again.`
       return liveState?.lastError?.code === PROTOCOL_UNSUPPORTED
         ? `${device} is responding, but uses an unsupported protocol.`
@@ -61,7 +61,7 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
     evaluate: createDeviceEvaluator((liveState) => {
       if (liveState.reachable === true || liveState.lastError?.code === CREDENTIALS_REFUSED) return 'over'
       // Do not fire on the first failure, because a device that is starting up may send invalid responses.
-      return liveState.troubleTold && liveState.lastError?.code === PROTOCOL_UNSUPPORTED ? 'holds' : 'unsure'
+      return liveState.failureReported && liveState.lastError?.code === PROTOCOL_UNSUPPORTED ? 'holds' : 'unsure'
     }),
     summary: (_context, device) => `The power device ${device} uses an unsupported protocol`,
     describe: (context, device) =>
@@ -90,7 +90,7 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
   ),
   OutletTripped: {
     ...outletTrippedCondition,
-    hasInputChanged: (before, after) => before.devicesNow !== after.devicesNow || before.outlets !== after.outlets,
+    hasInputChanged: (before, after) => before.liveDevices !== after.liveDevices || before.outlets !== after.outlets,
     // The alert keeps firing while the outlet is off, even if the device has cooled down.
     evaluate: (context, key, record) =>
       isOffAfterTripping(context, key) ? 'holds' : outletTrippedCondition.evaluate(context, key, record),
@@ -104,7 +104,7 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
       const { device, outlet } = splitOutletKey(subject)
       const maxWatts = context.device(device)?.outlets.find((entry) => entry.outlet === outlet)?.maxWatts
       if (maxWatts === undefined) return 'ended'
-      const liveState = context.state.devicesNow[device]
+      const liveState = context.state.liveDevices[device]
       if (liveState?.highPower[outlet] !== undefined) return 'holds'
       const watts = liveState?.readings[outlet]?.watts
       return watts === undefined || watts > maxWatts ? 'unsure' : 'over'
@@ -113,7 +113,7 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
     describe(context, subject) {
       const { device, outlet } = splitOutletKey(subject)
       const maxWatts = context.device(device)?.outlets.find((entry) => entry.outlet === outlet)?.maxWatts
-      const watts = context.state.devicesNow[device]?.readings[outlet]?.watts ?? 0
+      const watts = context.state.liveDevices[device]?.readings[outlet]?.watts ?? 0
       return `It is drawing ${Math.round(watts)} W, but its limit is ${maxWatts ?? 0} W.`
     },
     describeResolution: (_context, subject) => `Outlet ${subject} is within its limit again.`,
@@ -126,7 +126,7 @@ const CREDENTIALS_REFUSED = 'credentials-refused'
 function createDeviceEvaluator(evaluate: (liveState: LiveDeviceState) => ConditionResult) {
   return (context: AlertContext, device: string): ConditionResult => {
     if (context.device(device) === undefined) return 'ended'
-    const liveState = context.state.devicesNow[device]
+    const liveState = context.state.liveDevices[device]
     return liveState === undefined ? 'unsure' : evaluate(liveState)
   }
 }
@@ -135,7 +135,7 @@ function createDeviceEvaluator(evaluate: (liveState: LiveDeviceState) => Conditi
 function outletFaultCondition(codes: readonly OutletFault['code'][], summary: string, resolvedText: string): Condition {
   const listFaults = ({ state }: AlertContext, key: string) => {
     const { device, outlet } = splitOutletKey(key)
-    return (state.devicesNow[device]?.faults?.[outlet] ?? []).filter(({ code }) => codes.includes(code))
+    return (state.liveDevices[device]?.faults?.[outlet] ?? []).filter(({ code }) => codes.includes(code))
   }
   return {
     hasInputChanged: devicesChanged,
@@ -145,7 +145,7 @@ function outletFaultCondition(codes: readonly OutletFault['code'][], summary: st
       if (listFaults(context, key).length > 0) return 'holds'
       // After the watchdog restarts, no fault is recorded for the first failed read of an outlet. Keep the alert
       // unchanged while the outlet's state is unknown, so that the missing fault does not resolve it.
-      const state = context.state.devicesNow[ref.device]?.readings[ref.outlet]?.state ?? 'unknown'
+      const state = context.state.liveDevices[ref.device]?.readings[ref.outlet]?.state ?? 'unknown'
       return state === 'unknown' ? 'unsure' : 'over'
     },
     summary: (_context, key) => `Outlet ${key} ${summary}`,
@@ -166,7 +166,7 @@ function isOffAfterTripping({ state }: AlertContext, key: string): boolean {
 }
 
 function lastDeviceErrorMessage({ state }: AlertContext, device: string): string {
-  const sentence = state.devicesNow[device]?.lastError?.sentence ?? `${device} cannot be used`
+  const sentence = state.liveDevices[device]?.lastError?.sentence ?? `${device} cannot be used`
   return sentence.endsWith('.') ? sentence : `${sentence}.`
 }
 

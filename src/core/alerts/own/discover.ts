@@ -65,13 +65,13 @@ export function openNewAlerts(context: AlertContext): void {
   for (let index = 0; index < count; index += 1) {
     const change = changes[index]
     switch (change?.collection) {
-      case 'hostsNow':
+      case 'liveHosts':
         if (change.value?.verdict !== 'up') openDeadHostAlerts(context, change.key)
         break
       case 'hosts':
         openHostRecordAlerts(context, change.key)
         break
-      case 'devicesNow':
+      case 'liveDevices':
         openDeviceAlerts(context, change.key)
         break
       case 'outlets':
@@ -83,13 +83,13 @@ export function openNewAlerts(context: AlertContext): void {
       case 'feeds':
         openUnmatchedHostAlerts(context)
         break
-      case 'roundNow':
+      case 'liveRound':
         openSiteAlerts(context)
         break
       case 'meta':
         openForcedDryRunAlert(context)
         break
-      case 'upsNow':
+      case 'liveUps':
         openMatchingAlerts(context, UPS_CONDITIONS, change.key)
         break
       case 'powerOutages':
@@ -106,16 +106,16 @@ export function openNewAlerts(context: AlertContext): void {
 
 /** Evaluates all conditions. This is needed after a start or reload, because the policy may have changed. */
 export function openAllApplicableAlerts(context: AlertContext): void {
-  const { hosts, hostsNow, devicesNow, upsNow } = context.state
+  const { hosts, liveHosts, liveDevices, liveUps } = context.state
   openPowerOperationAlerts(context)
   openSiteAlerts(context)
   openForcedDryRunAlert(context)
   openUnmatchedHostAlerts(context)
   for (const name in hosts) openHostRecordAlerts(context, name)
-  for (const name in hostsNow) openDeadHostAlerts(context, name)
-  for (const name in devicesNow) openDeviceAlerts(context, name)
+  for (const name in liveHosts) openDeadHostAlerts(context, name)
+  for (const name in liveDevices) openDeviceAlerts(context, name)
   for (const name in context.state.pins) openOutletNameAlerts(context, name)
-  for (const name in upsNow) openMatchingAlerts(context, UPS_CONDITIONS, name)
+  for (const name in liveUps) openMatchingAlerts(context, UPS_CONDITIONS, name)
   openOutageAlerts(context)
   openPowerPlanAlerts(context)
   openMatchingAlerts(context, UPDATE_CONDITIONS, '')
@@ -150,7 +150,7 @@ function openPowerOperationAlerts(context: AlertContext): void {
 }
 
 function openDeadHostAlerts(context: AlertContext, host: string): void {
-  const hostState = context.state.hostsNow[host]
+  const hostState = context.state.liveHosts[host]
   if (hostState === undefined || hostState.verdict === 'up' || hasActiveAlertForVerdict(context, host, hostState))
     return
   openMatchingAlerts(context, DEAD_HOST_CONDITIONS, host)
@@ -158,12 +158,12 @@ function openDeadHostAlerts(context: AlertContext, host: string): void {
 
 /** Reports whether the host's health is unchanged and the corresponding alert is already pending or firing. */
 function hasActiveAlertForVerdict(context: AlertContext, host: string, current: LiveHostState): boolean {
-  const previous = context.previousState.hostsNow[host]
+  const previous = context.previousState.liveHosts[host]
   if (
     context.needsFullEvaluation ||
     previous === undefined ||
     previous.verdict !== current.verdict ||
-    previous.heldTold !== current.heldTold
+    previous.holdReported !== current.holdReported
   )
     return false
   const key = context.verdictAlertKey(host, current.verdict)
@@ -172,10 +172,10 @@ function hasActiveAlertForVerdict(context: AlertContext, host: string, current: 
 }
 
 function openHostRecordAlerts(context: AlertContext, host: string): void {
-  const { hosts, hostsNow } = context.state
+  const { hosts, liveHosts } = context.state
   if (!context.needsFullEvaluation && hosts[host] === context.previousState.hosts[host]) return
   openMatchingAlerts(context, HOST_RECORD_CONDITIONS, host)
-  if (hostsNow[host] !== undefined && hostsNow[host]?.verdict !== 'up')
+  if (liveHosts[host] !== undefined && liveHosts[host]?.verdict !== 'up')
     openMatchingAlerts(context, DEAD_HOST_CONDITIONS, host)
 }
 
@@ -186,7 +186,7 @@ function openUnmatchedHostAlerts(context: AlertContext): void {
 }
 
 function openDeviceAlerts(context: AlertContext, device: string): void {
-  const deviceState = context.state.devicesNow[device]
+  const deviceState = context.state.liveDevices[device]
   if (deviceState === undefined) return
   if (deviceState.reachable === false || deviceState.identityOk === false)
     openMatchingAlerts(context, DEVICE_CONDITIONS, device)
@@ -211,12 +211,12 @@ function openMatchingAlerts(context: AlertContext, alerts: readonly RegisteredCo
 }
 
 function openSiteAlerts(context: AlertContext): void {
-  const round = context.state.roundNow.now
+  const round = context.state.liveRound.now
   if (round === undefined) return
   if (round.isolatedSince !== undefined) openAlert(context, 'WatchdogSelfIsolated', '')
   if (!round.storeOk) openAlert(context, 'WatchdogStateStore', '')
   for (const cluster in round.storms) openAlert(context, 'ProxmoxStorm', cluster)
-  for (const probe of round.brokenChannels) openAlert(context, 'WatchdogProbeBroken', probe)
+  for (const probe of round.brokenProbes) openAlert(context, 'WatchdogProbeBroken', probe)
 }
 
 function openForcedDryRunAlert(context: AlertContext): void {

@@ -31,7 +31,7 @@ const powerControlChanged: ChangeDetector = (before, after) =>
 const hostRecordChanged: ChangeDetector = (before, after, host) => before.hosts[host] !== after.hosts[host]
 /** Detects changes to a host's health, or to the power requests and power failures that may affect it. */
 const healthChanged: ChangeDetector = (before, after, host) =>
-  before.hostsNow[host] !== after.hostsNow[host] || powerControlChanged(before, after, host)
+  before.liveHosts[host] !== after.liveHosts[host] || powerControlChanged(before, after, host)
 /**
  * Returns a change detector like `healthChanged`, except that it ignores changes to the host's health while the host
  * has the given verdict.
@@ -39,7 +39,7 @@ const healthChanged: ChangeDetector = (before, after, host) =>
 const healthChangedFrom =
   (verdict: LiveHostState['verdict']): ChangeDetector =>
   (before, after, host) =>
-    (after.hostsNow[host]?.verdict === verdict ? powerControlChanged : healthChanged)(before, after, host)
+    (after.liveHosts[host]?.verdict === verdict ? powerControlChanged : healthChanged)(before, after, host)
 
 const SEEN_ONLY_BY_PEERS_TEXT =
   'is not responding to probes, but the other nodes still see it as a member of the cluster'
@@ -137,7 +137,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
       if (now.refusedSince === undefined) return 'over'
       // Restarting the watchdog resets the timer that measures how long a recovery has been blocked, so leave the alert
       // unchanged until that timer expires again.
-      return now.heldTold === true ? 'holds' : 'unsure'
+      return now.holdReported === true ? 'holds' : 'unsure'
     }),
     summary: (_context, host) => `${host} is dead, and its recovery is blocked`,
     describe(context, host) {
@@ -244,13 +244,13 @@ function unhealthyHostCheck(
   ) => ConditionResult,
 ) {
   return inServiceHostCheck((context, host, record) => {
-    const hostState = context.state.hostsNow[host.name]
+    const hostState = context.state.liveHosts[host.name]
     return hostState?.verdict === 'up' ? 'over' : evaluate(context, host, hostState, record)
   })
 }
 
 function getHostState({ state }: AlertContext, host: string) {
-  return { now: state.hostsNow[host], record: state.hosts[host] }
+  return { now: state.liveHosts[host], record: state.hosts[host] }
 }
 
 function describeProbeResults(hostState: LiveHostState | undefined): string {

@@ -169,7 +169,7 @@ describe('flapping', () => {
     expect(away(rig).words).toEqual([])
     back(rig)
     rig.restart()
-    rig.change((draft) => draft.put('hostsNow', 'pve2', hostNow('pve2', 'unknown')))
+    rig.change((draft) => draft.put('liveHosts', 'pve2', hostNow('pve2', 'unknown')))
     verdict(rig, 'up')
     rig.pass(10 * MINUTE)
     expect(rig.change().words).toEqual(['ProxmoxHostDown resolved'])
@@ -256,7 +256,7 @@ test('for any sequence of events, an alert alternates between firing and resolve
         rig.change((draft) => {
           const rounds = { failures: 3, unknownRounds: 0, wedgedRounds: 0 }
           const seen = { host: 'pve2', latest: {}, verdict: is, verdictSince: rig.now, refusals: [], ...rounds }
-          draft.put('hostsNow', 'pve2', seen)
+          draft.put('liveHosts', 'pve2', seen)
         })
       for (const [what, ms] of story) {
         if (what === 'down') upSinceMs = undefined

@@ -56,7 +56,7 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
   },
   ProxmoxOutletNotOn: {
     hasInputChanged: (before, after) =>
-      before.operations !== after.operations || before.devicesNow !== after.devicesNow,
+      before.operations !== after.operations || before.liveDevices !== after.liveDevices,
     evaluate(context, subject, record) {
       if (subject.startsWith(ORPHANED_OUTLET_PREFIX))
         return isRaised(record) && !isOrphanedOutletOn(context, subject) ? 'holds' : 'over'
@@ -127,7 +127,7 @@ export function isPowerOnOverdue(context: AlertContext, operation: PowerOperatio
 
 function isOrphanedOutletOn(context: AlertContext, subject: string): boolean {
   const [device = '', ...outlet] = subject.slice(ORPHANED_OUTLET_PREFIX.length).split('/')
-  const deviceState = context.state.devicesNow[device]
+  const deviceState = context.state.liveDevices[device]
   return deviceState?.identityOk === true && deviceState.readings[outlet.join('/')]?.state === 'on'
 }
 

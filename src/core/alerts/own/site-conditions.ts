@@ -20,7 +20,7 @@ type SiteAlertName = Extract<
   | 'WatchdogHttpUnavailable'
 >
 
-const roundChanged: Condition['hasInputChanged'] = (before, after) => before.roundNow !== after.roundNow
+const roundChanged: Condition['hasInputChanged'] = (before, after) => before.liveRound !== after.liveRound
 
 export const siteConditions: Record<SiteAlertName, Condition> = {
   ProxmoxStorm: {
@@ -71,13 +71,13 @@ export const siteConditions: Record<SiteAlertName, Condition> = {
   WatchdogProbeBroken: {
     hasInputChanged: roundChanged,
     evaluate({ state }, probe) {
-      const { round, brokenChannels } = getRoundState(state)
-      if (brokenChannels.includes(probe)) return 'holds'
+      const { round, brokenProbes } = getRoundState(state)
+      if (brokenProbes.includes(probe)) return 'holds'
       return round === 0 ? 'unsure' : 'over'
     },
     summary: (_context, probe) => `The ${probe} probe is not working`,
     describe({ state }, probe) {
-      const affectedHost = Object.values(state.hostsNow).find(({ latest }) => latest[probe]?.says === 'probe-broken')
+      const affectedHost = Object.values(state.liveHosts).find(({ latest }) => latest[probe]?.says === 'probe-broken')
       const detail = affectedHost?.latest[probe]?.detail
       return `${detail === undefined ? '' : `Error: ${detail}. `}Hosts that use this probe will not be power-cycled until it works again.`
     },

@@ -102,7 +102,7 @@ describe('the order of updates', () => {
     rig.plan({}, [{ offCommittedAt: rig.now }])
     const { all } = rig.change((draft) => {
       draft.put('operations', 'plan-1', undefined)
-      draft.put('hostsNow', 'pve2', { ...hostNow('pve2', 'down', 3) })
+      draft.put('liveHosts', 'pve2', { ...hostNow('pve2', 'down', 3) })
       draft.report('cycle-done', 'It is on.', { host: 'pve2', operation: 'plan-1' })
       draft.report('cycle-cut-short', 'It is ended early.', { host: 'pve2' })
     })
@@ -169,7 +169,7 @@ describe('notes', () => {
   test('timeline notes do not repeat the alert itself', () => {
     const rig = new Rig()
     const both = rig.change((draft) => {
-      draft.put('hostsNow', 'pve2', hostNow('pve2', 'down', 3))
+      draft.put('liveHosts', 'pve2', hostNow('pve2', 'down', 3))
       draft.report('host-down', 'pve2 is down.', { host: 'pve2' })
     })
     expect(both.notes).toEqual([])
@@ -190,10 +190,10 @@ describe('a site of many hosts', () => {
         },
       }),
     )
-    const rig = new Rig({ ...healthySiteState(), policy: { ...POLICY, hosts }, hostsNow: {} })
+    const rig = new Rig({ ...healthySiteState(), policy: { ...POLICY, hosts }, liveHosts: {} })
     const all = (verdict: 'up' | 'down') =>
       rig.change((draft) => {
-        for (const { name } of hosts) draft.put('hostsNow', name, hostNow(name, verdict, verdict === 'up' ? 0 : 3))
+        for (const { name } of hosts) draft.put('liveHosts', name, hostNow(name, verdict, verdict === 'up' ? 0 : 3))
       })
     return { rig, all, reads: () => reads }
   }

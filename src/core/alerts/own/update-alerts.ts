@@ -57,7 +57,7 @@ const MULTI_INSTANCE_ALERTS = [
 function clearPreviousProcessAlerts(context: AlertContext): void {
   // A watchdog instance also receives the `started` input when it becomes the leader, although its process has not
   // restarted.
-  const isTakeover = context.state.roundNow.now?.pair !== undefined
+  const isTakeover = context.state.liveRound.now?.pair !== undefined
   for (const { name, subject } of listAlertRecords(context.state.alerts)) {
     const isOrphan = name === 'ProxmoxOutletNotOn' && subject.startsWith(ORPHANED_OUTLET_PREFIX)
     if (isOrphan) clearAlert(context, 'ProxmoxOutletNotOn', subject, '')

@@ -24,7 +24,7 @@ type PowerAlertName = Extract<
 >
 
 const upsChanged: Condition['hasInputChanged'] = (before, after) =>
-  before.upsUnits !== after.upsUnits || before.upsNow !== after.upsNow
+  before.upsUnits !== after.upsUnits || before.liveUps !== after.liveUps
 const outagesChanged: Condition['hasInputChanged'] = (before, after) => before.powerOutages !== after.powerOutages
 /**
  * Evaluating the power failure plan is expensive, so it is done only when a cluster changes and not on every UPS poll.
@@ -45,7 +45,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     describe: ({ state }, ups) =>
       `It powers ${describePoweredHosts(state, ups)}.${describeRemainingBattery(state, ups)}`,
     describeResolution({ state }, ups) {
-      const reportsOnline = state.upsNow[ups]?.heard?.status.includes('OL') === true
+      const reportsOnline = state.liveUps[ups]?.heard?.status.includes('OL') === true
       return reportsOnline ? `UPS ${ups} is on mains again.` : `UPS ${ups} is no longer on battery.`
     },
   },
@@ -70,7 +70,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
       const assumption = isOnBattery
         ? ' It was on battery when it last responded, so the watchdog assumes that it still is.'
         : ''
-      return `${state.upsNow[ups]?.reading.sentence ?? 'It has never responded.'}${assumption}`
+      return `${state.liveUps[ups]?.reading.sentence ?? 'It has never responded.'}${assumption}`
     },
     describeResolution: (_context, ups) => `UPS ${ups} is responding again.`,
   },
@@ -82,7 +82,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     }),
     summary: (_context, ups) => `UPS ${ups} may cut the power before the hosts have shut down`,
     describe: ({ state }, ups) =>
-      `${state.upsNow[ups]?.reading.loginRefused ?? ''} The NUT primary does not know about the hosts, and may cut the power while they are running.`,
+      `${state.liveUps[ups]?.reading.loginRefused ?? ''} The NUT primary does not know about the hosts, and may cut the power while they are running.`,
     describeResolution: (_context, ups) => `The watchdog is now logged in to UPS ${ups}.`,
   },
   UpsReplaceBattery: upsProblemCondition(
@@ -181,7 +181,7 @@ function upsCheck(
     const { ups } = context.state.policy
     const unit = ups === undefined ? undefined : findUpsUnitPolicy(ups, name)
     if (unit === undefined) return 'ended'
-    const upsState = context.state.upsNow[name]
+    const upsState = context.state.liveUps[name]
     // Leave the alert unchanged until the UPS has been polled at least once since the watchdog started.
     return upsState === undefined ? 'unsure' : evaluate(context, unit, upsState)
   }
@@ -198,7 +198,7 @@ function upsProblemCondition(problem: UpsProblem, summary: string, resolution: s
     }),
     summary: (_context, ups) => `UPS ${ups} ${summary}`,
     describe({ state }, ups) {
-      const reading = getStatusReading(state.upsNow[ups])
+      const reading = getStatusReading(state.liveUps[ups])
       const statusText =
         reading === undefined ? '' : `It ${describe(reading)}. Its status is ${reading.status.join(' ')}.`
       return `${statusText}${describeRemainingBattery(state, ups)}`
@@ -220,7 +220,7 @@ function describePoweredHosts(state: State, unit: string): string {
 }
 
 function describeRemainingBattery(state: State, unit: string): string {
-  const { chargePercent, runtimeMs } = state.upsNow[unit]?.heard ?? {}
+  const { chargePercent, runtimeMs } = state.liveUps[unit]?.heard ?? {}
   const parts = [
     ...(chargePercent === undefined ? [] : [`${Math.round(chargePercent)} % charge`]),
     ...(runtimeMs === undefined ? [] : [`${formatDurationText(runtimeMs)} of estimated runtime`]),

@@ -24,7 +24,7 @@ export class BatteryModel {
   constructor(state: State, policy: UpsPolicy, unit: string, assumedRuntimeMs: number | undefined) {
     this.unit = unit
     this.loadShares = computeUpsLoadShares(state, policy, unit)
-    this.#initialReading = state.upsNow[unit]?.heard
+    this.#initialReading = state.liveUps[unit]?.heard
     this.#connection = this.#initialReading?.connection ?? 1
     this.#remainingMs = assumedRuntimeMs ?? this.#initialReading?.runtimeMs
     this.#initialChargePercent = this.#initialReading?.chargePercent ?? 100

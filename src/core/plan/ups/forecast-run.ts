@@ -32,7 +32,7 @@ export class ForecastRun {
    * The state of the power devices before the simulation. Their readings supply the simulated power draw of each
    * running host.
    */
-  readonly #devices: State['devicesNow']
+  readonly #devices: State['liveDevices']
   #bootedAtMs = 0
   #bootCount = 0
   #isWatchdogDown = false
@@ -45,7 +45,7 @@ export class ForecastRun {
     this.state = state
     this.#startTime = at
     this.#policy = policy
-    this.#devices = state.devicesNow
+    this.#devices = state.liveDevices
     this.#watchdogHost = state.policy.hosts.find(({ runsHere }) => runsHere)?.name
     this.#round = getRoundState(state).round
     this.site = new SiteModel(state, policy)

@@ -104,7 +104,7 @@ describe('the forecast of a power failure', () => {
     const none = { debounceMs: 0, stableMs: 0, firmwareWaitMs: 0, marginMs: 0, guestDownMs: 0, nodeDownMs: 0 }
     const { policy } = site.state
     const ups = { ...(policy.ups as NonNullable<typeof policy.ups>), ...none }
-    const state = { ...site.state, upsNow: {}, policy: { ...policy, intervalMs: 0.5, deviceCheckMs: 0.5, ups } }
+    const state = { ...site.state, liveUps: {}, policy: { ...policy, intervalMs: 0.5, deviceCheckMs: 0.5, ups } }
     const found = forecastOutage(state, site.now(), { runtimeMs: 0 })
     expect(found?.ends).toBe('over')
     expect(found?.hosts.map(({ lostPowerAfterMs }) => lostPowerAfterMs !== undefined)).toEqual([true, true, true])
@@ -192,9 +192,12 @@ describe('the forecast of a power failure', () => {
 
   it('the forecast treats an unreported runtime as unlimited, unless one is assumed', () => {
     const site = night()
-    const { heard } = site.state.upsNow.rack as NonNullable<(typeof site.state.upsNow)['rack']>
+    const { heard } = site.state.liveUps.rack as NonNullable<(typeof site.state.liveUps)['rack']>
     const { runtimeMs: _, chargePercent: __, ...mute } = heard as NonNullable<typeof heard>
-    const state = { ...site.state, upsNow: { rack: { unit: 'rack', reading: mute, heard: mute, told: [] } } }
+    const state = {
+      ...site.state,
+      liveUps: { rack: { unit: 'rack', reading: mute, heard: mute, reportedProblems: [] } },
+    }
     const lasts = forecastOutage(state, site.now()) as Forecast
     expect(lasts.supposed.join(' ')).toContain('UPS rack never runs out of battery (it reports no runtime)')
     expect(minute(lasts, 'power-stage-begun')).toBe(5)

@@ -127,7 +127,7 @@ function buildUpsForecast(
   simulation: SimulationResult,
 ): UpsForecast {
   const { unit, loadShares } = battery
-  const { chargePercent, runtimeMs } = state.upsNow[unit]?.heard ?? {}
+  const { chargePercent, runtimeMs } = state.liveUps[unit]?.heard ?? {}
   const leftPercent = simulation.remainingChargeByUps[unit]
   const emptyAfterMs = simulation.emptyAtMsByUps[unit]
   return {
@@ -190,7 +190,7 @@ function describeAssumptions(
   assumptions: ForecastAssumptions,
 ): readonly string[] {
   const withoutRuntime = run.batteries.filter(({ chargePercent, unit }) => {
-    return chargePercent === undefined && state.upsNow[unit]?.heard?.runtimeMs === undefined
+    return chargePercent === undefined && state.liveUps[unit]?.heard?.runtimeMs === undefined
   })
   const unmeasuredShutdowns = policy.hosts
     .filter((hostPolicy) => !estimateHostShutdown(state, policy, hostPolicy).learned)

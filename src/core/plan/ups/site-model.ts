@@ -44,7 +44,7 @@ export class SiteModel {
     this.#state = state
     this.#policy = policy
     for (const { name } of state.policy.hosts) {
-      const isDown = state.hostsNow[name]?.verdict === 'down'
+      const isDown = state.liveHosts[name]?.verdict === 'down'
       this.#hosts.set(name, { state: isDown ? 'off' : 'up', outlet: true })
     }
     for (const site of Object.values(state.powerSites)) {

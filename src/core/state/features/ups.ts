@@ -49,7 +49,7 @@ export type LiveUpsState = {
    */
   readonly discharging?: { readonly at: Instant; readonly chargePercent: number }
   /** The ongoing problems that have been reported, so that each is reported only once. */
-  readonly told: readonly (
+  readonly reportedProblems: readonly (
     | 'silent'
     | 'not-awaited'
     | 'replace-battery'

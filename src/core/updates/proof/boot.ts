@@ -111,10 +111,10 @@ function handleUnstartedCut(editor: UpdateRunEditor, { attempt, failure }: Recov
  * another node is rebooting, and the guests that were moved to that node cannot return until it is back.
  */
 function areOtherNodesReady(editor: UpdateRunEditor, { clusterStates }: UpdateObservation): boolean {
-  const { hostsNow } = editor.draft.state
+  const { liveHosts } = editor.draft.state
   const unreadyNodes = (clusterStates[editor.host.cluster]?.nodes ?? []).filter(
     ({ online, isStartingGuests, host = '' }) =>
-      host !== editor.host.host && (!online || isStartingGuests || (hostsNow[host]?.failures ?? 0) > 0),
+      host !== editor.host.host && (!online || isStartingGuests || (liveHosts[host]?.failures ?? 0) > 0),
   )
   if (unreadyNodes.length === 0 || editor.run.abortedBy !== undefined) return true
   editor.wait('node-offline', `${formatList(unreadyNodes.map(({ node }) => node))} is not back in the cluster.`)
@@ -132,7 +132,7 @@ function awaitHostStart(editor: UpdateRunEditor, host: HostPolicy, sshError = ''
   if (isKeptOffOnRequest(state, host))
     return editor.waitWithoutDeadline('switched-off', `${name} is being kept off by a power-off request.`)
   const isOverdue = editor.isDeadlineExceeded(editor.host.since, bootGraceMs)
-  const lastReplyAt = state.hostsNow[name]?.lastLifeAt
+  const lastReplyAt = state.liveHosts[name]?.lastLifeAt
   const hasReplied = lastReplyAt !== undefined && isReached(cut?.onAt ?? editor.host.since, lastReplyAt)
   const mayWake = !hasReplied && editor.run.paused === undefined
   if (isOverdue && mayWake && wokenAt === undefined) {

@@ -30,8 +30,8 @@ type LoadProgress = NonNullable<ProofProgress['load']>
 export type LoadVerdict = { readonly outcome: 'confirms' | 'contradicts' | 'unclear'; readonly sentence: string }
 
 /** Reports whether all of the host's primary outlets have a power meter. */
-export function hasMeters({ devicesNow }: State, { levels: [primary = []] }: HostPolicy): boolean {
-  const isMetered = primary.map(({ device, outlet }) => devicesNow[device]?.readings[outlet]?.watts !== undefined)
+export function hasMeters({ liveDevices }: State, { levels: [primary = []] }: HostPolicy): boolean {
+  const isMetered = primary.map(({ device, outlet }) => liveDevices[device]?.readings[outlet]?.watts !== undefined)
   return primary.length > 0 && !isMetered.includes(false)
 }
 
@@ -111,7 +111,7 @@ function sampleMeters(
   until?: Instant,
 ): MeterSample | undefined {
   const sample: Record<string, number> = {}
-  for (const { device, reachable, identityOk, readings } of Object.values(state.devicesNow)) {
+  for (const { device, reachable, identityOk, readings } of Object.values(state.liveDevices)) {
     if (reachable !== true || identityOk === false || !state.policy.devices.some(({ name }) => name === device))
       continue
     for (const [outlet, { watts, at }] of Object.entries(readings)) {

@@ -172,7 +172,7 @@ function handleHostUnreachable(editor: UpdateRunEditor, rebootProgress: RebootPr
   }
   const overdueMessage = `${host} is still not back ${formatDurationText(policy.rebootDeadlineMs)} after its ${rebootProgress.cycles > 0 ? 'power cycle' : 'reboot'}`
   const hostPolicy = findHostPolicy(draft.state, host)
-  if (draft.state.hostsNow[host]?.verdict === 'up') {
+  if (draft.state.liveHosts[host]?.verdict === 'up') {
     return editor.stop('ssh', `${overdueMessage}: it responds to probes, but not to SSH. ${sshError}`)
   }
   // The host is not power-cycled after an abort, because the operator may be working at its console.

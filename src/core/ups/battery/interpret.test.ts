@@ -148,14 +148,14 @@ describe('implausible UPS values', () => {
   test('a charge and runtime of 0 are trusted together with LB', () => {
     const site = new Site('any').says({}, 10).says(both({ is: 'OB LB', chargePercent: 0, runtimeMs: 0 }), 1)
     expect(site.codes).toContain('power-stage-would-begin')
-    expect(site.state.upsNow.left?.heard).toMatchObject({ chargePercent: 0, runtimeMs: 0 })
+    expect(site.state.liveUps.left?.heard).toMatchObject({ chargePercent: 0, runtimeMs: 0 })
   })
 
   test('a charge of 0 blocks the restart only if the UPS has a charge sensor', () => {
     const none = new Site().says(both({ is: 'OL', chargePercent: 0 }), 5)
-    expect(none.state.upsNow.left?.heard?.chargePercent).toBeUndefined()
+    expect(none.state.liveUps.left?.heard?.chargePercent).toBeUndefined()
     const real = new Site().says({}, 5).says(both({ is: 'OL CHRG', chargePercent: 0 }), 5)
-    expect(real.state.upsNow.left?.heard?.chargePercent).toBe(0)
+    expect(real.state.liveUps.left?.heard?.chargePercent).toBe(0)
   })
 })
 
@@ -239,7 +239,7 @@ describe('UPS states that block recovery', () => {
 
     test('a new process waits again for an unreachable UPS, regardless of the clock', () => {
       const site = unresponsive(FULL, 42 * MINUTE)
-      site.state = { ...site.state, upsNow: {} }
+      site.state = { ...site.state, liveUps: {} }
       expect(waitedFor(site.says({}, 9 * MINUTE))).toEqual(['left'])
       expect(waitedFor(site.says({}, 2 * MINUTE))).toEqual([])
     })

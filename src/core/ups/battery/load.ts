@@ -32,7 +32,7 @@ export function computeUpsLoadShares(state: State, policy: UpsPolicy, unit: stri
     // A host with two power supplies splits its load between its UPSes.
     return { host, watts: watts === undefined ? undefined : watts / units.length }
   })
-  const watts = state.upsNow[unit]?.heard?.watts
+  const watts = state.liveUps[unit]?.heard?.watts
   const measuredWatts = hostDraws.flatMap(({ watts: hostWatts }) => (hostWatts === undefined ? [] : [hostWatts]))
   const sum = measuredWatts.reduce((subtotal, hostWatts) => subtotal + hostWatts, 0)
   const total = Math.max(watts ?? sum / (1 - ASSUMED_OTHER_LOAD_RATIO), sum)
@@ -53,7 +53,7 @@ export function computeUpsLoadShares(state: State, policy: UpsPolicy, unit: stri
 /** Returns the load of a UPS in percent of its capacity, or undefined if it reports none or is not responding. */
 export function getUpsLoadPercent(state: State, policy: UpsPolicy, name: string, now: Instant): number | undefined {
   const unit = findUpsUnitPolicy(policy, name)
-  const reading = state.upsNow[name]?.heard
+  const reading = state.liveUps[name]?.heard
   if (unit === undefined || reading === undefined || !hasFreshStatus(state, unit, now)) return undefined
   const { loadPercent, watts, nominalWatts = unit.nominalWatts } = reading
   if (loadPercent !== undefined) return loadPercent
@@ -84,7 +84,7 @@ function sumPrimaryOutletWatts(state: State, host: string): number | undefined {
   if (outlets.length === 0) return undefined
   let sum = 0
   for (const { device, outlet } of outlets) {
-    const watts = state.devicesNow[device]?.readings[outlet]?.watts
+    const watts = state.liveDevices[device]?.readings[outlet]?.watts
     if (watts === undefined) return undefined
     sum += watts
   }
@@ -106,7 +106,7 @@ export function recordBatteryUsage(editor: OutageEditor): void {
 }
 
 function isUpsOutputOff(state: State, unit: string): boolean {
-  return getStatusReading(state.upsNow[unit])?.status.includes('OFF') === true
+  return getStatusReading(state.liveUps[unit])?.status.includes('OFF') === true
 }
 
 function stopMetering({ now }: OutageEditor, previous: UpsOutageUsage | undefined): UpsOutageUsage | undefined {
@@ -127,7 +127,7 @@ function meterDischarge(editor: OutageEditor, unit: string, previous: UpsOutageU
   if (previous.meteredAt === undefined) return { ...previous, meteredAt: now }
   const intervalMs = elapsedMs(previous.meteredAt, now)
   if (intervalMs < METERING_INTERVAL_MS) return previous
-  const reading = state.upsNow[unit]?.heard
+  const reading = state.liveUps[unit]?.heard
   const lowestChargePercent = minOfDefined(previous.lowestChargePercent, reading?.chargePercent)
   const lowestRuntimeMs = minOfDefined(previous.lowestRuntimeMs, reading?.runtimeMs)
   return {

@@ -35,7 +35,7 @@ export function dischargingUpses(
  * because mains power may have returned long ago, and shutting down again would cause a boot loop.
  */
 function isBatteryStatusReliable(state: State, row: StoredUpsState, now: Instant): boolean {
-  if (state.upsNow[row.unit]?.heard !== undefined) return true
+  if (state.liveUps[row.unit]?.heard !== undefined) return true
   if (row.lastReplyAt.bootId !== now.bootId) return false
   return elapsedMs(getRoundState(state).startedAt, now) >= FIRST_READING_WAIT_MS
 }
@@ -45,7 +45,7 @@ function isBatteryStatusReliable(state: State, row: StoredUpsState, now: Instant
  * out of date, because the UPS may be back on mains power by now.
  */
 function isFirstReadingPending(state: State, policy: UpsPolicy, name: string, now: Instant): boolean {
-  const liveState = state.upsNow[name]
+  const liveState = state.liveUps[name]
   if (getStatusReading(liveState) !== undefined || liveState?.heard !== undefined) return false
   const timeoutMs = findUpsUnitPolicy(policy, name)?.deadMs ?? 0
   return elapsedMs(liveState?.silentSince ?? getRoundState(state).startedAt, now) <= timeoutMs
@@ -97,7 +97,7 @@ export function computeHostBattery(
 
 function isUpsDeliveringPower(state: State, policy: UpsPolicy, name: string, now: Instant): boolean {
   const unit = findUpsUnitPolicy(policy, name)
-  return unit !== undefined && hasFreshStatus(state, unit, now) && !reportsOutputOff(state.upsNow[name])
+  return unit !== undefined && hasFreshStatus(state, unit, now) && !reportsOutputOff(state.liveUps[name])
 }
 
 function maxOrMin(numbers: readonly (number | undefined)[], useMax: boolean): number | undefined {
@@ -119,7 +119,7 @@ function computeUpsBattery(
 ): BatteryStatus & { readonly unit: string } {
   const usage = outage.units[row.unit]
   const currentPeriodMs = usage?.since === undefined ? 0 : elapsedMs(usage.since, now)
-  const reading = state.upsNow[row.unit]?.heard
+  const reading = state.liveUps[row.unit]?.heard
   const lastReading = reading ?? { at: row.lastReplyAt, chargePercent: row.chargePercent, runtimeMs: row.runtimeMs }
   const readingAgeMs = unit !== undefined && hasFreshStatus(state, unit, now) ? 0 : elapsedMs(lastReading.at, now)
   const runtimeMs = lastReading.runtimeMs === undefined ? undefined : Math.max(0, lastReading.runtimeMs - readingAgeMs)
@@ -160,7 +160,7 @@ export function findShutdownUrgency(
 export function isUnderForcedShutdown(state: State, { units, onBatteryWhen }: UpsHostPolicy): boolean {
   const hasForcedShutdown = (unit: string): boolean => state.upsUnits[unit]?.fsd === 'ordered'
   const isUnavailable = (unit: string): boolean =>
-    state.upsNow[unit]?.told.some((problem) => problem === 'silent' || problem === 'off') === true
+    state.liveUps[unit]?.reportedProblems.some((problem) => problem === 'silent' || problem === 'off') === true
   return (
     units.some(hasForcedShutdown) &&
     (onBatteryWhen === 'any' || units.every((unit) => hasForcedShutdown(unit) || isUnavailable(unit)))

@@ -21,11 +21,11 @@ export function recordUpsReadings(draft: Draft, readings: readonly UpsReading[])
   if (ups === undefined) return
   for (const reading of readings) {
     if (findUpsUnitPolicy(ups, reading.ups) === undefined) continue
-    const previous = draft.state.upsNow[reading.ups]
+    const previous = draft.state.liveUps[reading.ups]
     const row = draft.state.upsUnits[reading.ups]
     const interpreted = reading.hearing === 'heard' ? interpretReading(reading, row, previous) : undefined
     if (interpreted !== undefined) recordStatus(draft, interpreted, row)
-    draft.put('upsNow', reading.ups, nextLiveUpsState(reading, interpreted, previous))
+    draft.put('liveUps', reading.ups, nextLiveUpsState(reading, interpreted, previous))
   }
 }
 
@@ -44,7 +44,7 @@ function nextLiveUpsState(
     heard,
     ...(hasUsableStatus ? {} : { silentSince: previous?.silentSince ?? raw.at }),
     discharging: interpreted?.dischargeStart,
-    told: previous?.told ?? [],
+    reportedProblems: previous?.reportedProblems ?? [],
   }
 }
 
@@ -88,7 +88,7 @@ function recordStatus(
  */
 function mayHaveLostPower({ state }: Draft, previous: StoredUpsState | undefined): boolean {
   if (previous === undefined) return false
-  const reportedProblems = state.upsNow[previous.unit]?.told ?? []
+  const reportedProblems = state.liveUps[previous.unit]?.reportedProblems ?? []
   return previous.supply !== 'mains' || reportedProblems.includes('silent') || reportedProblems.includes('off')
 }
 
@@ -120,7 +120,7 @@ function classifyFsd(
 ): StoredUpsState['fsd'] {
   if (!reading.status.includes('FSD')) return 'none'
   if (previous !== undefined && previous.fsd !== 'none') return previous.fsd
-  const lastReading = draft.state.upsNow[reading.ups]?.heard
+  const lastReading = draft.state.liveUps[reading.ups]?.heard
   const wasSetWhileConnected =
     lastReading !== undefined && lastReading.connection === reading.connection && !lastReading.status.includes('FSD')
   const stayedOnBattery = supply === 'battery' && previous?.supply === 'battery'
@@ -166,7 +166,7 @@ function describeRemainingBattery({ chargePercent, runtimeMs }: StoredUpsState):
   return parts.length === 0 ? '' : `: ${parts.join(', ')}`
 }
 
-type ReportedUpsProblem = LiveUpsState['told'][number]
+type ReportedUpsProblem = LiveUpsState['reportedProblems'][number]
 
 export type UpsProblem = Exclude<ReportedUpsProblem, 'silent' | 'not-awaited'>
 
@@ -220,23 +220,23 @@ function trimPunctuation(text: string): string {
 /** Emits an event once for each new problem of a UPS, and when an unresponsive UPS responds again. */
 export function reportUpsProblems(draft: Draft, policy: UpsPolicy): void {
   for (const unit of policy.units) {
-    const liveState = draft.state.upsNow[unit.name]
+    const liveState = draft.state.liveUps[unit.name]
     if (liveState === undefined) continue
     const reportedProblems = [
       ...trackUpsResponsiveness(draft, unit, liveState),
       ...reportStatusProblems(draft, liveState),
     ]
     if (
-      reportedProblems.length !== liveState.told.length ||
-      reportedProblems.some((problem) => !liveState.told.includes(problem))
+      reportedProblems.length !== liveState.reportedProblems.length ||
+      reportedProblems.some((problem) => !liveState.reportedProblems.includes(problem))
     ) {
-      draft.put('upsNow', unit.name, { ...liveState, told: reportedProblems })
+      draft.put('liveUps', unit.name, { ...liveState, reportedProblems })
     }
   }
 }
 
 function trackUpsResponsiveness(draft: Draft, unit: UpsUnitPolicy, liveState: LiveUpsState): ReportedUpsProblem[] {
-  const { silentSince, told: reportedProblems, reading } = liveState
+  const { silentSince, reportedProblems, reading } = liveState
   // A UPS that reports `OFF` is not reported as unresponsive, because a separate event covers that status.
   if (silentSince === undefined || reportsOutputOff(liveState)) {
     if (reportedProblems.includes('silent')) draft.report('ups-heard', `UPS ${unit.name} is responding again.`)
@@ -274,7 +274,7 @@ function reportStatusProblems(draft: Draft, liveState: LiveUpsState): ReportedUp
   )
   for (const problem of activeProblems) {
     const { code, describe } = UPS_PROBLEMS[problem]
-    if (!liveState.told.includes(problem)) draft.report(code, `UPS ${liveState.unit} ${describe(reading)}.`)
+    if (!liveState.reportedProblems.includes(problem)) draft.report(code, `UPS ${liveState.unit} ${describe(reading)}.`)
   }
   return activeProblems
 }

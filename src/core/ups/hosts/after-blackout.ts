@@ -56,7 +56,7 @@ export function mayBeBooting(editor: OutageEditor, host: HostProgress): boolean 
   const readAt = getBootTime(editor.state, host.host)?.readAt
   const lostAt = editor.state.hosts[host.host]?.outage?.startedAt
   if (readAt === undefined || isBatteryReported(editor, host)) return false
-  return editor.state.hostsNow[host.host]?.verdict === 'down' || (lostAt !== undefined && isAfter(lostAt, readAt))
+  return editor.state.liveHosts[host.host]?.verdict === 'down' || (lostAt !== undefined && isAfter(lostAt, readAt))
 }
 
 /** Reports whether a UPS of the host is currently reporting that it is on battery or in forced shutdown. */
@@ -76,7 +76,7 @@ export function lastBatteryReportAt(editor: OutageEditor, host: HostProgress): I
   if (isBatteryReported(editor, host)) return undefined
   return upsStatesOfHost(editor, host)
     .filter(({ supply, fsd }) => supply === 'battery' || fsd === 'ordered')
-    .map(({ unit, lastReplyAt }) => editor.state.upsNow[unit]?.heard?.at ?? lastReplyAt)
+    .map(({ unit, lastReplyAt }) => editor.state.liveUps[unit]?.heard?.at ?? lastReplyAt)
     .toSorted((a, b) => elapsedMs(a, editor.now) - elapsedMs(b, editor.now))[0]
 }
 

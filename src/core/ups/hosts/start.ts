@@ -81,7 +81,7 @@ function stepHost(editor: OutageEditor, name: string): void {
   if (host === undefined) return
   if (isShutdownOver(host)) return beginHostStart(editor, host)
   if (host.step === 'starting') return continueHostStart(editor, host)
-  if (host.step === 'on' && editor.state.hostsNow[name]?.verdict === 'down') beginHostStart(editor, host)
+  if (host.step === 'on' && editor.state.liveHosts[name]?.verdict === 'down') beginHostStart(editor, host)
 }
 
 function beginHostStart(editor: OutageEditor, host: HostProgress): void {
@@ -111,7 +111,7 @@ export function mayStart({ state, policy, now }: OutageEditor, { units, onBatter
     const unit = findUpsUnitPolicy(policy, name)
     if (unit === undefined) return true
     // The charge of an unreachable UPS is not checked, because its upsd may run on the host that has to be started.
-    const charge = hasFreshStatus(state, unit, now) ? state.upsNow[name]?.heard?.chargePercent : undefined
+    const charge = hasFreshStatus(state, unit, now) ? state.liveUps[name]?.heard?.chargePercent : undefined
     return (
       getPowerSource(state, unit, now) !== 'battery' && (charge === undefined || charge >= policy.returnChargePercent)
     )
@@ -170,7 +170,7 @@ function firmwareStartTimeoutMs(editor: OutageEditor, host: HostProgress): numbe
  * replies are ignored until its shutdown deadline has passed.
  */
 function isHostBackOnline(editor: OutageEditor, host: HostProgress): boolean {
-  const verdict = editor.state.hostsNow[host.host]?.verdict
+  const verdict = editor.state.liveHosts[host.host]?.verdict
   const from =
     host.offAt ?? (host.shutdownAt === undefined ? undefined : addMs(host.shutdownAt, editor.policy.nodeDeadlineMs))
   if (from === undefined) return verdict === 'up'
@@ -278,7 +278,7 @@ function powerCycleToStart(editor: OutageEditor, host: HostProgress, startMethod
   if (waitMs > 0) return waitForTurn(editor, host, waitMs)
   // A host that is down but was never verified off is assumed to be hung, so it is power-cycled even if it still draws
   // power.
-  const isDead = host.offAt === undefined && state.hostsNow[host.host]?.verdict === 'down'
+  const isDead = host.offAt === undefined && state.liveHosts[host.host]?.verdict === 'down'
   if (!isDead && !isVerifiedOff(state, host.host, now)) return
   createRequest(editor.draft, {
     target: host.host,

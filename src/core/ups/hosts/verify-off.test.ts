@@ -14,9 +14,9 @@ function countsAsOff(agoMs: number, watts?: number): boolean {
   const restarted = {
     ...state,
     policy: { ...state.policy, standbyWatts: 5 },
-    roundNow: { now: { ...state.roundNow.now, startedAt: addMs(NOON, -agoMs) } },
-    hostsNow: { pve2: { ...state.hostsNow.pve2, lastLifeAt: undefined, latest } },
-    devicesNow: watts === undefined ? {} : { [device]: { reachable: true, readings } },
+    liveRound: { now: { ...state.liveRound.now, startedAt: addMs(NOON, -agoMs) } },
+    liveHosts: { pve2: { ...state.liveHosts.pve2, lastLifeAt: undefined, latest } },
+    liveDevices: watts === undefined ? {} : { [device]: { reachable: true, readings } },
   }
   return isVerifiedOff(restarted, 'pve2', NOON)
 }

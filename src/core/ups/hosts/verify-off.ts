@@ -20,7 +20,7 @@ const PROBE_INTERVAL_MS = 5_000
 
 /** Returns when the host last replied to a probe or an uptime query, as far as this process knows. */
 export function lastReplyAt(state: State, host: string): Instant | undefined {
-  const probeReplyAt = state.hostsNow[host]?.lastLifeAt
+  const probeReplyAt = state.liveHosts[host]?.lastLifeAt
   const readAt = getBootTime(state, host)?.readAt
   if (probeReplyAt === undefined || readAt === undefined) return probeReplyAt ?? readAt
   return elapsedMs(probeReplyAt, readAt) > 0 ? readAt : probeReplyAt
@@ -69,7 +69,7 @@ export function isVerifiedOff(state: State, host: string, now: Instant): boolean
 function awaitsFirstReading(state: State, host: string, refs: readonly DeviceRef[], now: Instant): boolean {
   if (lastReplyAt(state, host) !== undefined || elapsedMs(getRoundState(state).startedAt, now) >= METER_WAIT_MS)
     return false
-  return refs.some(({ device }) => state.devicesNow[device]?.reachable === undefined)
+  return refs.some(({ device }) => state.liveDevices[device]?.reachable === undefined)
 }
 
 /**
@@ -104,7 +104,7 @@ export function drawsOnlyStandby(state: State, host: string, now: Instant): bool
 function isNotResponding(state: State, policy: HostPolicy, probes: HostPolicy['channels'], now: Instant): boolean {
   // Missing replies prove nothing while the watchdog's own network is down.
   if (getRoundState(state).referencesAnswer === false) return false
-  const hostStatus = state.hostsNow[policy.name]
+  const hostStatus = state.liveHosts[policy.name]
   if (hostStatus === undefined) return false
   const repliedAt = lastReplyAt(state, policy.name)
   return probes.every(({ name }) => {
@@ -138,7 +138,7 @@ function classifyPowerDraw(
 function listOutletReadings(state: State, refs: readonly DeviceRef[]): readonly TimedOutletReading[] {
   const readings: TimedOutletReading[] = []
   for (const ref of refs) {
-    const device = state.devicesNow[ref.device]
+    const device = state.liveDevices[ref.device]
     const reading = device?.reachable === true ? device.readings[ref.outlet] : undefined
     if (reading !== undefined) readings.push(reading)
   }

@@ -38,7 +38,7 @@ it('estimates cached for one cluster report are freed when the next poll replace
 
 it('a measured duration takes effect at once, even the second time in one decision', () => {
   const { state, policy } = night({ world: haTwo })
-  const draft = new Draft(state, state.roundNow.now.at)
+  const draft = new Draft(state, state.liveRound.now.at)
   const after = (ms: number) => {
     recordDuration(draft, nodeDurationKey('pve1'), ms)
     return estimateHostShutdown(draft.state, policy.ups, policy.ups.hosts[0]).nodeMs

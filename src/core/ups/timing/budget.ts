@@ -42,7 +42,7 @@ export function computeBatteryBudget(state: State, policy: UpsPolicy, unit: stri
   }
   if (requiredMs === 0) return undefined
   requiredMs += HA_RELEASE_MS
-  const runtimeMs = state.upsNow[unit]?.heard?.runtimeMs
+  const runtimeMs = state.liveUps[unit]?.heard?.runtimeMs
   const waitMs = Math.max(0, ...findHostClusters(state, hostPlans).flatMap((site) => lrmWaitsByStage(site, policy)))
   if (runtimeMs === undefined || runtimeMs >= requiredMs + waitMs + policy.marginMs) requiredMs += waitMs
   return runtimeMs === undefined

@@ -121,7 +121,7 @@ export function spareRuntimeMs(input: StageDueInput, index: number): number {
   if (battery?.runtimeMs === undefined) return 0
   const { runtimeMs, chargePercent } = battery
   const lowThresholdsMs = host.hostPlan.units.map((unit) => {
-    const { lowRuntimeMs = 0, lowChargePercent = 0 } = state.upsNow[unit]?.heard ?? {}
+    const { lowRuntimeMs = 0, lowChargePercent = 0 } = state.liveUps[unit]?.heard ?? {}
     return Math.max(lowRuntimeMs, chargePercent ? (runtimeMs * lowChargePercent) / chargePercent : 0)
   })
   const reservedMs =

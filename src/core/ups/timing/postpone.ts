@@ -109,9 +109,9 @@ function refusalIfBatteryUnreliable(upcoming: readonly UpcomingStage[], isNew: b
       return failure(urgency.triggerCode, `The shutdown cannot be postponed: ${urgency.sentence}.`)
     for (const row of dischargingUpses(state, policy, host.hostPlan, now)) {
       const unit = findUpsUnitPolicy(policy, row.unit)
-      const upsStatus = state.upsNow[row.unit]
+      const upsStatus = state.liveUps[row.unit]
       const needsFreshStatus =
-        isNew || upsStatus?.told.some((problem) => problem === 'silent' || problem === 'off') === true
+        isNew || upsStatus?.reportedProblems.some((problem) => problem === 'silent' || problem === 'off') === true
       if (unit === undefined || (needsFreshStatus && !hasFreshStatus(state, unit, now))) {
         return failure('ups-silent', `UPS ${row.unit} is not responding, so its runtime is unknown.`)
       }

@@ -30,7 +30,7 @@ afterEach(async () => {
 })
 
 function setVerdict(host: string, verdict: 'up' | 'down'): void {
-  state = { ...state, hostsNow: { ...state.hostsNow, [host]: hostNow(host, verdict, verdict === 'up' ? 0 : 3) } }
+  state = { ...state, liveHosts: { ...state.liveHosts, [host]: hostNow(host, verdict, verdict === 'up' ? 0 : 3) } }
 }
 
 /** Starts an alert path whose channel `chat` can edit, while `mail` cannot. */
@@ -112,7 +112,7 @@ test('a host that turns out to need a person notifies again', async () => {
   const bench = await start()
   await bench.submitAlerts(own('PveNodeOffline', 'pve2 is offline', { node: 'pve2' }))
   const refusals = [{ code: 'dry-run' as const, sentence: '' }]
-  state = { ...state, hostsNow: { ...state.hostsNow, pve2: { ...hostNow('pve2', 'down', 3), refusals } } }
+  state = { ...state, liveHosts: { ...state.liveHosts, pve2: { ...hostNow('pve2', 'down', 3), refusals } } }
   await bench.submitAlerts(DOWN)
   expect(posts(bench, 'mail')).toEqual(['pve2 is offline', 'pve2 is down'])
   expect(lastText(bench, 'mail')).toContain('It will not be power-cycled, because the watchdog is in dry-run mode.')
