@@ -7,8 +7,8 @@ const there =
     files.includes(file)
 const ETC = '/etc/proxmox-watchdog/config.yaml'
 
-describe('locateFile', () => {
-  it('locateFile tries --config, the variable, the current folder and /etc in that order', () => {
+describe('locateConfigFile', () => {
+  it('locateConfigFile tries --config, the variable, the current folder and /etc in that order', () => {
     const env = { PROXMOX_WATCHDOG_CONFIG: '/srv/w.yaml' }
     const all = there('./proxmox-watchdog.yaml', ETC)
     expect(locateConfigFile('mine.yaml', env, all)).toMatchObject({ kind: 'named', file: 'mine.yaml' })

@@ -88,7 +88,7 @@ describe('host names in settings', () => {
     [{ url: new Secret({ env: 'NOT_SET_ANYWHERE' }) }, []],
     [{ urls: ['http://a.lan:1', 'http://b.lan:2'], tls: { ca: '/x' } }, ['a.lan', 'b.lan']],
     [undefined, []],
-  ])('hostsIn finds the host names in %j', (settings, hosts) => {
+  ])('listHostsInSteps finds the host names in %j', (settings, hosts) => {
     expect(extractHostNames(settings)).toEqual(hosts)
   })
 })
