@@ -144,10 +144,10 @@ function acceptDevice(draft: Draft, order: Extract<OperatorRequest, { order: 'ac
       `There is no power device named ${order.device}. Configured devices: ${formatList(names) || 'none'}.`,
     )
   }
-  const operation = Object.values(draft.state.operations).find(({ outlets }) =>
-    outlets.some(({ ref }) => ref.device === order.device),
+  const operation = Object.values(draft.state.operations).find(
+    ({ phase, outlets }) => phase === 'checking' && outlets.some(({ ref }) => ref.device === order.device),
   )
-  if (operation !== undefined && operation.phase === 'checking') {
+  if (operation !== undefined) {
     return refuseOperatorRequest(
       draft,
       order,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { healthySiteState, POLICY } from '../../../test/faces/situation.ts'
+import { healthySiteState, POLICY, powerCyclingState } from '../../../test/faces/situation.ts'
 import { decide } from '../decide.ts'
 import { applyChanges } from '../state/apply.ts'
 import { initialState } from '../state/initial.ts'
@@ -121,6 +121,16 @@ test('after a strip is replaced by a smaller one, its extra outlets are forgotte
   state = step(state, read('SMALL', 3))
   expect(listOutletConflicts(state, pve4)).toMatchObject([{ code: 'outlet-missing' }])
   expect(Object.keys(state.liveDevices.strip?.readings ?? {})).toEqual(['0', '1', '2'])
+})
+
+test('a device is not accepted while any of the operations that use it is about to cut power', () => {
+  const state = powerCyclingState()
+  const holding = state.operations['plan-9']!
+  const checking = { ...holding, id: 'plan-10', target: 'pve3', phase: 'checking' } as const
+  const order = { by: 'op', order: 'accept-device', device: 'strip' } as const
+  const operations = { 'plan-9': holding, 'plan-10': checking }
+  const { effects } = decide({ ...state, operations }, { kind: 'operator', order }, at(1_000))
+  expect(effects.find(({ kind }) => kind === 'answer')).toMatchObject({ ok: false, code: 'cycle-in-flight' })
 })
 
 describe('migrating a state from before proven outlets were stored', () => {
