@@ -66,7 +66,7 @@ describe('discover', () => {
     })
   })
 
-  it('broadcastOf computes the broadcast address of a network', () => {
+  it('computeBroadcastAddress computes the broadcast address of a network', () => {
     expect(computeBroadcastAddress('192.168.1.17', '255.255.255.0')).toBe('192.168.1.255')
     expect(computeBroadcastAddress('10.1.2.3', '255.255.252.0')).toBe('10.1.3.255')
   })

@@ -19,8 +19,8 @@ describe('locateConfigFile', () => {
   })
 })
 
-describe('configurationPresence', () => {
-  it('configurationPresence detects any configuration, valid or not', () => {
+describe('detectConfigurationSource', () => {
+  it('detectConfigurationSource detects any configuration, valid or not', () => {
     expect(detectConfigurationSource({}, there())).toBe('none')
     expect(detectConfigurationSource({ PATH: '/bin', STATE_DIRECTORY: '/x', HOSTS: '' }, there())).toBe('none')
     expect(detectConfigurationSource({ METRICS_PORT: '9' }, there())).toBe('environment')

@@ -1,11 +1,12 @@
 import { formatLocalTime } from '../../api/text/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { HostPlan, Plan } from '../../core/plan/plan.ts'
+import { HEALTHY_HOST_NEXT_STEP } from '../../core/recovery/explain.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { sanitizeLine, VERDICT_STYLE } from '../text/paint.ts'
 
 /** Reports whether a host is up and has no action pending. */
-const isHealthy = ({ verdict, next }: HostPlan) => verdict === 'up' && next.sentence.startsWith('Nothing:')
+const isHealthy = ({ verdict, next }: HostPlan) => verdict === 'up' && next.sentence === HEALTHY_HOST_NEXT_STEP
 
 /** Renders the planned actions and their reasons for each host, followed by the watchdog's next step. */
 export function renderPlan(plan: Plan, canvas: Canvas): string {

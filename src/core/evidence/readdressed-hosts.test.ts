@@ -11,7 +11,7 @@ const moved = {
 }
 
 describe('hosts that a reload readdresses', () => {
-  it('movedHosts returns hosts with a changed address or changed probes, but not new hosts', () => {
+  it('findReaddressedHosts returns hosts with a changed address or changed probes, but not new hosts', () => {
     const [first, ...others] = POLICY.hosts
     const fewer = { ...POLICY, hosts: [{ ...(first as (typeof POLICY.hosts)[0]), channels: [] }, ...others] }
     expect(findReaddressedHosts(POLICY, moved)).toEqual(['pve2'])

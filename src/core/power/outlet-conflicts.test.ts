@@ -35,7 +35,7 @@ function doubts(
   return facts.policy.hosts.flatMap((host) => listOutletConflicts(facts, host)).map(({ sentence }) => sentence)
 }
 
-describe('hostsCalled', () => {
+describe('matchHostsByAlias', () => {
   const names = ['pve1', 'pve2', 'pve10', 'nas', 'nas-backup', 'node3.home.lan', 'Büro', '7', '192.168.1.9']
   const policy = policyOf(Object.fromEntries(names.map((name) => [name, []])))
   test.each([

@@ -12,6 +12,8 @@ import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 import { addMs, elapsedMs, type Instant } from '../time.ts'
 
+export const HEALTHY_HOST_NEXT_STEP = 'No action is needed: the host is healthy.'
+
 /** A host's state, the evidence and guard results behind it, and the next action. */
 export type Explanation = {
   readonly host: string
@@ -83,8 +85,7 @@ function describeNextAction(state: State, host: HostPolicy, now: Instant): Expla
     return { sentence: 'The host will be probed again at the next check.', at: nextRound }
   if (liveState.verdict === 'up' && liveState.failures === 0) {
     const record = getHostRecord(state, host.name)
-    if (record.outage === undefined || liveState.healthySince === undefined)
-      return { sentence: 'No action is needed: the host is healthy.' }
+    if (record.outage === undefined || liveState.healthySince === undefined) return { sentence: HEALTHY_HOST_NEXT_STEP }
     const at = addMs(liveState.healthySince, state.policy.clearAfterHealthyMs)
     return { sentence: 'The power cycle count will be reset if the host stays healthy.', at }
   }
