@@ -30,7 +30,7 @@ export const schema = z.strictObject({
         }),
       ],
       {
-        error: 'expected a program and its arguments as a list, or separate lists for status, off and on',
+        error: 'expected a program and its arguments, or separate commands for status, off and on',
       },
     )
     .describe(
