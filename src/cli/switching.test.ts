@@ -39,9 +39,9 @@ describe('switching outlets manually', () => {
     }
     const line = start('outlets', 'cycle', 'pve2', '--yes', '--reason', 'it hangs', '--hold', '5m')
     await until(() => line.out.includes('is planned'))
-    daemon.report('outlets-off', 'Outlet strip/1 of pve2 is verified off.', about)
-    await until(() => line.out.includes('verified off'))
-    daemon.report('cycle-done', 'Outlet strip/1 of pve2 is verified on.', about)
+    daemon.report('outlets-off', 'Outlet strip/1 of pve2 is confirmed to be off.', about)
+    await until(() => line.out.includes('confirmed to be off'))
+    daemon.report('cycle-done', 'Outlet strip/1 of pve2 is confirmed to be on.', about)
     daemon.current = healthySiteState()
     const { code, out, err } = await line.ended
     expect(code).toBe(0)
@@ -49,8 +49,8 @@ describe('switching outlets manually', () => {
       [
         'The power cycle of pve2 begins.',
         '12:00:00  A power cycle of pve2 is planned.',
-        '12:00:00  Outlet strip/1 of pve2 is verified off.',
-        '12:00:00  Outlet strip/1 of pve2 is verified on.',
+        '12:00:00  Outlet strip/1 of pve2 is confirmed to be off.',
+        '12:00:00  Outlet strip/1 of pve2 is confirmed to be on.',
         '',
       ].join('\n'),
     )

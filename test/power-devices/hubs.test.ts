@@ -10,7 +10,7 @@ import { ADDRESS, rigWith } from './rig.ts'
 test('a hub that runs on the host that it switches is refused', async (context) => {
   for (const Kind of [HomeAssistantServer, NutPduServer]) {
     const opening = rigWith<SwitchServer>(context, Kind, {}, { address: ADDRESS, host: { address: ADDRESS } })
-    await expect(opening).rejects.toThrow('the host could not be turned back on')
+    await expect(opening).rejects.toThrow('impossible to turn the host back on')
   }
 })
 

@@ -89,7 +89,7 @@ test.for<[string, Partial<RedfishServer>, string, string]>([
     'a link to another server',
     { overrides: { Actions: { '#ComputerSystem.Reset': { target: `@${ADDRESS}:1/` } } } },
     'malformed-answer',
-    'the response is not valid',
+    'the response is not in the format expected',
   ],
 ])('%s is reported, and nothing is switched', async ([, traits, code, words]) => {
   const { turnOff, powers } = await open(traits)
