@@ -153,7 +153,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: home, id: qemu/100, name: web }
             exp_annotations:
-              summary: 'web (qemu/100) has been tagged maintenance for a day'
+              summary: 'web (qemu/100) has had the maintenance tag for 24 hours'
               description: 'While the tag is set, you will not be alerted if web goes down. Remove the tag when you are done.'
               runbook_url: docs/runbook.md#pveguestmaintenancetagstale
       - eval_time: 3h

@@ -95,7 +95,7 @@ groups:
           severity: warning
         annotations:
           summary: cluster {{ $labels.cluster }} will lose quorum if one more vote is lost
-          description: The cluster has lost votes and will lose quorum if it loses one more. Do not reboot another node until the missing votes are back.
+          description: The cluster is missing votes and cannot lose another without losing quorum. Do not reboot another node until the missing votes are back.
           runbook_url: docs/runbook.md#pvemarginzero
       - alert: PveVotesMissing
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveVotesMissing"})
@@ -131,7 +131,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} is not reporting its status'
-          description: The cluster status is unavailable from an online node, or from all nodes. Actions that depend on the status are blocked. Run proxmox-watchdog proxmox check to test the connection.
+          description: An online node is not reporting the cluster status, or no node is reporting it. Actions that depend on the status are blocked. Run proxmox-watchdog proxmox check to test the connection.
           runbook_url: docs/runbook.md#pveviewstale
       - alert: PveCertificateExpiring
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveCertificateExpiring"})
@@ -139,7 +139,7 @@ groups:
           severity: warning
         annotations:
           summary: A certificate on {{ with $labels.node }}{{ . }}{{ end }}{{ if or $labels.node }} in {{ end }}cluster {{ $labels.cluster }} expires soon
-          description: A node certificate expires within 12 days (`thresholds.certificateDaysLeft`), although Proxmox renews its own certificates two weeks before they expire. Renew the certificate with pvecm updatecerts or ACME.
+          description: A node certificate expires within 12 days (`thresholds.certificateDaysLeft`). Proxmox normally renews its own certificates two weeks before they expire. Renew the certificate with pvecm updatecerts or ACME.
           runbook_url: docs/runbook.md#pvecertificateexpiring
       - alert: PveTimeSkew
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveTimeSkew"})
@@ -245,7 +245,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ with $labels.guest }}{{ . }}{{ end }}{{ if or $labels.guest }} in {{ end }}cluster {{ $labels.cluster }} is frozen'
-          description: A VM is frozen because of an I/O error, an internal error or a kernel panic, was paused for no known reason, or has been paused for longer than `thresholds.guestPaused`. First check the node’s journal for the cause.
+          description: A VM is frozen because of an I/O error, an internal error or a kernel panic, was paused for no known reason, or has been paused for longer than `thresholds.guestPaused`. Check the node’s journal to find the cause.
           runbook_url: docs/runbook.md#pveguestfrozen
       - alert: PveGuestOomKilled
         expr: max without (alert) (proxmox_watchdog_check_failing{alert="PveGuestOomKilled"})
@@ -319,7 +319,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: ZFS pool {{ $labels.pool }} on {{ $labels.node }} has stopped
+          summary: ZFS pool {{ $labels.pool }} on {{ $labels.node }} is not accepting writes
           description: The kernel has suspended a ZFS pool, or an LVM thin pool has run out of space, become read-only or failed. Run zpool status or lvs -a on the node. Reconnect the disks or free up space before you resume any guests.
           runbook_url: docs/runbook.md#pvepoolstopped
       - alert: PveStorageFull
@@ -557,7 +557,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.name }} ({{ $labels.id }}) has been tagged maintenance for a day'
+          summary: '{{ $labels.name }} ({{ $labels.id }}) has had the maintenance tag for 24 hours'
           description: While the tag is set, you will not be alerted if {{ $labels.name }} goes down. Remove the tag when you are done.
           runbook_url: docs/runbook.md#pveguestmaintenancetagstale
       - alert: PveGuestLockStuck

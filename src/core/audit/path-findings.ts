@@ -56,7 +56,7 @@ const REMEDIES: Readonly<Record<AlertingDependency['kind'], string>> = {
   'name-server': 'Add a name server outside the cluster, or use IP addresses instead of names.',
   gateway: 'Configure the watchdog to use a gateway outside the cluster.',
   channel: 'Add a notification channel that does not depend on the cluster.',
-  relay: 'Move the other relay off the cluster.',
+  relay: 'Run the other watchdog (the relay) outside the cluster.',
   heartbeat: 'Send heartbeats to an external service.',
 }
 const DEPENDENCY_NAMES: Readonly<Record<AlertingDependency['kind'], string>> = {

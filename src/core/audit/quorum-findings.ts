@@ -58,7 +58,7 @@ function zeroMarginFinding(auditedCluster: AuditedCluster, scope: { readonly clu
   if (fencingNodes.length === 0) {
     return createFinding(
       'next-loss-costs-quorum',
-      `${prefix}. No node has active HA, so none would reset itself.`,
+      `${prefix}. HA is not active on any node, so no nodes would be reset.`,
       remedy,
       scope,
     )

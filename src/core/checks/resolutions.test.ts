@@ -205,13 +205,13 @@ describe('resolution', () => {
     [
       'PveFenceCountdown',
       'home/pve3',
-      'The fence countdown on pve3 is over, and the node is offline.',
+      'The HA watchdog on pve3 is no longer counting down to a reset, and the node is offline.',
       { specs: pve3Dead },
     ],
     [
       'PveFenceCountdown',
       'home/pve3',
-      'The fence countdown on pve3 is over. The node is online, and has been up for 5 d 18 h.',
+      'The HA watchdog on pve3 is no longer counting down to a reset. The node is online, and has been up for 5 d 18 h.',
       {},
     ],
     ['PveGuestDown', 'home/qemu/100', 'g100 (100) is running again.', running],

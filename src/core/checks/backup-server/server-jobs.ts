@@ -88,7 +88,7 @@ function* listSyncJobs(): ReadSteps<unknown> {
       ? yield* get('/admin/sync')
       : yield* fail(response)
   if (yield* hasPrivilege('/remote', 'Remote.Audit')) return jobRows
-  return yield* fail(failure('forbidden', 'The server hides sync jobs from a token without Remote.Audit.'))
+  return yield* fail(failure('forbidden', 'The token needs the Remote.Audit privilege to list sync jobs.'))
 }
 
 export const JOB_READINGS = {

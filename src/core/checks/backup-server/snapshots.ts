@@ -127,7 +127,7 @@ export const snapshots: Reading<Snapshots> = {
     }
     if (clusters.length > 0 && gaps.length === 0 && matchedStorages === 0 && server.storages?.length !== 0) {
       const reason =
-        'No cluster storage points to this server. List the storages that use it under `storages`, or set `storages: []` if the server only keeps copies.'
+        'No cluster storage points to this server. Add the storages that use this server to `storages`, or set `storages: []` if it only stores copies from another server.'
       gaps.push({ prefix: '', reason })
     }
     const lastListedS = ({ guest, version }: (typeof found)[number]) =>
@@ -314,7 +314,7 @@ export const serverSnapshots: BackupServerCheck = {
       ),
       describeResolution: snapshotResolutionMessage((name, { expectedSchedule, guest }) =>
         expectedSchedule === undefined || guest.tags.includes(NO_ALERT_TAG)
-          ? `Snapshots of ${name} are no longer expected.`
+          ? `${name} is no longer checked for recent snapshots.`
           : `${name} has a recent snapshot.`,
       ),
     },

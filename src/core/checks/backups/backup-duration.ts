@@ -13,7 +13,7 @@ const BACKUP_DURATION_THRESHOLD: Threshold = {
   default: 6 * HOUR,
   scope: ['node'],
   description:
-    'How long a backup task may run before PveBackupRunningLong fires. The limit is always at least twice as long as the node’s longest recent successful backup.',
+    'How long a backup task may run before PveBackupRunningLong fires. If necessary, the limit is raised to twice the duration of the node’s longest recent successful backup.',
 }
 
 /** Returns the oldest running backup task of a node. Any later tasks are waiting for the lock that this one holds. */

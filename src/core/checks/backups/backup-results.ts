@@ -107,7 +107,7 @@ function mayHideFailure(backups: readonly Pick<GuestBackup, 'ok' | 'storage'>[],
   return isUnread && backups.every(({ ok }) => ok) && backups.some(({ storage }) => storage !== undefined)
 }
 
-const UNREAD_LOG_REASON = 'The log of a later backup has not been read yet.'
+const UNREAD_LOG_REASON = 'The watchdog has not yet fetched the log for a more recent backup.'
 
 /**
  * Reports a failed backup for the affected guest, or for the node if the job failed before it reached all its guests.
@@ -204,7 +204,7 @@ const notBackedUpAlert: CheckAlert = {
       return isAnyEnabled ? 'A backup job is now enabled.' : 'There are no longer any guests that need a backup.'
     const isStillUncovered = findGuestById(context.model, subject)?.backedUp === false
     return isStillUncovered
-      ? 'No backup job is enabled, so this alert has been replaced by a single alert for all guests.'
+      ? 'This guest is still not backed up. No backup job is enabled, so you will get one cluster-wide alert instead.'
       : describeBackupCoverageResolution(subject, context)
   },
 }

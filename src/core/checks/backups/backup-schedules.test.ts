@@ -102,7 +102,7 @@ describe('a missing backup', () => {
   })
 
   test('a job that has never run is reported', () => {
-    expect(sentenceOf({})).toContain('has never run on pve1')
+    expect(sentenceOf({})).toContain('has no recorded runs on pve1')
   })
 
   test.each<[string, Situation, string]>([

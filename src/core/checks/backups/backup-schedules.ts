@@ -30,7 +30,9 @@ function describeDueTime(
   const due = ` It was last due at ${formatNodeTime(context, node, dueS)}`
   if (watchdogCause !== undefined) return `${due}, when ${watchdogCause}.`
   const bootedS = context.boots[node]?.bootedAtS ?? 0
-  return bootedS > dueS ? `${due}. Node ${node} has booted since then, so it may have been off at the time.` : `${due}.`
+  return bootedS > dueS
+    ? `${due}. Node ${node} booted after that, so it may have been powered off when the backup was due.`
+    : `${due}.`
 }
 
 function describeMissedJob(backups: readonly MissedBackup[], first: MissedBackup, context: ClusterContext): string {
@@ -38,7 +40,7 @@ function describeMissedJob(backups: readonly MissedBackup[], first: MissedBackup
   const run = getBackupIndex(context).runs.find((task) => task.node === guest.node && mayBelongToJob(job, task))
   const lastRunText =
     run === undefined
-      ? `has never run on ${guest.node}, according to the available task history`
+      ? `has no recorded runs on ${guest.node}`
       : `has not run on ${guest.node} since ${formatNodeTime(context, guest.node, run.startS)}`
   const names = formatTruncatedList(backups.map((backup) => formatGuestName(backup.guest)))
   return `Backup job ${formatBackupJobName(job)} ${lastRunText}.${describeDueTime(first, context)} Not backed up: ${names}.`
@@ -78,7 +80,8 @@ function describeJobResolution(subject: string, context: ClusterContext): string
     listExpectedBackups(context).flatMap((backup) => (formatJobSubject(backup) === subject ? backup.state : [])),
   )
   if (states.size === 0) return `Backup job ${id} is disabled, was removed, or no longer has any guests on ${node}.`
-  if (states.has('overdue')) return `The backups that job ${id} missed on ${node} are now covered by another alert.`
+  if (states.has('overdue'))
+    return `Backup job ${id} still has overdue backups on ${node}. They are now reported in a separate alert.`
   if (states.has('failed')) return `Backup job ${id} ran again on ${node}, but it failed.`
   return `Backup job ${id} is up to date on ${node}.`
 }
@@ -130,7 +133,7 @@ const guestOverdueAlert: CheckAlert = {
       listExpectedBackups(context).flatMap(({ guest, state }) => (guest.id === subject ? state : [])),
     )
     return guestResolutionMessage((name) => {
-      if (states.has('failed')) return `A backup of ${name} was attempted again, but it failed.`
+      if (states.has('failed')) return `The latest attempt to back up ${name} failed.`
       return states.has('ok') ? `${name} has been backed up.` : `No backup of ${name} is currently due.`
     })(subject, context)
   },

@@ -64,7 +64,7 @@ function rebootSuppressionReason(
     if (cleanStops[node]?.kind === 'rebooting') return `${node} is being rebooted.`
     const bootedS = boots[node]?.bootedAtS ?? 0
     if (lastTryS < bootedS && nowS - bootedS < REPLICATION_BOOT_GRACE_S)
-      return `${node} has booted, and the job has not run since.`
+      return `The job has not run since ${node} booted.`
   }
   return undefined
 }

@@ -134,7 +134,7 @@ const fenceCountdown: CheckAlert = {
   // alert open.
   isKnown: ({ evidence }) => evidence.imminentFences !== undefined,
   describeResolution: nodeResolutionMessage(({ name, online, own }) => {
-    const prefix = `The fence countdown on ${name} is over`
+    const prefix = `The HA watchdog on ${name} is no longer counting down to a reset`
     if (online === false) return `${prefix}, and the node is offline.`
     // Mention the uptime, which shows whether the node was reset, only if the node's status is up to date.
     if (online !== true || own?.fresh !== true) return `${prefix}.`

@@ -98,7 +98,7 @@ const nodeLeft: CheckAlert = {
     )
   },
   isKnown: hasTrustedView,
-  describeResolution: (name) => `The configuration now matches the cluster membership for ${name}.`,
+  describeResolution: (name) => `The configuration for ${name} is now consistent with the cluster’s node list.`,
 }
 
 export const membership: Check = {

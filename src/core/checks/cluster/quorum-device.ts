@@ -17,8 +17,8 @@ const qdeviceDown: CheckAlert = {
     const { host, words } = qdevice.value
     const effect =
       margin?.withQdevice === undefined
-        ? 'Its vote is missing, but the cluster still has quorum.'
-        : `Other nodes still have the QDevice’s votes, so ${qdevice.node} would lose quorum before they do.`
+        ? 'The cluster still has quorum without the QDevice’s vote.'
+        : `The QDevice is still voting for other nodes, so ${qdevice.node} would be the first to lose quorum.`
     return [
       {
         subject: CLUSTER_SUBJECT,

@@ -28,7 +28,7 @@ const quorumLost: CheckAlert = {
       return [
         {
           subject: CLUSTER_SUBJECT,
-          sentence: `Cluster ${model.cluster} has no quorum, according to ${nodeList}. Nothing can be changed or started, and nodes with active HA will reset themselves.`,
+          sentence: `Cluster ${model.cluster} has no quorum, according to ${nodeList}. You cannot start guests or change the cluster configuration, and nodes with active HA will reset themselves.`,
           suppressedBy: inquorateViews.every(({ node }) => hasJustBooted(model, node))
             ? 'The nodes have just booted.'
             : undefined,
@@ -75,7 +75,7 @@ function isOfflineAndUnreachable({ nodes, viewComparison }: ClusterModel, node: 
 const zeroMargin: CheckAlert = {
   severity: 'warning',
   subjectKind: 'cluster',
-  description: 'The cluster has lost votes and will lose quorum if it loses one more.',
+  description: 'The cluster is missing votes and cannot lose another without losing quorum.',
   firstStep: 'Do not reboot another node until the missing votes are back.',
   forMs: 2 * MINUTE,
   keepFiringMs: MINUTE,

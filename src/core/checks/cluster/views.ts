@@ -49,7 +49,7 @@ const staleView: CheckAlert = {
   severity: 'warning',
   subjectKind: 'node',
   description:
-    'The cluster status is unavailable from an online node, or from all nodes. Actions that depend on the status are blocked.',
+    'An online node is not reporting the cluster status, or no node is reporting it. Actions that depend on the status are blocked.',
   firstStep: 'Run proxmox-watchdog proxmox check to test the connection.',
   forMs: 3 * MINUTE,
   keepFiringMs: MINUTE,

@@ -8,7 +8,7 @@ const guestDown: CheckAlert = {
   severity: 'critical',
   subjectKind: 'guest',
   description:
-    'A guest is stopped although it is set to start at boot or HA should keep it running. The `no-alert` and `maintenance` tags silence this alert.',
+    'A guest is stopped even though it is set to start at boot or HA is configured to keep it running. The `no-alert` and `maintenance` tags silence this alert.',
   firstStep: 'Start the guest, or tag it no-alert if it is meant to be off.',
   forMs: 3 * MINUTE,
   keepFiringMs: MINUTE,
@@ -83,10 +83,10 @@ function isAwaitingFirstStart(guest: GuestModel, { boots }: ClusterContext): boo
 }
 
 function describeStoppedGuest(guest: GuestModel, context: ClusterContext): string {
-  const reason = isManagedByHa(guest) ? 'HA should keep it running' : 'it is set to start at boot'
+  const reason = isManagedByHa(guest) ? 'HA is configured to keep it running' : 'it is set to start at boot'
   const lockText = guest.lock === undefined ? '' : ` It is locked (${guest.lock}).`
   const wasKilled = context.open('PveGuestOomKilled').some(({ subject }) => subject === guest.id)
-  const cause = wasKilled ? ' It was killed by the OOM killer because memory ran out.' : ''
+  const cause = wasKilled ? ' The OOM killer terminated it because memory ran out.' : ''
   return `${formatGuestName(guest)} is stopped on ${guest.node}, although ${reason}.${cause}${lockText}`
 }
 
@@ -124,11 +124,11 @@ const maintenanceTagStale: CheckAlert = {
   exporterRule: {
     expr: 'max by (job, instance, id, name) (pve_guest_info{template!="1", tags=~"(.*;)?maintenance(;.*)?"}) == 1',
     forMs: 24 * HOUR,
-    summary: '{{ $labels.name }} ({{ $labels.id }}) has been tagged maintenance for a day',
+    summary: '{{ $labels.name }} ({{ $labels.id }}) has had the maintenance tag for 24 hours',
     description:
       'While the tag is set, you will not be alerted if {{ $labels.name }} goes down. Remove the tag when you are done.',
   },
-  summary: (subjectName) => `${subjectName} has been tagged maintenance for a day`,
+  summary: (subjectName) => `${subjectName} has had the maintenance tag for 24 hours`,
   findProblems: (context) =>
     (isGuestListFresh(context) ? context.model.guests : [])
       .filter(({ tags, template }) => tags.includes('maintenance') && !template)

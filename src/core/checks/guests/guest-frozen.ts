@@ -8,7 +8,7 @@ import type { Threshold } from '../frame/thresholds.ts'
 
 /** The QEMU run states that always indicate a fault, each with a description (QEMU, qapi/run-state.json). */
 const FAULT_STATE_DESCRIPTIONS: ReadonlyMap<string, string> = new Map([
-  ['io-error', 'a read or write on its disk failed, usually because the storage was full or unreachable'],
+  ['io-error', 'it had a disk I/O error, which usually means that the storage is full or unreachable'],
   ['internal-error', 'QEMU or KVM had an internal error'],
   ['guest-panicked', 'its kernel panicked'],
   ['watchdog', 'its watchdog device expired'],
@@ -53,7 +53,7 @@ function describeFrozenGuest(guest: GuestModel, model: ClusterModel): string {
     return `${formatGuestName(guest)} on ${node} was paused by ${pauseTask.user} and has not been resumed. ${resumeHint}`
   const prefix = `${formatGuestName(guest)} on ${node} is frozen (${frozen})`
   const cause = FAULT_STATE_DESCRIPTIONS.get(frozen)
-  if (cause === undefined) return `${prefix}, but no task appears to have caused this. ${resumeHint}`
+  if (cause === undefined) return `${prefix}, but no Proxmox task appears to have paused it. ${resumeHint}`
   if (frozen !== 'io-error') return `${prefix}: ${cause}. Stop the VM and start it again.`
   const storage = needs.length === 0 ? 'its storage' : `storage ${needs.join(', ')}`
   return `${prefix}: ${cause}. Once ${storage} is working again, run qm resume ${vmid}.`
@@ -79,7 +79,7 @@ const guestFrozen: CheckAlert = {
   subjectKind: 'guest',
   description:
     'A VM is frozen because of an I/O error, an internal error or a kernel panic, was paused for no known reason, or has been paused for longer than `thresholds.guestPaused`.',
-  firstStep: 'First check the node’s journal for the cause.',
+  firstStep: 'Check the node’s journal to find the cause.',
   forMs: MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
@@ -113,7 +113,7 @@ export const frozenGuests: Check = {
   alerts: { PveGuestFrozen: guestFrozen },
   metrics: {
     proxmox_watchdog_cluster_guest_frozen: {
-      help: '1 for each VM that is started but not executing; absent for other VMs. The state label is the QEMU run state.',
+      help: 'Set to 1 for each VM that is paused or frozen; absent for other VMs. The state label is the QEMU run state.',
       labels: ['guest', 'state'],
       samples: ({ model }) =>
         buildMetricSamples(

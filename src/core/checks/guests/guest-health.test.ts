@@ -110,7 +110,7 @@ describe('OOM kills', () => {
     const worker = kill('/lxc/100/ns/system.slice/php.service', 'kernel', 'oom_memcg=/lxc/100')
     expect(judged({ type: 'lxc' }, { journal: worker }).failing).toEqual([])
     expect(judged({ type: 'lxc', status: 'stopped' }, { journal: worker }).observations[0]?.sentence).toMatch(
-      /own memory limit/,
+      /the guest reached its memory limit/,
     )
     expect(judged({ type: 'lxc' }, { journal: kill('/lxc/100/ns/init.scope') }).failing).toHaveLength(1)
   })

@@ -65,7 +65,7 @@ function findRecentKills(context: ClusterContext): Finding[] {
   for (const { guest: id, node, isGlobal, isFatal, at } of listOomKills(context)) {
     const guest = elapsedMs(at, context.now) < RECENT_KILL_WINDOW_MS ? findGuestById(context.model, id) : undefined
     if (guest === undefined || isSilenced(guest) || !(isFatal || hasStoppedUnexpectedly(guest, context))) continue
-    const cause = isGlobal ? `${node} ran out of memory` : 'it reached its own memory limit'
+    const cause = isGlobal ? `${node} ran out of memory` : 'the guest reached its memory limit'
     findings.set(id, {
       subject: id,
       sentence: `The OOM killer on ${node} killed ${formatGuestName(guest)} because ${cause}.`,

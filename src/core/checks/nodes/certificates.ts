@@ -1,4 +1,4 @@
-import { formatCount, formatList } from '../../format.ts'
+import { formatCount } from '../../format.ts'
 import { type Check, type CheckAlert, DAY, SECOND } from '../frame/check.ts'
 import { buildMetricSamples, nodeResolutionMessage, requireFreshField } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
@@ -19,7 +19,7 @@ const certificateExpiring: CheckAlert = {
   severity: 'warning',
   subjectKind: 'node',
   description:
-    'A node certificate expires within 12 days (`thresholds.certificateDaysLeft`), although Proxmox renews its own certificates two weeks before they expire.',
+    'A node certificate expires within 12 days (`thresholds.certificateDaysLeft`). Proxmox normally renews its own certificates two weeks before they expire.',
   firstStep: 'Renew the certificate with pvecm updatecerts or ACME.',
   forMs: 0,
   keepFiringMs: 0,
@@ -32,14 +32,14 @@ const certificateExpiring: CheckAlert = {
         ({ notAfterS }) => (notAfterS - nowS) * SECOND < days * DAY,
       )
       if (expiring.length === 0) return []
-      const files = expiring.map(
+      const sentences = expiring.map(
         ({ file, notAfterS }) =>
-          `${file} ${notAfterS <= nowS ? 'has expired' : `expires within ${formatCount(days, 'day')}`}`,
+          `Certificate ${file} on ${name} ${notAfterS <= nowS ? 'has expired' : `expires within ${formatCount(days, 'day')}`}.`,
       )
       return [
         {
           subject: name,
-          sentence: `On ${name}, certificate ${formatList(files)}.`,
+          sentence: sentences.join(' '),
           series: expiring.map(({ file }) => ({ file })),
         },
       ]

@@ -49,7 +49,7 @@ export const nodesOnline: Check = {
   alerts: { PveNodeOffline: nodeOffline },
   metrics: {
     proxmox_watchdog_cluster_node_online: {
-      help: 'Whether the node is a cluster member according to a node with quorum.',
+      help: 'Whether the node is online in the cluster, as reported by a node that has quorum.',
       labels: ['node'],
       samples: ({ model }) => buildMetricSamples(model.nodes, ({ name, online }) => [{ node: name }, online]),
     },

@@ -98,7 +98,7 @@ function describeResolution(_subject: string, context: ClusterContext): string {
   if (isCephRemoved(context)) return 'Ceph is no longer configured.'
   return getEffectiveHealth(context)?.status === 'HEALTH_OK'
     ? 'Ceph is healthy again.'
-    : 'Ceph now reports only a warning.'
+    : 'Ceph health has improved from an error to a warning.'
 }
 
 const FIRST_STEP = 'Run ceph health detail on a node.'

@@ -214,7 +214,7 @@ export function diskResolutionMessage(alert: CheckAlertName, recoveredText: stri
       context.open(alert).find((openAlert) => openAlert.subject === subject) ?? {}
     const disk = findDisk(context, node, name)
     if (disk === undefined)
-      return `${node} no longer lists disk ${name} or reports a fault on it. If you did not remove the disk, it may have failed completely.`
+      return `Disk ${name} has disappeared from ${node}, so its fault is no longer reported. If you did not remove the disk, it may have failed completely.`
     return isDiskReplaced(context, node, name, since, sentence)
       ? `Disk ${name} on ${node} has been replaced by a different disk (${disk.model}, serial ${disk.serial}).`
       : `${diskLabel(context, node, name)} ${recoveredText}.`

@@ -82,7 +82,7 @@ const diskIoErrors: CheckAlert = {
       .filter(({ node, disk, at }) => !haveErrorsEnded(context, node, disk, at))
       .map(({ node, disk }) => ({
         subject: `${node}/${disk}`,
-        sentence: `${diskLabel(context, node, disk)} has had read or write failures: the kernel has logged I/O errors.`,
+        sentence: `${diskLabel(context, node, disk)} has I/O errors: the kernel has logged failed reads or writes.`,
       })),
   isKnown: keepFiringUntil('PveDiskIoErrors', (context, { subject, since, sentence }) => {
     const [node, disk] = splitNodeSubject(subject)

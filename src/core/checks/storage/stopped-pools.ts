@@ -78,7 +78,7 @@ const poolStopped: CheckAlert = {
     'Run zpool status or lvs -a on the node. Reconnect the disks or free up space before you resume any guests.',
   forMs: 0,
   keepFiringMs: 0,
-  summary: (_, { node, pool }) => `${poolLabel(node, pool)} has stopped`,
+  summary: (_, { node, pool }) => `${poolLabel(node, pool)} is not accepting writes`,
   findProblems: (context) =>
     context.model.nodes.flatMap(({ name: node }) =>
       (context.journal(poolModesReading, node) ?? [])

@@ -206,7 +206,7 @@ const poolDegraded: CheckAlert = {
       .filter((pool) => !isHealthy(pool))
       .map((pool) => ({ subject: pool.subject, sentence: describeDegradedPool(pool, pool.node) })),
   isKnown: isPoolKnown,
-  describeResolution: poolResolutionMessage('and all its members are ONLINE again'),
+  describeResolution: poolResolutionMessage('is ONLINE again, including all its members'),
 }
 
 const poolErrors: CheckAlert = {
