@@ -87,12 +87,12 @@ paths:
                             differences:
                               type: array
                               items: { type: string }
-                              description: the settings that differ from those of the instance that served the request
+                              description: the settings that differ between this instance and the one that served the request
                           required: [ name, role, version, heard, problems, differences ]
                     required: [ name, role, instances ]
                   referencesAnswer:
                     type: [ boolean, "null" ]
-                  selfIsolated: { description: when the last reference target stopped responding, $ref: "#/components/schemas/Past" }
+                  selfIsolated: { description: when the watchdog lost contact with all reference targets, $ref: "#/components/schemas/Past" }
                   storms:
                     type: array
                     items:
@@ -127,7 +127,7 @@ paths:
                           description: when the current action is expected to finish
                           type: object
                           properties:
-                            what: { type: string, description: "a short label for the expected event, such as `back` or `ends`" }
+                            what: { type: string, description: "a short label for what is expected to happen next, such as `back` or `ends`" }
                             at: { $ref: "#/components/schemas/Future" }
                           required: [ what, at ]
                         needsPerson: { type: boolean }
@@ -151,7 +151,7 @@ paths:
                         alerts:
                           type: array
                           items: { type: integer }
-                          description: the IDs of the problem’s alerts; acknowledge the first alert to acknowledge the problem
+                          description: the IDs of the related alerts; acknowledging the first one acknowledges the whole problem
                         acknowledgedBy: { type: string }
                         silenced: { type: boolean, description: whether all of the problem’s alerts are silenced }
                         runbook: { description: the anchor of the runbook section for this problem, type: string }
@@ -488,7 +488,7 @@ paths:
                   operation: { description: "the ID of the power operation for this request, if one has started", type: string }
                 required: [ ok, code, sentence ]
         "409":
-          description: The request was refused, and `ok` is false.
+          description: The request was refused. The `ok` field in the response is false.
           content:
             application/json:
               schema:
@@ -521,7 +521,7 @@ paths:
                   ok: { type: boolean }
                   sentence: { type: string }
                   applied:
-                    description: the changed sections that are now in effect
+                    description: the configuration sections whose changes have been applied
                     type: array
                     items: { type: string }
                   needsRestart:
@@ -530,7 +530,7 @@ paths:
                     items: { type: string }
                 required: [ ok, sentence ]
         "409":
-          description: The request was refused, and `ok` is false.
+          description: The request was refused. The `ok` field in the response is false.
           content:
             application/json:
               schema:
@@ -539,7 +539,7 @@ paths:
                   ok: { type: boolean }
                   sentence: { type: string }
                   applied:
-                    description: the changed sections that are now in effect
+                    description: the configuration sections whose changes have been applied
                     type: array
                     items: { type: string }
                   needsRestart:
@@ -638,7 +638,7 @@ paths:
                           description: when the current action is expected to finish
                           type: object
                           properties:
-                            what: { type: string, description: "a short label for the expected event, such as `back` or `ends`" }
+                            what: { type: string, description: "a short label for what is expected to happen next, such as `back` or `ends`" }
                             at: { $ref: "#/components/schemas/Future" }
                           required: [ what, at ]
                         needsPerson: { type: boolean }
@@ -662,7 +662,7 @@ paths:
                         alerts:
                           type: array
                           items: { type: integer }
-                          description: the IDs of the problem’s alerts; acknowledge the first alert to acknowledge the problem
+                          description: the IDs of the related alerts; acknowledging the first one acknowledges the whole problem
                         acknowledgedBy: { type: string }
                         silenced: { type: boolean, description: whether all of the problem’s alerts are silenced }
                         runbook: { description: the anchor of the runbook section for this problem, type: string }
@@ -856,7 +856,7 @@ paths:
                   id: { description: the ID of the new silence, type: integer }
                 required: [ ok, code, sentence ]
         "409":
-          description: The request was refused, and `ok` is false.
+          description: The request was refused. The `ok` field in the response is false.
           content:
             application/json:
               schema:
@@ -954,7 +954,7 @@ paths:
                   sentence: { type: string }
                 required: [ ok, code, sentence ]
         "409":
-          description: The request was refused, and `ok` is false.
+          description: The request was refused. The `ok` field in the response is false.
           content:
             application/json:
               schema:
@@ -1003,7 +1003,7 @@ paths:
                   sentence: { type: string }
                 required: [ ok, code, sentence ]
         "409":
-          description: The request was refused, and `ok` is false.
+          description: The request was refused. The `ok` field in the response is false.
           content:
             application/json:
               schema:
@@ -1054,7 +1054,7 @@ paths:
                   sentence: { type: string }
                 required: [ ok, code, sentence ]
         "409":
-          description: The request was refused, and `ok` is false.
+          description: The request was refused. The `ok` field in the response is false.
           content:
             application/json:
               schema:
@@ -1266,7 +1266,7 @@ paths:
     get:
       tags: [ backups ]
       operationId: backups
-      description: Returns the backup status of each guest and job, checked against the job schedules.
+      description: Returns the status of each guest’s backups and each backup job, based on the job schedules.
       responses:
         "200":
           description: Success.
@@ -1630,7 +1630,7 @@ paths:
                   sentence: { type: string }
                 required: [ ok, code, sentence ]
         "409":
-          description: The request was refused, and `ok` is false.
+          description: The request was refused. The `ok` field in the response is false.
           content:
             application/json:
               schema:
@@ -1680,7 +1680,7 @@ paths:
                   sentence: { type: string }
                 required: [ ok, code, sentence ]
         "409":
-          description: The request was refused, and `ok` is false.
+          description: The request was refused. The `ok` field in the response is false.
           content:
             application/json:
               schema:
@@ -1727,7 +1727,7 @@ paths:
                   operation: { description: "the ID of the power operation for this request, if one has started", type: string }
                 required: [ ok, code, sentence ]
         "409":
-          description: The request was refused, and `ok` is false.
+          description: The request was refused. The `ok` field in the response is false.
           content:
             application/json:
               schema:
@@ -1775,7 +1775,7 @@ paths:
                   operation: { description: "the ID of the power operation for this request, if one has started", type: string }
                 required: [ ok, code, sentence ]
         "409":
-          description: The request was refused, and `ok` is false.
+          description: The request was refused. The `ok` field in the response is false.
           content:
             application/json:
               schema:
@@ -2756,7 +2756,7 @@ paths:
                   sentence: { type: string }
                 required: [ ok, code, sentence ]
         "409":
-          description: The request was refused, and `ok` is false.
+          description: The request was refused. The `ok` field in the response is false.
           content:
             application/json:
               schema:
@@ -2808,7 +2808,7 @@ paths:
                   sentence: { type: string }
                 required: [ ok, code, sentence ]
         "409":
-          description: The request was refused, and `ok` is false.
+          description: The request was refused. The `ok` field in the response is false.
           content:
             application/json:
               schema:
@@ -2852,7 +2852,7 @@ paths:
                   sentence: { type: string }
                 required: [ ok, code, sentence ]
         "409":
-          description: The request was refused, and `ok` is false.
+          description: The request was refused. The `ok` field in the response is false.
           content:
             application/json:
               schema:
@@ -2897,7 +2897,7 @@ paths:
                   sentence: { type: string }
                 required: [ ok, code, sentence ]
         "409":
-          description: The request was refused, and `ok` is false.
+          description: The request was refused. The `ok` field in the response is false.
           content:
             application/json:
               schema:
@@ -2942,7 +2942,7 @@ paths:
                   sentence: { type: string }
                 required: [ ok, code, sentence ]
         "409":
-          description: The request was refused, and `ok` is false.
+          description: The request was refused. The `ok` field in the response is false.
           content:
             application/json:
               schema:
@@ -3088,7 +3088,7 @@ paths:
                   sentence: { type: string }
                 required: [ ok, sentence ]
         "409":
-          description: The request was refused, and `ok` is false.
+          description: The request was refused. The `ok` field in the response is false.
           content:
             application/json:
               schema:
@@ -3151,7 +3151,7 @@ paths:
                   runsWatchdog: { type: boolean }
                 required: [ ok, sentence ]
         "409":
-          description: The request was refused, and `ok` is false.
+          description: The request was refused. The `ok` field in the response is false.
           content:
             application/json:
               schema:
@@ -3421,7 +3421,7 @@ paths:
                     items: { type: string }
                 required: [ ok, code, sentence, commands ]
         "409":
-          description: The request was refused, and `ok` is false.
+          description: The request was refused. The `ok` field in the response is false.
           content:
             application/json:
               schema:
@@ -3469,7 +3469,7 @@ paths:
                   sentence: { type: string }
                 required: [ ok, code, sentence ]
         "409":
-          description: The request was refused, and `ok` is false.
+          description: The request was refused. The `ok` field in the response is false.
           content:
             application/json:
               schema:
@@ -3515,7 +3515,7 @@ paths:
                   sentence: { type: string }
                 required: [ ok, code, sentence ]
         "409":
-          description: The request was refused, and `ok` is false.
+          description: The request was refused. The `ok` field in the response is false.
           content:
             application/json:
               schema:
@@ -3559,7 +3559,7 @@ paths:
                   sentence: { type: string }
                 required: [ ok, code, sentence ]
         "409":
-          description: The request was refused, and `ok` is false.
+          description: The request was refused. The `ok` field in the response is false.
           content:
             application/json:
               schema:
@@ -4110,12 +4110,12 @@ components:
         proves:
           type: string
           enum: [ kernel, userland, none ]
-          description: which layer of the host must be running for this probe to get a response
+          description: which part of the host’s operating system must be running for the probe to succeed
         says:
           type: string
           enum: [ life, silence, probe-broken ]
         detail: { type: string }
-        noSuchName: { description: true if the hostname could not be resolved because it does not exist, type: boolean }
+        noSuchName: { description: true if name resolution reported that the hostname does not exist, type: boolean }
         asked: { $ref: "#/components/schemas/Past" }
         durationMs: { type: number }
       required: [ name, proves ]
@@ -4144,7 +4144,7 @@ components:
         protected: { type: boolean, description: "whether the outlet can only be switched manually, with --protected" }
         read: { description: when the outlet’s state was last read, $ref: "#/components/schemas/Past" }
         offByUs: { type: boolean, description: whether the watchdog turned the outlet off and must turn it on again }
-        deviceTimer: { description: when a timer inside the device will turn the outlet on, $ref: "#/components/schemas/Future" }
+        deviceTimer: { description: when the device’s built-in timer will turn the outlet on, $ref: "#/components/schemas/Future" }
         offByPersonSince: { $ref: "#/components/schemas/Past" }
         tripped: { description: why the device’s own protection turned the outlet off, type: string }
         offOnPurpose:
@@ -4174,7 +4174,7 @@ components:
           required: [ deviceId, model, since ]
         lastError: { $ref: "#/components/schemas/Problem" }
         faults:
-          description: faults on the device’s outlets that are assigned to hosts
+          description: faults reported by the device; includes only outlets that are assigned to hosts
           type: array
           items: { $ref: "#/components/schemas/Problem" }
       required: [ name, driver, reachable, failures ]
@@ -4339,7 +4339,7 @@ components:
         started: { $ref: "#/components/schemas/Past" }
         ended: { $ref: "#/components/schemas/Past" }
         updated: { description: when the source last reported the alert, $ref: "#/components/schemas/Past" }
-        notified: { type: boolean, description: whether a notification was ever queued for the alert }
+        notified: { type: boolean, description: whether at least one notification has been queued for the alert }
         acknowledged:
           type: object
           properties:
@@ -4460,7 +4460,7 @@ components:
         state:
           type: string
           enum: [ waiting, well, ill, missing ]
-          description: "`waiting`: none received yet; `well`: healthy; `ill`: the sender reports a problem"
+          description: "`waiting`: no heartbeat has been received yet; `well`: the sender is healthy; `ill`: the sender reports a problem"
         sentence: { type: string }
         last: { $ref: "#/components/schemas/Past" }
         periodMs: { description: the configured or learned interval between heartbeats, type: number }
@@ -4539,7 +4539,7 @@ components:
         standing:
           type: string
           enum: [ fresh, no-quorum, stale, silent ]
-          description: "how reliable the node’s data is. `no-quorum`: its data about other nodes may be outdated. `silent`: the node has never responded"
+          description: "how reliable the node’s data is. `no-quorum`: the node has no quorum, so its information about other nodes may be outdated. `silent`: the node has never responded"
         viewAgeMs: { description: the time since the node was last polled successfully, type: number }
         sees:
           type: array
@@ -4608,7 +4608,7 @@ components:
               severity:
                 type: string
                 enum: [ info, warning, critical, emergency ]
-              subject: { type: string, description: "the checked object, such as `pve1/tank`; empty for the cluster or server itself" }
+              subject: { type: string, description: "the object that was checked, such as `pve1/tank`; empty if the check applies to the whole cluster or server" }
               sentence: { type: string }
               firstStep: { type: string, description: the recommended first troubleshooting step }
               suppressedBy: { description: why the alert for this problem is currently suppressed, type: string }
@@ -4629,7 +4629,7 @@ components:
           items:
             type: object
             properties:
-              subject: { type: string, description: "the checked object, such as `pve1/tank`; empty for the cluster or server itself" }
+              subject: { type: string, description: "the object that was checked, such as `pve1/tank`; empty if the check applies to the whole cluster or server" }
               name: { type: string }
               state:
                 type: string
@@ -4770,11 +4770,11 @@ components:
         running:
           description: whether the guest is running; false for a frozen VM, null if unknown
           type: [ boolean, "null" ]
-        frozen: { description: "QEMU's run state, such as `io-error` or `paused`, if the VM is not executing", type: string }
+        frozen: { description: "the QEMU run state of a paused or frozen VM, such as `paused` or `io-error`", type: string }
         shouldRun:
           description: whether onboot or HA requires the guest to run; null if its settings are unknown
           type: [ boolean, "null" ]
-        down: { description: true if the guest should be running but is not; a tag or planned work can exempt a guest, type: boolean }
+        down: { description: "true if the guest is stopped but should be running, unless it is exempted by a tag or by planned work", type: boolean }
         template: { type: boolean }
         tags:
           type: array
@@ -4842,7 +4842,7 @@ components:
             required: [ channel, since ]
           description: channels that are failing
         away:
-          description: servers that are failing while another server in the same channel still works
+          description: failing servers in channels that still have at least one working server
           type: array
           items:
             type: object
@@ -4931,7 +4931,7 @@ components:
         boot: { type: integer, description: "the reboot index: -1 is the most recent, and -2 is the one before it" }
         bootId: { description: the ID of the new boot, type: string }
         began: { description: when the new boot began, $ref: "#/components/schemas/Past" }
-        lastLife: { description: the last sign of life before the reboot, $ref: "#/components/schemas/Past" }
+        lastLife: { description: when the node was last known to be running before the reboot, $ref: "#/components/schemas/Past" }
       required: [ cause, confidence, sentence, lines, missing, couldBe, boot, began ]
     Session:
       type: object

@@ -103,7 +103,8 @@ export const alertsDashboard = buildDashboard({
           runbook: ['WatchdogHeartbeatMissing'],
         }),
         statPanel('State store', STAT_SIZE, {
-          description: 'Whether the watchdog can save its state. The state must be saved before power is switched.',
+          description:
+            'Whether the watchdog can save its state. Saving the state is required before a power cycle can start.',
           queries: [{ expr: 'min(proxmox_watchdog_store_writable)' }],
           states: { 1: ['writable', 'green'], 0: ['not writable', 'red'] },
           runbook: ['WatchdogStateStore'],

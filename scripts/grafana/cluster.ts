@@ -101,7 +101,7 @@ const SECTIONS = [
         'CPU',
         { width: 24, height: 10 },
         {
-          description: 'CPU usage of each node, and of the whole cluster weighted by cores.',
+          description: 'CPU usage per node, plus the cluster average weighted by core count.',
           queries: [
             { expr: `sum(${NODE_CPU_USAGE} * ${NODE_CORES}) / sum(${NODE_CORES})`, legend: 'cluster' },
             { expr: NODE_CPU_USAGE, legend: '{{node}}' },

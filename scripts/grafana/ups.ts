@@ -44,7 +44,7 @@ export const upsDashboard = buildDashboard({
       panels: [
         statPanel('Power source', STAT_SIZE, {
           description:
-            'Whether the UPS is on mains or battery. If it stops responding while on battery, it is assumed to still be on battery.',
+            'Whether the UPS is on mains or battery. If the UPS stops responding while on battery, the watchdog assumes that the outage continues.',
           queries: [queryByUps('proxmox_watchdog_ups_on_battery')],
           states: { 0: ['mains', 'green'], 1: ['battery', 'red'] },
           noDataText: 'unknown',
@@ -67,7 +67,7 @@ export const upsDashboard = buildDashboard({
         }),
         statPanel('Runtime margin', STAT_SIZE, {
           description:
-            'The battery runtime minus the shutdown time and the safety margin. A negative value means that the battery is too small.',
+            'The battery runtime minus the shutdown time and the safety margin. A negative value means that the battery may run out before the shutdown finishes.',
           queries: [queryByUps('proxmox_watchdog_ups_budget_margin_seconds')],
           unit: 's',
           decimals: 0,

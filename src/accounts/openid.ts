@@ -76,7 +76,7 @@ export class OpenId {
     use: (provider: client.Configuration, authenticator: ClientAuthenticator) => Promise<Value>,
   ): Promise<Result<Value, OpenIdFailure>> {
     if (this.#callsInFlight >= MAX_OPENID_CALLS) {
-      return failure('unreachable', `${MAX_OPENID_CALLS} logins are already waiting for a response from ${issuer}.`)
+      return failure('unreachable', `Too many logins (${MAX_OPENID_CALLS}) are waiting for a response from ${issuer}.`)
     }
     this.#callsInFlight += 1
     let provider: client.Configuration | undefined

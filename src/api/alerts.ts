@@ -113,7 +113,7 @@ export const alertSchema = z.object({
   started: pastTimeSchema,
   ended: pastTimeSchema.optional(),
   updated: pastTimeSchema.describe('when the source last reported the alert'),
-  notified: z.boolean().describe('whether a notification was ever queued for the alert'),
+  notified: z.boolean().describe('whether at least one notification has been queued for the alert'),
   acknowledged: z.object({ by: z.string(), since: pastTimeSchema, comment: z.string() }).optional(),
   muted: z
     .object({ by: z.enum(['silence', 'inhibition']), id: z.int(), since: pastTimeSchema })
@@ -258,7 +258,9 @@ export const incomingHeartbeatSchema = z.object({
   name: z.string(),
   state: z
     .enum(['waiting', 'well', 'ill', 'missing'])
-    .describe('`waiting`: none received yet; `well`: healthy; `ill`: the sender reports a problem'),
+    .describe(
+      '`waiting`: no heartbeat has been received yet; `well`: the sender is healthy; `ill`: the sender reports a problem',
+    ),
   sentence: z.string(),
   last: pastTimeSchema.optional(),
   periodMs: z.number().optional().describe('the configured or learned interval between heartbeats'),
@@ -291,7 +293,7 @@ export const alertingSummarySchema = z.object({
   away: z
     .array(z.object({ channel: z.string(), server: z.string(), since: pastTimeSchema }))
     .optional()
-    .describe('servers that are failing while another server in the same channel still works'),
+    .describe('failing servers in channels that still have at least one working server'),
   drill: z
     .object({ started: pastTimeSchema, ok: z.boolean() })
     .optional()

@@ -71,7 +71,7 @@ export const BACKUP_ROUTES = {
     method: 'GET',
     path: '/api/v1/backups',
     on: 'both',
-    description: 'Returns the backup status of each guest and job, checked against the job schedules.',
+    description: 'Returns the status of each guest’s backups and each backup job, based on the job schedules.',
     response: backupsSchema,
   },
 } as const satisfies Record<string, Route>

@@ -7,7 +7,9 @@ const checkStateSchema = z.enum(CHECK_STATES).describe('`unknown` means that the
 const severitySchema = z.enum(ALERT_SEVERITIES)
 const subjectSchema = z
   .string()
-  .describe('the checked object, such as `pve1/tank`; empty for the cluster or server itself')
+  .describe(
+    'the object that was checked, such as `pve1/tank`; empty if the check applies to the whole cluster or server',
+  )
 
 const rowValueSchema = z.object({
   label: z.string(),

@@ -31,10 +31,7 @@ export const guestSchema = z.object({
   name: z.string(),
   node: z.string(),
   running: z.boolean().nullable().describe('whether the guest is running; false for a frozen VM, null if unknown'),
-  frozen: z
-    .string()
-    .optional()
-    .describe("QEMU's run state, such as `io-error` or `paused`, if the VM is not executing"),
+  frozen: z.string().optional().describe('the QEMU run state of a paused or frozen VM, such as `paused` or `io-error`'),
   shouldRun: z
     .boolean()
     .nullable()
@@ -42,7 +39,7 @@ export const guestSchema = z.object({
   down: z
     .boolean()
     .optional()
-    .describe('true if the guest should be running but is not; a tag or planned work can exempt a guest'),
+    .describe('true if the guest is stopped but should be running, unless it is exempted by a tag or by planned work'),
   template: z.boolean(),
   tags: z.array(z.string()),
   lock: z.string().optional(),
@@ -78,7 +75,7 @@ const ratioSchema = z.number().describe('0 to 1')
 const viewReliabilitySchema = z
   .enum(['fresh', 'no-quorum', 'stale', 'silent'])
   .describe(
-    'how reliable the node’s data is. `no-quorum`: its data about other nodes may be outdated. `silent`: the node has never responded',
+    'how reliable the node’s data is. `no-quorum`: the node has no quorum, so its information about other nodes may be outdated. `silent`: the node has never responded',
   )
 
 export const clusterNodeSchema = z.object({

@@ -232,7 +232,7 @@ function buildRouteOperation(name: string, route: Route, schema: Schema): OpenAp
     responses: {
       200: { description: 'Success.', content },
       ...(refusalStatus && {
-        [refusalStatus]: { description: 'The request was refused, and `ok` is false.', content },
+        [refusalStatus]: { description: 'The request was refused. The `ok` field in the response is false.', content },
       }),
     },
   }

@@ -14,7 +14,7 @@ const instanceSchema = z.object({
   problems: z.array(z.string()),
   differences: z
     .array(z.string())
-    .describe('the settings that differ from those of the instance that served the request'),
+    .describe('the settings that differ between this instance and the one that served the request'),
 })
 export type Instance = z.infer<typeof instanceSchema>
 

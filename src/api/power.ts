@@ -21,7 +21,7 @@ export const outletSchema = z.object({
   protected: z.boolean().describe('whether the outlet can only be switched manually, with --protected'),
   read: pastTimeSchema.optional().describe('when the outlet’s state was last read'),
   offByUs: z.boolean().describe('whether the watchdog turned the outlet off and must turn it on again'),
-  deviceTimer: futureTimeSchema.optional().describe('when a timer inside the device will turn the outlet on'),
+  deviceTimer: futureTimeSchema.optional().describe('when the device’s built-in timer will turn the outlet on'),
   offByPersonSince: pastTimeSchema.optional(),
   tripped: z.string().optional().describe('why the device’s own protection turned the outlet off'),
   offOnPurpose: z.object({ by: z.string(), since: pastTimeSchema }).optional(),
@@ -37,7 +37,10 @@ export const deviceStatusSchema = z.object({
   identityOk: z.boolean().optional().describe('whether the device’s identity matches the one recorded on first use'),
   pinned: z.object({ deviceId: z.string(), model: z.string(), since: pastTimeSchema }).optional(),
   lastError: codedErrorSchema.optional(),
-  faults: z.array(codedErrorSchema).optional().describe('faults on the device’s outlets that are assigned to hosts'),
+  faults: z
+    .array(codedErrorSchema)
+    .optional()
+    .describe('faults reported by the device; includes only outlets that are assigned to hosts'),
 })
 export type Device = z.infer<typeof deviceStatusSchema>
 

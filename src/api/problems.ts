@@ -16,7 +16,7 @@ export const problemSchema = z.object({
   doing: z.string().optional().describe('what the watchdog is doing about the problem'),
   due: z
     .object({
-      what: z.string().describe('a short label for the expected event, such as `back` or `ends`'),
+      what: z.string().describe('a short label for what is expected to happen next, such as `back` or `ends`'),
       at: futureTimeSchema,
     })
     .optional()
@@ -31,7 +31,7 @@ export const problemSchema = z.object({
   storage: z.string().optional(),
   alerts: z
     .array(z.int())
-    .describe('the IDs of the problem’s alerts; acknowledge the first alert to acknowledge the problem'),
+    .describe('the IDs of the related alerts; acknowledging the first one acknowledges the whole problem'),
   acknowledgedBy: z.string().optional(),
   silenced: z.boolean().describe('whether all of the problem’s alerts are silenced'),
   runbook: z.string().optional().describe('the anchor of the runbook section for this problem'),

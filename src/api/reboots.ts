@@ -36,7 +36,7 @@ export const rebootSchema = rebootVerdictSchema.extend({
   boot: z.int().describe('the reboot index: -1 is the most recent, and -2 is the one before it'),
   bootId: z.string().optional().describe('the ID of the new boot'),
   began: pastTimeSchema.describe('when the new boot began'),
-  lastLife: pastTimeSchema.optional().describe('the last sign of life before the reboot'),
+  lastLife: pastTimeSchema.optional().describe('when the node was last known to be running before the reboot'),
 })
 export type Reboot = z.infer<typeof rebootSchema>
 

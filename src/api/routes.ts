@@ -20,7 +20,7 @@ import { WHAT_IF_ROUTES } from './what-if.ts'
 const reloadResponse = z.object({
   ok: z.boolean(),
   sentence: z.string(),
-  applied: z.array(z.string()).optional().describe('the changed sections that are now in effect'),
+  applied: z.array(z.string()).optional().describe('the configuration sections whose changes have been applied'),
   needsRestart: z.array(z.string()).optional().describe('the changes that take effect only after a restart'),
 })
 

@@ -25,10 +25,10 @@ export const probeStatusSchema = z.object({
   name: z.string(),
   proves: z
     .enum(['kernel', 'userland', 'none'])
-    .describe('which layer of the host must be running for this probe to get a response'),
+    .describe('which part of the host’s operating system must be running for the probe to succeed'),
   says: z.enum(['life', 'silence', 'probe-broken']).optional(),
   detail: z.string().optional(),
-  noSuchName: z.boolean().optional().describe('true if the hostname could not be resolved because it does not exist'),
+  noSuchName: z.boolean().optional().describe('true if name resolution reported that the hostname does not exist'),
   asked: pastTimeSchema.optional(),
   durationMs: z.number().optional(),
 })
@@ -134,7 +134,7 @@ export const statusResponse = z.object({
     .optional()
     .describe('the leader and the state of each instance; omitted for a standalone instance'),
   referencesAnswer: z.boolean().nullable(),
-  selfIsolated: pastTimeSchema.optional().describe('when the last reference target stopped responding'),
+  selfIsolated: pastTimeSchema.optional().describe('when the watchdog lost contact with all reference targets'),
   storms: z.array(z.object({ cluster: z.string(), since: pastTimeSchema })),
   brokenProbes: z.array(z.string()).describe('the probes that cannot run'),
   problems: z.array(problemSchema).optional().describe('the current problems and planned work, most important first'),

@@ -55,7 +55,7 @@ describe('switching outlets manually', () => {
       ].join('\n'),
     )
     expect(err).toContain('Outlet strip/1 (pve2) is on, 61.0 W.')
-    expect(err).toContain('pve2 is responding: everything that runs on it will lose power.')
+    expect(err).toContain('pve2 is still responding. Cutting its power will stop everything that is running on it.')
     expect(err).toContain('kept off for 5 min, and turned on')
     expect(daemon.orders).toEqual([
       {

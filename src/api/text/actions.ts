@@ -26,9 +26,9 @@ export function describeSwitchedOutlets(
 
 /** Describes one host that is powered by the outlets that will be switched. */
 export function describePoweredHost({ name, address, verdict }: Host, goal: SwitchGoal): string[] {
-  const hostLine = `It powers ${name} (${address}), which is ${verdict}.`
+  const hostLine = `Affected host: ${name} (${address}), currently ${verdict}.`
   if (goal === 'on' || verdict !== 'up') return [hostLine]
-  return [hostLine, `${name} is responding: everything that runs on it will lose power.`]
+  return [hostLine, `${name} is still responding. Cutting its power will stop everything that is running on it.`]
 }
 
 function outletLabelSuffix({ label, alias }: Outlet): string {
@@ -62,9 +62,9 @@ export function describeSwitchAction(
 export function formatDisarmWarning(node: string, permanent: boolean): string {
   const warning = `If HA is in use, it will be disarmed for the whole cluster that ${node} belongs to. Until HA is re-armed, guests will not be recovered if a node fails.`
   if (!permanent) return warning
-  return `${warning} In addition, watchdog-mux on ${node} will be stopped and masked: that node cannot run HA services until it is re-armed.`
+  return `${warning} In addition, watchdog-mux on ${node} will be stopped and masked, so the node will be unable to run HA services until its watchdog is re-armed.`
 }
 
 export function formatForcedShutdownWarning(ups: string): string {
-  return `Everything on UPS ${ups} will be shut down now, even on mains power, by the watchdog and by every upsmon that monitors the UPS. The primary upsmon may then cut the power. The forced shutdown flag stays set until upsd is restarted.`
+  return `Everything powered by UPS ${ups} will be shut down now, even on mains power. The watchdog and every upsmon instance that monitors the UPS will start their shutdowns. The primary upsmon may then cut the power. The forced shutdown flag stays set until upsd is restarted.`
 }

@@ -29,9 +29,9 @@ export function describeAlertStatus(alert: Alert): string {
   const startTime = formatLocalTime(started.at)
   const state =
     status === 'firing'
-      ? `firing for ${formatDurationText(started.agoMs)} since ${startTime}`
+      ? `firing for ${formatDurationText(started.agoMs)} (since ${startTime})`
       : status === 'resolved'
-        ? `from ${startTime}, resolved ${ended === undefined ? '' : `after ${formatDurationText(started.agoMs - ended.agoMs)}`}`.trim()
+        ? `started ${startTime}, resolved ${ended === undefined ? '' : `after ${formatDurationText(started.agoMs - ended.agoMs)}`}`.trim()
         : `at ${startTime}`
   const sourceLabel = source === 'own' ? 'the watchdog itself' : source
   return [severity, state, `raised by ${sourceLabel}`, ...describePendingNotification(alert)].join(', ')
@@ -48,8 +48,8 @@ function describePendingNotification({ notified, reminder, muted, acknowledged }
 }
 
 function describeMute({ by, id, since }: NonNullable<Alert['muted']>): string {
-  const reason = by === 'silence' ? `silence ${id} matches it` : `inhibited by alert ${id}`
-  return `Muted for ${formatDurationText(since.agoMs)}: ${reason}.`
+  const reason = by === 'silence' ? `matched by silence ${id}` : `inhibited by alert ${id}`
+  return `Muted for the last ${formatDurationText(since.agoMs)}: ${reason}.`
 }
 
 function describeAcknowledgement({ by, since, comment }: NonNullable<Alert['acknowledged']>): string {
@@ -89,6 +89,6 @@ export function describeAlertDetails({ alert: { annotations, muted, acknowledged
     annotations.description ?? '',
     muted === undefined ? '' : describeMute(muted),
     acknowledged === undefined ? '' : describeAcknowledgement(acknowledged),
-    inhibits === 0 ? '' : `It inhibits ${formatCount(inhibits, 'other alert')}.`,
+    inhibits === 0 ? '' : `This alert is inhibiting ${formatCount(inhibits, 'other alert')}.`,
   ].filter((text) => text !== '')
 }

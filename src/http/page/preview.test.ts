@@ -43,7 +43,7 @@ test.each(['pve2', 'strip/1'])(
   async (target) => {
     const { will, against, typeToConfirm, refused } = await preview(cycle(target))
     expect(will).toContain('Outlet strip/1 (pve2) is on, 61.0 W.')
-    expect(will).toContain('pve2 is responding: everything that runs on it will lose power.')
+    expect(will).toContain('pve2 is still responding. Cutting its power will stop everything that is running on it.')
     expect(against).toEqual(['pve2 responded 12 s ago.'])
     expect([typeToConfirm, refused]).toEqual(['pve2', undefined])
   },
