@@ -3,7 +3,7 @@ const YAML_ERROR_MESSAGES: Readonly<Record<string, string>> = {
   BAD_ALIAS: 'the alias (*name) is malformed',
   BAD_COLLECTION_TYPE: 'the tag does not match the type of its value',
   BAD_DIRECTIVE: 'unknown directive (%...)',
-  BAD_DQ_ESCAPE: 'a backslash in "double quotes" starts an invalid escape sequence; use \'single quotes\'',
+  BAD_DQ_ESCAPE: "a double-quoted string contains an invalid backslash escape; use 'single quotes'",
   BAD_INDENT: 'the indentation does not match the lines above, or a bracket is not closed',
   BAD_PROP_ORDER: 'anchors and tags must come after the `-`, `?` or `:`',
   BAD_SCALAR_START: 'a value that begins with this character must be quoted',

@@ -182,7 +182,7 @@ export const installingPackagesRule = (scope: 'always' | 'unless-paused'): HoldR
   check(state, { host = '' }) {
     const run = findInstallingUpdate(state, host)
     if (run === undefined || (scope === 'unless-paused' && run.paused !== undefined)) return undefined
-    const overrideHint = scope === 'always' ? '' : ' To switch it anyway, first run proxmox-watchdog updates pause.'
+    const overrideHint = scope === 'always' ? '' : ' To proceed anyway, first run proxmox-watchdog updates pause.'
     return `${host} is installing packages, and may not boot again if it loses power now.${overrideHint}`
   },
 })

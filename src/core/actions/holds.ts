@@ -137,7 +137,7 @@ export const HOLD_RULES_BY_PURPOSE = {
     ...UPDATE_HOLD_RULES,
     work: [
       ...UPDATE_HOLD_RULES.work,
-      guestPatchingRule('Guests are being patched, and the host’s update has not begun.'),
+      guestPatchingRule('Guests are being patched, and the host’s update has not started yet.'),
     ],
     battery: [...UPDATE_HOLD_RULES.battery, upsUnknownRule],
   },
@@ -201,7 +201,7 @@ export const HOLD_RULES_BY_PURPOSE = {
     ...OPERATOR_HOLD_RULES,
     battery: [haMustStayDisarmedRule],
   },
-  order: { description: 'Start watchdog-mux again, or change or test a VM’s watchdog device', ...OPERATOR_HOLD_RULES },
+  order: { description: 'Restart watchdog-mux, or change or test a VM’s watchdog device', ...OPERATOR_HOLD_RULES },
 } satisfies Record<string, HoldRuleSet>
 
 export type ActionPurpose = keyof typeof HOLD_RULES_BY_PURPOSE

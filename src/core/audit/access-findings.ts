@@ -32,7 +32,10 @@ function endpointFindings({ cluster, endpoints, model }: AuditedCluster): AuditF
     for (const { name } of endpoints.length === 0 ? [] : unqueriedNodes) {
       const sentence = `${name} in cluster ${cluster} has no working endpoint of its own.`
       found.push(
-        createFinding('node-without-endpoint', sentence, 'Add its address to the endpoints.', { cluster, node: name }),
+        createFinding('node-without-endpoint', sentence, 'Add the node’s address to the cluster’s endpoints.', {
+          cluster,
+          node: name,
+        }),
       )
     }
   }

@@ -4,7 +4,7 @@ type AuditCodeDefinition = { readonly severity: FindingSeverity; readonly impact
 export const AUDIT_CODES = {
   'fence-near': {
     severity: 'critical',
-    impact: 'The journal shows that the node’s watchdog is about to reset the node, with no sign of recovery since.',
+    impact: 'The journal shows that the node’s watchdog is about to reset it, and there has been no sign of recovery.',
   },
   'stale-marker': {
     severity: 'critical',
@@ -22,11 +22,11 @@ export const AUDIT_CODES = {
   },
   'self-fence-active': {
     severity: 'info',
-    impact: 'This is normal with HA. Keep it in mind before you restart a network switch.',
+    impact: 'Self-fencing is normal with HA, but keep it in mind before you restart a network switch.',
   },
   softdog: {
     severity: 'info',
-    impact: 'softdog is a timer inside the kernel, so it stops when the kernel does.',
+    impact: 'softdog is a software timer in the kernel, so it stops working if the kernel hangs.',
   },
   nowayout: {
     severity: 'info',
@@ -42,7 +42,8 @@ export const AUDIT_CODES = {
   },
   'guest-watchdog-unfed': {
     severity: 'warning',
-    impact: 'The timer starts only when a program in the guest opens the device. Until then a hung VM stays hung.',
+    impact:
+      'The timer starts only when a program in the guest opens the device. Until then, the device cannot reset a hung VM.',
   },
   'guest-watchdog-unseen': {
     severity: 'info',
@@ -51,7 +52,7 @@ export const AUDIT_CODES = {
   'ha-unrecoverable': {
     severity: 'warning',
     impact:
-      'HA chooses a node without checking its storage, bridges or devices, so the guest stays down after a node failure.',
+      'HA chooses a node without checking its storage, bridges or devices, so the guest would stay down after a node failure.',
   },
   'ha-recovery-uncertain': {
     severity: 'info',
@@ -119,7 +120,7 @@ export const AUDIT_CODES = {
     impact: 'If the watchdog or its network fails, you will get no alerts and everything will appear to be healthy.',
   },
   'no-drill': { severity: 'warning', impact: 'A channel that has not been tested recently may have stopped working.' },
-  'drill-failed': { severity: 'critical', impact: 'Real alerts may not be delivered either.' },
+  'drill-failed': { severity: 'critical', impact: 'Real alerts may also fail to be delivered.' },
   'no-endpoint': { severity: 'warning', impact: 'The cluster is not monitored.' },
   'one-endpoint': {
     severity: 'warning',

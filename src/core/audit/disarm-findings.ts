@@ -18,7 +18,7 @@ export function disarmFindings({ cluster, model, disarmed }: AuditedCluster): re
     createFinding(
       'rearm-overdue',
       `${row.node} should have been re-armed ${formatDurationText(elapsedMs(row.since, model?.at ?? row.since))} ago: ${row.note}`,
-      'The watchdog keeps retrying. See proxmox-watchdog proxmox check, or run ha-manager crm-command arm-ha on a node.',
+      'The watchdog will keep retrying. See proxmox-watchdog proxmox check, or run ha-manager crm-command arm-ha on a node.',
       { cluster, node: row.node },
     ),
   )
@@ -28,13 +28,13 @@ export function disarmFindings({ cluster, model, disarmed }: AuditedCluster): re
   const timedRows = disarmedRows.filter(({ rearmAt }) => rearmAt !== undefined)
   if (overdueRows.length > 0 && disarmedRows.length === 0) return found
   if (disarmedRows.length === 0) {
-    const sentence = `HA is ${ha.armed} in cluster ${cluster}. The watchdog did not disarm it and will not arm it again.`
+    const sentence = `HA is ${ha.armed} in cluster ${cluster}. The watchdog did not disarm it and will not re-arm it.`
     return [
       ...found,
       createFinding(
         'ha-disarmed',
         sentence,
-        'When the work is done, run proxmox-watchdog node-watchdog arm NODE.',
+        'When maintenance is finished, run proxmox-watchdog node-watchdog arm NODE.',
         scope,
       ),
     ]

@@ -28,7 +28,7 @@ export function failoverFindings({ cluster, failover: facts }: AuditedCluster): 
 }
 
 function suggestFailoverRemedy({ outcome, viableNodes = [] }: Failover): string {
-  if (outcome === 'no-node') return 'Allow another node in its HA rule or group.'
+  if (outcome === 'no-node') return 'Add another node to the guest’s HA rule or group.'
   if (viableNodes.length > 0)
     return 'Use a strict HA rule or a restricted group to limit the guest to nodes that can run it.'
   return 'Provide what the guest needs on another node, such as shared storage, a replica or a mapped device, or remove the guest from HA.'

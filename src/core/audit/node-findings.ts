@@ -67,12 +67,12 @@ function openDeviceFinding(
       ? 'HA does not use it'
       : 'no connected client was detected'
   const usageText =
-    hasClient === true ? 'only the HA manager uses it (the manager releases it when quorum is lost)' : idleText
+    hasClient === true ? 'its only client is the HA manager, which disconnects if quorum is lost' : idleText
   return createFinding(
     'time-bomb',
     `watchdog-mux on ${node} holds ${describeWatchdogDevice(facts)} open, and ${usageText}.`,
     hasHaServices
-      ? 'Never kill or stop watchdog-mux by hand.'
+      ? 'Never kill or stop watchdog-mux manually.'
       : `If you do not use HA, run proxmox-watchdog node-watchdog disarm ${node} --for-good. Otherwise never kill or stop watchdog-mux.`,
     hasHaServices ? { ...scope, severity: 'info' } : scope,
   )

@@ -81,7 +81,7 @@ function localMachineFindings({
           createFinding(
             'image-unpinned',
             `The container image ${image.reference} is not pinned by its digest.`,
-            'Refer to it as image@sha256:...',
+            'Reference the image by digest: image@sha256:...',
           ),
         ]),
     ...(openApi === undefined

@@ -26,8 +26,8 @@ export function buildMissingHeartbeatAlert(
   if (record.last === undefined) {
     const hint =
       alertMatchers === undefined
-        ? `Does the sender call /heartbeats/${name}?`
-        : `Is the alert that matches ${alertMatchers.join(' and ')} routed to /hooks/alertmanager?`
+        ? `Check that the sender calls /heartbeats/${name}.`
+        : `Check that the alert matching ${alertMatchers.join(' and ')} is routed to /hooks/alertmanager.`
     return buildHeartbeatAlert(expectation, HEARTBEAT_MISSING_ALERT, nowMs - silenceMs, {
       summary: `${name} has never sent a heartbeat`,
       description: `The watchdog has been waiting ${silenceText} for the first heartbeat from ${name}. ${hint} The sender may not have been set up yet.`,

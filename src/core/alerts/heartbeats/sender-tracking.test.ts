@@ -100,11 +100,11 @@ describe('a sender that never sent a heartbeat', () => {
     expect(forgotten.missing?.annotations).toEqual({
       summary: 'site has never sent a heartbeat',
       description:
-        'The watchdog has been waiting 30 min for the first heartbeat from site. Does the sender call /heartbeats/site? The sender may not have been set up yet.',
+        'The watchdog has been waiting 30 min for the first heartbeat from site. Check that the sender calls /heartbeats/site. The sender may not have been set up yet.',
     })
     const byAlert = { ...SITE, alertMatchers: ['alertname="Watchdog"', 'cluster="a"'] }
     expect(run(byAlert, [], FIRST_HEARTBEAT_TIMEOUT_MS).missing?.annotations.description).toContain(
-      'Is the alert that matches alertname="Watchdog" and cluster="a" routed to /hooks/alertmanager?',
+      'Check that the alert matching alertname="Watchdog" and cluster="a" is routed to /hooks/alertmanager.',
     )
   })
 
@@ -269,7 +269,7 @@ describe('stored records', () => {
       'site is healthy; it sends a heartbeat every 1 min (learned). It will be reported as missing unless a heartbeat arrives within 2 min.',
     )
     expect(sentence(usual, { name: 'site', intervalMs: 120_000 })).toContain('every 2 min (configured)')
-    expect(sentence(run(SITE, [0], 0))).toContain('its interval is being learned')
+    expect(sentence(run(SITE, [0], 0))).toContain('the watchdog is still learning its heartbeat interval')
     expect(buildSenderStatus(SITE, usual, START, at)).toMatchObject({
       state: 'well',
       lastMs: past(9 * MINUTE).wallMs,

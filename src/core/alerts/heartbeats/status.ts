@@ -51,7 +51,8 @@ function describeSenderStatus(
   const deadlineText = `It will be reported as missing unless a heartbeat arrives within ${formatDurationText(remainingMs)}.`
   if (state === 'waiting') return `${name} has not sent a heartbeat yet. ${deadlineText}`
   const period = getSenderPeriodMs(expectation, record)
-  if (period === undefined) return `${name} is healthy; its interval is being learned. ${deadlineText}`
+  if (period === undefined)
+    return `${name} is healthy; the watchdog is still learning its heartbeat interval. ${deadlineText}`
   const periodSource = expectation.intervalMs === undefined ? 'learned' : 'configured'
   return `${name} is healthy; it sends a heartbeat every ${formatDurationText(period)} (${periodSource}). ${deadlineText}`
 }

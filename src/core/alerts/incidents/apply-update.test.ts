@@ -89,7 +89,7 @@ describe('an alert that fires', () => {
     const source = 'alertmanager'
     const [old, fresh] = taken(update({ source, startsMs: 700_000 }), { firing: incident({ source }) })
     expect(old).toMatchObject({ of: 7, status: 'resolved', endsMs: 700_000, events: ['resolved'] })
-    expect(old?.lines[0]).toContain('never reported that it had resolved')
+    expect(old?.lines[0]).toContain('never reported the previous occurrence as resolved')
     expect(fresh).toMatchObject({ of: 'new', status: 'firing', startsMs: 700_000, events: ['firing'] })
   })
 

@@ -84,7 +84,7 @@ function applyFiringUpdate(
     return [updateFiringIncident(firing, update, nowMs)]
   }
   const endsMs = Math.max(firing.startsMs, Math.min(update.startsMs, nowMs))
-  const message = `The alert fired again, but the source never reported that it had resolved. ${describeResolution(firing.startsMs, endsMs)}`
+  const message = `The alert fired again, but its source never reported the previous occurrence as resolved. ${describeResolution(firing.startsMs, endsMs)}`
   return [
     {
       incident: { ...firing, status: 'resolved', endsMs, updatedMs: nowMs },

@@ -48,7 +48,7 @@ const EXAMPLES: readonly Example[] = [
       rig.record('pve2', { outage: outage(rig) })
       return rig.host('pve2', { verdict: 'down', failures: 3, refusals: held.refusals })
     },
-    why: 'No reply after 3 failed checks (icmp: 0.4 ms and https:8006: HTTP 200). It will not be power-cycled for now: Paused by root.',
+    why: 'The host is unreachable after 3 failed checks (icmp: 0.4 ms and https:8006: HTTP 200). It will not be power-cycled for now: Paused by root.',
     end: (rig) => rig.host('pve2', { verdict: 'up' }),
     over: 'pve2 is responding again after 20 min (2 power cycles).',
   },
@@ -74,7 +74,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => rig.host('pve2', { verdict: 'unknown', unknownRounds: 3 }),
     why: 'Its probes have been inconclusive for 3 checks',
     end: (rig) => rig.host('pve2', { verdict: 'up', unknownRounds: 0 }),
-    over: 'Its probes are conclusive again: pve2 is up.',
+    over: 'The host’s state is known again: pve2 is up.',
   },
   {
     name: 'ProxmoxPowerCycle',
@@ -111,7 +111,7 @@ const EXAMPLES: readonly Example[] = [
       rig.plan({ phase: 'all-on', onFailureReported: true, turningOnSince: rig.now }, [
         { step: 'turning-on', offCommittedAt: rig.now, lastError: { code: 'timeout', sentence: 'No reply.' } },
       ]),
-    why: 'The watchdog turned off outlet strip/1 and has been trying to restore power for 0 s: No reply. The watchdog will keep trying, but you should turn the power on by hand.',
+    why: 'The watchdog turned off outlet strip/1 and has been trying to restore power for 0 s: No reply. The watchdog will keep trying, but you should turn the power on manually.',
     end: (rig) => rig.change((draft) => draft.put('operations', 'plan-1', undefined)),
     over: 'All outlets for pve2 are confirmed to be on.',
   },
@@ -139,7 +139,7 @@ const EXAMPLES: readonly Example[] = [
       rig.host('pve2', { verdict: 'down' })
       return rig.record('pve2', { outage: { ...outage(rig), wouldCycles: 1 } })
     },
-    why: 'pve2 is down, and only dry-run mode prevents a power cycle. Nothing was switched.',
+    why: 'pve2 is down, and would be power-cycled if the watchdog were not in dry-run mode. No outlets were switched.',
     end: (rig) => rig.reload({ mode: 'act' }),
     over: 'pve2 has not recovered, but dry-run mode is no longer blocking a power cycle.',
   },
@@ -249,9 +249,9 @@ const EXAMPLES: readonly Example[] = [
     name: 'PowerDeviceIdentityMismatch',
     labels: { device: 'strip' },
     begin: (rig) => rig.device({ identityOk: false }),
-    why: 'It does not identify itself as 8006AF01, so its outlets will not be switched.',
+    why: 'The device no longer identifies itself as 8006AF01, so its outlets will not be switched.',
     end: (rig) => rig.device({ identityOk: true }),
-    over: 'The identity of strip now matches the saved one.',
+    over: 'The identity of strip now matches its saved identity.',
   },
   {
     name: 'WatchdogSelfIsolated',
@@ -319,7 +319,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => sayOf(rig, 'WatchdogDeadLetters', true, '3 messages have expired.'),
     why: '3 messages have expired.',
     end: (rig) => sayOf(rig, 'WatchdogDeadLetters', false, ''),
-    over: 'No undelivered messages are left.',
+    over: 'There are no more undelivered messages.',
   },
   {
     name: 'WatchdogUplinkDown',

@@ -75,8 +75,8 @@ export const deviceConditions: Record<DeviceAlertName, Condition> = {
     ),
     summary: (_context, device) => `The identity of the power device ${device} has changed`,
     describe: (context, device) =>
-      `It does not identify itself as ${context.state.pins[device]?.deviceId ?? 'the expected device'}, so its outlets will not be switched. If it was replaced, run proxmox-watchdog devices accept ${device}.`,
-    describeResolution: (_context, device) => `The identity of ${device} now matches the saved one.`,
+      `The device no longer identifies itself as ${context.state.pins[device]?.deviceId ?? 'the expected device'}, so its outlets will not be switched. If it was replaced, run proxmox-watchdog devices accept ${device}.`,
+    describeResolution: (_context, device) => `The identity of ${device} now matches its saved identity.`,
   },
   OutletCannotRecover: outletFaultCondition(
     ['outlet-unreadable', 'outlet-locked', 'outlet-auto-off'],

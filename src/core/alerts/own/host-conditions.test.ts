@@ -21,7 +21,7 @@ test('a host that was down and is still seen by its peers is not said to answer 
     name: 'ProxmoxHostDown',
     labels,
     begin: (rig) => rig.host('pve2', { verdict: 'down', failures: 3 }),
-    why: 'No reply after 3 failed checks',
+    why: 'The host is unreachable after 3 failed checks',
     end: seenOnlyByPeers,
     over: 'pve2 is now considered wedged: it is not responding to probes, but the other nodes still see it as a member of the cluster.',
   })

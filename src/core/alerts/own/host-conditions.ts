@@ -55,7 +55,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     summary: (_context, host) => `${host} is down`,
     describe(context, host) {
       const { now } = getHostState(context, host)
-      return `No reply after ${formatCount(now?.failures ?? 0, 'failed check')} (${describeProbeResults(now)}). ${describeRecovery(context, host)}`.trim()
+      return `The host is unreachable after ${formatCount(now?.failures ?? 0, 'failed check')} (${describeProbeResults(now)}). ${describeRecovery(context, host)}`.trim()
     },
     describeResolution(context, host, record) {
       const { now } = getHostState(context, host)
@@ -100,7 +100,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     describe: (context, host) =>
       `Its probes have been inconclusive for ${formatCount(getHostState(context, host).now?.unknownRounds ?? 0, 'check')} (${describeProbeResults(getHostState(context, host).now)}). It will not be power-cycled while its state is unknown.`,
     describeResolution: (context, host) =>
-      `Its probes are conclusive again: ${host} is ${getHostState(context, host).now?.verdict ?? 'being monitored'}.`,
+      `The host’s state is known again: ${host} is ${getHostState(context, host).now?.verdict ?? 'being monitored'}.`,
   },
   ProxmoxPowerCycleFailed: {
     hasInputChanged: (before, after, host) =>
@@ -166,7 +166,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     }),
     summary: (_context, host) => `DRY RUN: ${host} would be power-cycled`,
     describe: (context, host) =>
-      `${host} is ${getHostState(context, host).now?.verdict ?? 'down'}, and only dry-run mode prevents a power cycle. Nothing was switched.`,
+      `${host} is ${getHostState(context, host).now?.verdict ?? 'down'}, and would be power-cycled if the watchdog were not in dry-run mode. No outlets were switched.`,
     describeResolution: (context, host) =>
       getHostState(context, host).now?.verdict === 'up'
         ? `${host} is responding again.`

@@ -43,9 +43,7 @@ describe('each switching is reported once, with its reason', () => {
       draft.report('switched-on', 'Outlet strip/1 of pve2 is verified on.', about)
     })
     expect(only.status).toBe('resolved')
-    expect(only.annotations.description).toBe(
-      'Outlet strip/1 of pve2 is verified on. It was cut short: Paused by root.',
-    )
+    expect(only.annotations.description).toBe('Outlet strip/1 of pve2 is verified on. It was aborted: Paused by root.')
   })
 
   test('an ON gets a notice, but the end of a power cycle is reported only by its alert', () => {

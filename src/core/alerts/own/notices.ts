@@ -203,7 +203,7 @@ function extractFirstClause(message: string): string {
 const SUMMARY_FORMATTERS: Record<NoticeName, (subject: string, message: string, code: EventCode) => string> = {
   ProxmoxSwitchedOff: (target) => `${targetDisplayName(target)} is being switched off on request`,
   ProxmoxSwitchedOn: (target) => `${targetDisplayName(target)} has been switched on`,
-  ProxmoxPowerCycleCutShort: (target) => `The power operation on ${targetDisplayName(target)} was cut short`,
+  ProxmoxPowerCycleCutShort: (target) => `The power operation on ${targetDisplayName(target)} was aborted`,
   ProxmoxPowerCycleFallback: (target) => `A fallback power device is being used for ${targetDisplayName(target)}`,
   ProxmoxBreadcrumbHonoured: (target) =>
     `${targetDisplayName(target)} is being turned back on after the watchdog lost its saved state`,

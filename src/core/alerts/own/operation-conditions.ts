@@ -51,7 +51,7 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
       const abortReason = Object.values(context.previousState.operations).find(
         (operation) => operation.target === target,
       )?.aborted
-      return abortReason === undefined ? message : `${message} It was cut short: ${abortReason.sentence}`
+      return abortReason === undefined ? message : `${message} It was aborted: ${abortReason.sentence}`
     },
   },
   ProxmoxOutletNotOn: {
@@ -64,12 +64,11 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
       return operation !== undefined && isPowerOnOverdue(context, operation) ? 'holds' : 'over'
     },
     summary(_context, subject) {
-      if (!subject.startsWith(ORPHANED_OUTLET_PREFIX))
-        return `${targetDisplayName(subject)} cannot be turned on: turn it on by hand`
+      if (!subject.startsWith(ORPHANED_OUTLET_PREFIX)) return `${targetDisplayName(subject)} must be turned on manually`
       const key = subject.slice(ORPHANED_OUTLET_PREFIX.length)
       return key === ''
-        ? 'An outlet that the watchdog turned off may still be off: check it'
-        : `Outlet ${key} must be turned on by hand`
+        ? 'Check the outlets: one that the watchdog turned off may still be off'
+        : `Outlet ${key} must be turned on manually`
     },
     describe(context, subject, record) {
       if (subject.startsWith(ORPHANED_OUTLET_PREFIX)) return getRaisedDescription(record)
@@ -83,7 +82,7 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
         operation.turningOnSince === undefined
           ? ''
           : ` for ${formatDurationText(context.elapsedMs(operation.turningOnSince))}`
-      return `The watchdog turned off ${formatOutletList(pendingOutlets)} and has been trying to restore power${since}: ${errorMessage} The watchdog will keep trying, but you should turn the power on by hand.`
+      return `The watchdog turned off ${formatOutletList(pendingOutlets)} and has been trying to restore power${since}: ${errorMessage} The watchdog will keep trying, but you should turn the power on manually.`
     },
     describeResolution(context, subject) {
       if (subject.startsWith(ORPHANED_OUTLET_PREFIX)) return 'There are no more outlets waiting to be turned on.'

@@ -119,7 +119,7 @@ export const observedConditions: Record<ObservedAlertName, Condition> = {
   ),
   WatchdogDeadLetters: raisedCondition(
     (channel) => `Messages for ${channel === '' ? 'a channel' : channel} could not be delivered`,
-    'No undelivered messages are left.',
+    'There are no more undelivered messages.',
   ),
   ProxmoxGuestHung: raisedCondition((subject, description) => {
     const [cluster, ...id] = subject.split('/')

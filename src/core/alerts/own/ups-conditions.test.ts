@@ -137,7 +137,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => read(rig, { status: ['ALARM', 'OL'], alarm: 'No battery installed!' }),
     why: 'It has an alarm: No battery installed. Its status is ALARM OL.',
     end: (rig) => read(rig, {}),
-    over: 'Its alarm has cleared.',
+    over: 'The UPS alarm has cleared.',
   },
   {
     name: 'UpsTestFailed',
@@ -189,7 +189,7 @@ const EXAMPLES: readonly Example[] = [
     name: 'PowerHostNotBack',
     labels: host,
     begin: (rig) => outage(rig, { step: 'starting', lateReported: true }),
-    why: 'Every start method was tried.',
+    why: 'All attempts to start the host have failed.',
     end: (rig) => outage(rig, { step: 'on' }),
     over: 'The normal recovery rules now apply to pve2.',
   },

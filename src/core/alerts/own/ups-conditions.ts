@@ -97,7 +97,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     'The UPS is no longer on bypass.',
   ),
   UpsOff: upsProblemCondition('off', 'reports that it is off', 'The UPS no longer reports that it is off.'),
-  UpsAlarm: upsProblemCondition('alarm', 'reports an alarm', 'Its alarm has cleared.'),
+  UpsAlarm: upsProblemCondition('alarm', 'reports an alarm', 'The UPS alarm has cleared.'),
   UpsTestFailed: upsProblemCondition(
     'test-failed',
     'did not pass its self-test',
@@ -140,7 +140,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
       return outage?.phase === 'returning' && outage.notBackReported === true ? 'holds' : 'over'
     },
     summary: () => 'The cluster has not fully recovered after the power failure',
-    describe: (context) => lastEventMessage(context, 'power-return-stuck') ?? 'The watchdog keeps trying.',
+    describe: (context) => lastEventMessage(context, 'power-return-stuck') ?? 'The watchdog will keep trying.',
     describeResolution: (context) => lastEventMessage(context, 'power-outage-over') ?? 'The power failure is over.',
   },
   PowerHostNotBack: {
@@ -150,7 +150,8 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     ),
     summary: (_context, host) => `${host} has not come back after the power failure`,
     describe: (context, host) =>
-      lastEventMessage(context, 'power-node-not-back', host) ?? 'Every start method was tried. Start the host by hand.',
+      lastEventMessage(context, 'power-node-not-back', host) ??
+      'All attempts to start the host have failed. Start it manually.',
     describeResolution: (context, host) =>
       lastEventMessage(context, 'power-node-back', host) ?? `The normal recovery rules now apply to ${host}.`,
   },
