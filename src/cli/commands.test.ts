@@ -76,7 +76,7 @@ describe('commands that read', () => {
   it('uninstall-check exits with 1 while an outlet is off, and with 0 otherwise', async () => {
     const cut = await ask('uninstall-check')
     expect(cut.code).toBe(1)
-    expect(cut.out).toContain('Outlet strip/1 is off, and the watchdog has yet to turn it on.')
+    expect(cut.out).toContain('Outlet strip/1 is off, and the watchdog has not turned it back on yet.')
     daemon.current = healthySiteState()
     expect(await ask('uninstall-check')).toMatchObject({ code: 0, err: '' })
   })

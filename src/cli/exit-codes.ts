@@ -6,7 +6,7 @@ export const EXIT_CODES = {
   ok: [0, 'The command succeeded, or the check passed.'],
   no: [1, 'The watchdog refused the request, or the check failed. The message explains why.'],
   critical: [2, '`audit` found a critical problem. It exits with 1 if it found only warnings.'],
-  abandoned: [3, 'A power operation was cancelled before anything was switched.'],
+  abandoned: [3, 'A power operation was cancelled before any outlet was turned on or off.'],
   cutShort: [4, 'A power operation was stopped early, and its outlets were turned back on.'],
   failed: [5, 'A power operation failed.'],
   unproven: [6, '`outlets verify` could not confirm which outlet powers the host.'],

@@ -40,7 +40,7 @@ export async function followNodeWatchdog(cli: Cli, client: Client, target: NodeW
     }
     await pause(POLL_INTERVAL_MS, signal)
   }
-  const sentence = `Stopped following; the watchdog will continue the operation. \`proxmox-watchdog node-watchdog status ${node}\` shows its progress.`
+  const sentence = `The watchdog will continue the operation in the background. To see its progress, run \`proxmox-watchdog node-watchdog status ${node}\`.`
   return fail(cli, { exit: 'interrupted', sentence })
 }
 

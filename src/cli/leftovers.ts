@@ -23,7 +23,7 @@ export function leftoversFromStatus(status: Status): LeftoversResult {
   )
   for (const outlet of [...status.hosts.flatMap(({ outlets }) => outlets), ...status.otherOutlets]) {
     const name = formatOutletName(outlet)
-    if (outlet.offByUs) leftovers.push(`Outlet ${name} is off, and the watchdog has yet to turn it on.`)
+    if (outlet.offByUs) leftovers.push(`Outlet ${name} is off, and the watchdog has not turned it back on yet.`)
     if (outlet.offOnPurpose !== undefined) {
       leftovers.push(
         `Outlet ${name} is off at the request of ${outlet.offOnPurpose.by}. Run \`outlets on\` to turn it back on.`,

@@ -60,7 +60,11 @@ export async function changeNodes(
   if (pendingChanges.length === 0 || options.dryRun === true) return 'ok'
   const pendingNames = pendingChanges.map(({ node }) => node.name)
   const effect = subcommand === 'configure' ? '' : ' qmeventd may be restarted; the guests will keep running.'
-  const confirmed = await confirm(cli, `This will change ${formatList(pendingNames)}.${effect}`, options.yes === true)
+  const confirmed = await confirm(
+    cli,
+    `This will make changes on ${formatList(pendingNames)}.${effect}`,
+    options.yes === true,
+  )
   if (!confirmed.ok) return fail(cli, confirmed)
   for (const [index, { node, apply }] of pendingChanges.entries()) {
     const applied = await apply()

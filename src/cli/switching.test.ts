@@ -152,7 +152,7 @@ describe('switching outlets manually', () => {
     line.child.kill('SIGINT')
     expect(await line.ended).toMatchObject({
       code: 130,
-      err: expect.stringContaining('the watchdog will continue the operation'),
+      err: expect.stringContaining('The watchdog will continue the operation'),
     })
   })
 })

@@ -230,7 +230,9 @@ describe('a second run', () => {
     const acl = structuredClone(site.access.acl)
     const tokenFile = site.secret(JSON.stringify({ 'full-tokenid': 'monitor@pve!mine', value: secret }))
     const options = { ...site.asRoot(), tokenFile }
-    expect((await site.setup('proxmox', options)).output).toMatch(/would replace PVEAuditor.*--revoke-privileges/)
+    expect((await site.setup('proxmox', options)).output).toMatch(
+      /would override roles .* inherits: PVEAuditor.*--revoke-privileges/,
+    )
     const alone = { ...options, passwordFile: undefined }
     expect(await site.setup('proxmox', alone)).toMatchObject({
       exit: 'usage',

@@ -24,7 +24,9 @@ export function nodeWatchdogCommand(cli: Cli): Command {
   )
   command
     .command('status')
-    .description('show which processes hold and feed the watchdog, and what would reset the node')
+    .description(
+      'show which processes have the node’s watchdog open, which ones feed it, and what would trigger a reset',
+    )
     .argument('<node>')
     .option('--cluster <name>', 'the cluster to use, if several have a node with this name')
     .option('--json', 'print JSON')

@@ -28,7 +28,7 @@ export function nodesCommand(cli: Cli): Command {
   }
   addSubcommand(
     'status',
-    'show the status of each package component, by default on every node; exits with 0 if all are healthy',
+    'show the status of each package component on the specified nodes (default: all); exits with 0 if all are healthy',
   )
     .option('--json', 'print JSON')
     .action(async (names: string[], options: NodesOptions) => {

@@ -14,8 +14,8 @@ Examples:
   proxmox-watchdog outlets off pve3 --for 2h --reason "new disk"
   proxmox-watchdog outlets cycle strip/4 --protected --yes
 
-Each switching command asks for confirmation first. cycle and verify print every step, and their exit code gives the
-result (docs/exit-codes.md). Ctrl-C only stops the output: the watchdog completes the power operation.`
+Commands that switch an outlet ask for confirmation first. \`cycle\` and \`verify\` print every step and report the
+result in their exit code (docs/exit-codes.md). Ctrl-C only stops the output; the power operation will continue.`
 
 export function outletsCommand(cli: Cli): Command {
   const outlets = new Command('outlets')
@@ -38,10 +38,10 @@ export function outletsCommand(cli: Cli): Command {
   )
   addSwitchCommand(cli, outlets, 'verify', 'run a supervised power cycle to confirm that the outlet powers the host')
     .option('--drain', 'migrate the guests off the host first, and back afterwards (docs/proving-recovery.md)')
-    .option('--by-load', 'check that the outlet’s power draw rises with a CPU load on the host, without cutting power')
+    .option('--by-load', 'load the host’s CPU and check that the outlet’s power draw rises; does not cut power')
     .option(
       '--accept-risk',
-      'with --drain: turn off an unverified outlet, accepting that another machine may lose power',
+      'with --drain: turn off an unverified outlet even though it might power a different machine',
     )
     .option('--plan', 'with --drain or --by-load: only show the plan')
     .option('--no-wait', 'with --drain or --by-load: return once the test has started')

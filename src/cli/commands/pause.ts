@@ -8,7 +8,7 @@ type Options = { readonly for?: string; readonly reason: string }
 
 export function pauseCommand(cli: Cli): Command {
   return new Command('pause')
-    .description('pause automatic power cycles for one host or for all; cycles already in progress will finish')
+    .description('pause automatic power cycles for one host or all hosts; cycles already in progress will finish')
     .argument('[host]', 'default: every host')
     .option('--for <duration>', 'resume automatically after this time, such as 2h')
     .option('--reason <text>', 'the reason to record in the event history', 'by hand')

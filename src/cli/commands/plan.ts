@@ -4,7 +4,7 @@ import type { Exit } from '../exit-codes.ts'
 
 export function planCommand(cli: Cli): Command {
   return new Command('plan')
-    .description('show what the watchdog would do given an exported state, without probing or switching anything')
+    .description('show what the watchdog would do, based on a state export; does not probe hosts or switch outlets')
     .argument('<file>', 'a file written by `state export`; - for standard input')
     .option('--json', 'print JSON')
     .addHelpText(

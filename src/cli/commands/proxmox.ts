@@ -14,12 +14,10 @@ export function proxmoxCommand(cli: Cli): Command {
   const proxmox = new Command('proxmox').description('set up and check access to the Proxmox clusters')
   proxmox
     .command('role')
-    .description(
-      'print the commands that create or repair a user, its token and its roles, with the least privileges needed',
-    )
+    .description('print the commands that create or repair a least-privilege Proxmox user, API token and roles')
     .option(
       '--features <list>',
-      'the features to grant: views, agent, journals, updates, start-missed, guest-resets, guest-watchdog, guest-recover, node-watchdog, power, ceph-flags, host-updates; or all, which leaves out guest-resets and guest-watchdog',
+      'the features to grant: views, agent, journals, updates, start-missed, guest-resets, guest-watchdog, guest-recover, node-watchdog, power, ceph-flags, host-updates; use all for every feature except guest-resets and guest-watchdog',
     )
     .option('--user <user@realm>', 'the user to create', 'watchdog@pve')
     .option('--token <name>', 'the name of the token to create', 'watchdog')
@@ -27,7 +25,7 @@ export function proxmoxCommand(cli: Cli): Command {
     .option('--pve <version>', 'major version of Proxmox VE', '9')
     .addHelpText(
       'after',
-      '\nBy default it grants the features that the configuration needs, or else views, agent and journals.\n\nExamples:\n  proxmox-watchdog proxmox role\n  proxmox-watchdog proxmox role --features views,journals,node-watchdog | ssh root@pve1 sh',
+      '\nBy default, the commands grant the privileges that your configuration needs. If no cluster is configured or the configuration is invalid, --features defaults to views,agent,journals.\n\nExamples:\n  proxmox-watchdog proxmox role\n  proxmox-watchdog proxmox role --features views,journals,node-watchdog | ssh root@pve1 sh',
     )
     .action(async (options: RoleOptions) => cli.setExitStatus(await printRoleCommands(cli, options)))
   proxmox
@@ -101,7 +99,7 @@ async function checkProxmoxAccess(cli: Cli, options: { readonly json?: boolean }
   const { pbs } = loaded.configuration
   if (clusterConfigs.length === 0 && pbs.length === 0) {
     const sentence =
-      'No Proxmox cluster is configured: `proxmox-watchdog proxmox role` prints the commands that create a token for one.'
+      'No Proxmox cluster is configured. To print the commands that create an API token, run `proxmox-watchdog proxmox role`.'
     return fail(cli, { exit: 'configuration', sentence })
   }
   const { checkCluster } = await import('../../app/proxmox/check.ts')

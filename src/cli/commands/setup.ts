@@ -43,7 +43,7 @@ export function setupCommand(cli: Cli): Command {
     .option('--runs-on <host>', 'the host that the watchdog runs on; it will never be power-cycled')
     .option('--hosts <name=address,...>', 'the hosts to monitor if you skip the Proxmox step')
     .optionsGroup('Notifications:')
-    .option('--channel-file <file>', 'the URL of a Discord or Slack webhook or an ntfy topic, or a channel URL')
+    .option('--channel-file <file>', 'a Discord webhook, Slack webhook, ntfy topic or other notification channel URL')
     .option(
       '--channel-type <type>',
       'the channel type (ntfy, discord, slack or webhook), if it cannot be detected from the URL',
@@ -68,7 +68,7 @@ export function setupCommand(cli: Cli): Command {
     .option('--ups-last <host>', 'the host that shuts down last')
     .option(
       '--ups-after <first,last>',
-      'time on battery before hosts shut down, and before the --ups-last host does; 5m,15m by default',
+      'time on battery before shutdown: one value for most hosts and one for the --ups-last host; 5m,15m by default',
     )
     .option('--ups-wake <host=mac,...>', 'Wake-on-LAN MAC addresses for hosts that have no outlet')
     .optionsGroup('Updates:')

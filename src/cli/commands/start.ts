@@ -10,7 +10,9 @@ import { run } from './run.ts'
  */
 export function startCommand(cli: Cli): Command {
   return new Command('start')
-    .description('run the watchdog if it is configured by a file or environment variables; otherwise start the lab')
+    .description(
+      'run the watchdog if it is configured by a file or environment variables; otherwise start the lab (a simulated cluster)',
+    )
     .option(
       '--strip <kind>',
       'ignore the configuration and start the lab with this kind of power device, such as shelly',

@@ -9,7 +9,7 @@ export function uninstallCheckCommand(cli: Cli): Command {
     )
     .addHelpText(
       'after',
-      '\nIf the watchdog is not running, this command checks the saved state and the records of outlets that were turned off.',
+      '\nIf the watchdog is not running, this command checks its saved state and its records of the outlets that it turned off.',
     )
     .action(async () => cli.setExitStatus(await runUninstallCheck(cli)))
 }

@@ -7,7 +7,7 @@ const NO_WAIT_OPTION = ['--no-wait', 'return once the request is accepted'] as c
 const YES_OPTION = ['-y, --yes', 'do not ask for confirmation'] as const
 
 const HELP_EPILOGUE = `
-The update runs in the watchdog, so Ctrl-C only stops the output. \`run\` and \`resume\` exit with 1 if the update stops, is paused or is aborted, and with 75 if the watchdog is unreachable for 30 minutes. For guests, see \`patching\`.
+The update runs in the watchdog, so Ctrl-C only stops the output. \`run\` and \`resume\` exit with 1 if the update stops, is paused or is aborted, and with 75 if the watchdog is unreachable for 30 minutes. To update guests, see \`patching\`.
 
 Examples:
   proxmox-watchdog updates plan

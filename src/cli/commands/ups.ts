@@ -53,7 +53,10 @@ Examples:
 function addAssumptionOptions(command: Command): Command {
   return command
     .option('--ups <name...>', 'the UPSes that lose mains power (default: all)')
-    .option('--mains-back-after <duration>', 'when mains power returns (default: once everything is shut down)')
+    .option(
+      '--mains-back-after <duration>',
+      'how long the simulated power failure lasts (default: until everything has shut down)',
+    )
     .option('--runtime <duration>', 'battery runtime to assume (default: what the UPS reports)')
     .option('--json', 'print JSON')
 }
@@ -70,8 +73,8 @@ function addPlanCommand(ups: Command, cli: Cli): void {
 }
 
 const POSTPONE_EPILOGUE = `
-Only shutdown stages triggered by time on battery can be delayed, and only while the battery allows. A low battery
-or a forced shutdown still shuts everything down at once. Exits with 1 if nothing can be postponed.
+You can only delay shutdown stages that are triggered by time on battery, and only if enough runtime remains. A low
+battery or a forced shutdown will still shut everything down at once. Exits with 1 if nothing can be postponed.
 
 Example:
   proxmox-watchdog ups postpone 15m`

@@ -8,7 +8,7 @@ type Options = { readonly json?: boolean }
 const TIMEOUT_MS = 60_000
 
 const EPILOGUE = `
-Nothing is changed. To test whether a host boots when its power returns, which cannot be predicted, use \`outlets verify\`.
+This command changes nothing. It cannot predict whether a host will boot when power returns; to test that, use \`outlets verify\`.
 
 Examples:
   proxmox-watchdog what-if

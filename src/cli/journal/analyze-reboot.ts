@@ -65,7 +65,7 @@ export async function analyzeRebootFiles(
     external: netconsole === undefined ? {} : { netconsole: netconsole.lines },
   })
   if (next === undefined && verdict.confidence !== 'certain' && isLiveJournal(previous, now)) {
-    const sentence = `${displayFileName(files.journal)} contains no reboot: its only boot is still running, and its last line is less than a minute old. Export more of the journal (-S), or the previous boot (journalctl -b -1).`
+    const sentence = `${displayFileName(files.journal)} contains no reboot: it covers a single boot that is still running (the last line is less than a minute old). Export more of the journal (-S), or the previous boot (journalctl -b -1).`
     return { ok: false, sentence }
   }
   const missingEvidence: string[] = []
@@ -180,7 +180,7 @@ function parseBoot(texts: readonly string[]): { readonly lines: readonly Journal
     return { lines, error: `lines in an unknown format, such as “${truncateForMessage(unparsedLine)}”` }
   }
   if (isTruncatedByPager(lines)) {
-    return { lines, error: 'lines that a pager cut off at the right edge (use --no-pager)' }
+    return { lines, error: 'lines truncated by a pager (use --no-pager)' }
   }
   if (netBackwardSteps > 2) return { lines, error: 'lines in reverse order (journalctl -r)' }
   return { lines }

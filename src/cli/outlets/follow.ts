@@ -66,7 +66,7 @@ export async function followSwitchRequest(cli: Cli, client: Client, request: Tra
   view.clear()
   return fail(cli, {
     exit: 'interrupted',
-    sentence: `Stopped following; the watchdog will continue the operation. \`proxmox-watchdog status\` shows its progress.`,
+    sentence: `The watchdog will continue the operation in the background. To see its progress, run \`proxmox-watchdog status\`.`,
   })
 }
 

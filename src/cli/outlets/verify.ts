@@ -59,7 +59,7 @@ function findUsageError({
   protected: isProtected,
 }: OutletVerifyOptions): string | undefined {
   if (!drain && !byLoad) return '--accept-risk, --plan and --no-wait require --drain or --by-load. Nothing was done.'
-  if (byLoad && acceptRisk) return '--accept-risk does not apply to --by-load, which does not cut power.'
+  if (byLoad && acceptRisk) return '--accept-risk does not apply to --by-load, because that test does not cut power.'
   return isProtected ? '--protected cannot be combined with --drain or --by-load.' : undefined
 }
 

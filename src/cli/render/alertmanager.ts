@@ -36,7 +36,7 @@ export function renderAlertmanagerReport(report: AlertmanagerReport, deadMan: st
     // The YAML is not wrapped, because that would make it invalid.
     lines.push(
       '',
-      paint('bold', 'Paste this into the file, with a token for each relay:'),
+      paint('bold', 'Paste this into the Alertmanager configuration, and add a token for each relay:'),
       '',
       report.receiver.trimEnd(),
     )

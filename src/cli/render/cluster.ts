@@ -19,7 +19,7 @@ export function renderCluster(cluster: Cluster, canvas: Canvas): string {
   const sections: (readonly string[])[] = [
     [...problemLines(cluster, canvas), clusterHeading(cluster, canvas), ...summaryLines(cluster, canvas)],
     nodeTable(cluster, canvas),
-    titledSection('Not read', readErrorLines(cluster.notRead, canvas), paint),
+    titledSection('Failed queries', readErrorLines(cluster.notRead, canvas), paint),
     titledSection('Storage', storageTable(cluster, canvas), paint),
     titledSection('Replication', replicationTable(cluster, canvas), paint),
     titledSection('Running tasks', taskTable(cluster, canvas), paint),
@@ -79,7 +79,7 @@ function readErrorLines(failures: readonly ClusterReadFailure[], { paint, column
     const sectionsText =
       sections.length === 0 ? '' : ` (${tooManyToList ? `${sections.length} sections` : sections.join(', ')})`
     const ages = group.flatMap(({ lastReadAgeMs }) => lastReadAgeMs ?? [])
-    const lastReadText = ages.length === 0 ? 'never read' : `last read ${formatDurationText(Math.max(...ages))} ago`
+    const lastReadText = ages.length === 0 ? 'no data yet' : `last updated ${formatDurationText(Math.max(...ages))} ago`
     const text = `${sanitizeLine(node)}${sectionsText}: ${paint('yellow', code)}, ${lastReadText}: ${sanitizeLine(sentence)}`
     return `  ${wrap(text, columns === 0 ? 0 : columns - 2, '    ')}`
   })
@@ -155,7 +155,7 @@ const OWN_VIEW_STYLE: Readonly<Record<ClusterNode['standing'], Style | undefined
 function ownViewCell({ standing, viewAgeMs }: ClusterNode): Cell {
   if (standing === 'fresh') return ''
   const age = viewAgeMs === undefined ? '' : formatDurationText(viewAgeMs)
-  const text = standing === 'silent' ? 'never read' : standing === 'no-quorum' ? 'no quorum' : `stale ${age}`
+  const text = standing === 'silent' ? 'no data yet' : standing === 'no-quorum' ? 'no quorum' : `stale ${age}`
   return { text, style: OWN_VIEW_STYLE[standing] }
 }
 

@@ -21,7 +21,8 @@ export function renderPlan(plan: Plan, canvas: Canvas): string {
   if (plan.tells.length === 0 && plan.does.length === 0) lines.push('  No events or actions.')
   for (const { severity, sentence } of plan.tells) lines.push(indentedLine('event', `${severity}: ${sentence}`, canvas))
   for (const sentence of plan.does) lines.push(indentedLine('action', `${sentence}.`, canvas))
-  if (plan.againInMs !== undefined && plan.againInMs < 1000) lines.push('  Another step follows immediately.')
+  if (plan.againInMs !== undefined && plan.againInMs < 1000)
+    lines.push('  The watchdog would re-evaluate its state immediately.')
   return lines.join('\n')
 }
 

@@ -113,5 +113,5 @@ function currentStageDetail(operation: Operation, paint: Paint): string {
   const overdue = operation.mustBeOnBy !== undefined && operation.mustBeOnBy.inMs < -1000
   if (overdue) return paint('red', `, ${formatTimeUntil(operation.mustBeOnBy?.inMs ?? 0)}`)
   if (operation.barrier !== 'holding' || operation.holdEnds === undefined || operation.kind === 'off') return ''
-  return `, on ${formatTimeUntil(operation.holdEnds.inMs)}`
+  return `, back on ${formatTimeUntil(operation.holdEnds.inMs)}`
 }

@@ -77,7 +77,7 @@ function listEndpointDetails({
     ...(clusterName === undefined ? [] : [`cluster '${clusterName}'`]),
     ...(quorate === undefined ? [] : [quorate ? 'quorate' : 'without quorum']),
     ...(clockOffsetS === undefined ? [] : [`clock off by ${clockOffsetS} s`]),
-    ...(tokenAccepted === undefined ? [] : [tokenAccepted ? 'token accepted' : 'token refused']),
+    ...(tokenAccepted === undefined ? [] : [tokenAccepted ? 'token accepted' : 'token rejected']),
     ...(trust === undefined ? [] : [TLS_TRUST_LABELS[trust]]),
   ]
 }

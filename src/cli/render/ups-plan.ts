@@ -87,7 +87,7 @@ function hostLines({ hosts, mainsBackAfterMs: mainsMs }: Forecast, canvas: Canva
       { title: 'GUESTS', dropPriority: 1 },
       { title: 'NODE', dropPriority: 2 },
     ],
-    ...[{ title: 'OFF AFTER' }, { title: 'BACK AFTER MAINS' }],
+    ...[{ title: 'OFF AFTER' }, { title: 'RECOVERY TIME' }],
   ]
   const rows = hosts.map((host) => [
     host.host,

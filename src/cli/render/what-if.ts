@@ -27,7 +27,7 @@ export function renderWhatIfList(hosts: readonly WhatIfResponse[], { paint, colu
   if (worst === undefined) return 'No hosts are configured.'
   const width = hosts.reduce((widest, { host }) => Math.max(widest, host.length), 0)
   const rows = hosts.map(({ host, severity, summary, unseen }) => {
-    const text = `  ${sanitizeLine(host).padEnd(width)}  ${sanitizeLine(summary)}${unseen.length > 0 ? ' Not everything was checked.' : ''}`
+    const text = `  ${sanitizeLine(host).padEnd(width)}  ${sanitizeLine(summary)}${unseen.length > 0 ? ' Some checks could not be run.' : ''}`
     return paint(SEVERITY_STYLES[severity], wrap(text, columns, ' '.repeat(width + 4)))
   })
   const hint = paint('dim', `Details: proxmox-watchdog what-if ${sanitizeLine(worst.host)}`)

@@ -18,7 +18,7 @@ export async function setUpActMode(session: SetupSession): Promise<{ readonly is
     return args === undefined ? command : session.command(args)
   }
   const lines = gaps.map(({ sentence, command }) => `${sentence}\n    ${adaptCommand(command)}`)
-  if (gaps.length > 0) dialogue.print('warning', ['Not yet verified or protected:', ...lines].join('\n'))
+  if (gaps.length > 0) dialogue.print('warning', ['The following still need attention:', ...lines].join('\n'))
   else dialogue.print('good', 'All outlets are verified, and notifications are set up.')
   if (session.configuration().mode === 'act') dialogue.print('plain', 'The watchdog is already in act mode.')
   else

@@ -260,11 +260,11 @@ function reportEndpoint(
 ): void {
   const rerunHint = 'run `setup proxmox` again'
   const addressHint =
-    ' If this machine reaches it at another address, run `setup proxmox --address ADDRESS` afterwards.'
+    ' If the node is reachable at a different address, run `setup proxmox --address ADDRESS` afterwards.'
   if (endpoint === undefined) {
     dialogue.print(
       'warning',
-      `${name} was skipped because the cluster does not know its address. When it is online, ${rerunHint}.`,
+      `${name} was skipped because the cluster reports no address for it. Once the node is online, ${rerunHint}.`,
     )
   } else if (endpoint.connectionError !== undefined) {
     dialogue.print(
@@ -275,11 +275,11 @@ function reportEndpoint(
     const reason = 'Its certificate was pinned because no trusted CA can verify it for this address.'
     dialogue.print(
       'warning',
-      `${name} responds at ${endpoint.url}. ${reason} After the certificate is renewed, ${rerunHint}.`,
+      `${name} is reachable at ${endpoint.url}. ${reason} After the certificate is renewed, ${rerunHint}.`,
     )
   } else {
     const signer = endpoint.trust === 'ca' ? 'the cluster’s CA' : 'a public CA'
-    dialogue.print('good', `${name} responds at ${endpoint.url}, verified by ${signer}.`)
+    dialogue.print('good', `${name} is reachable at ${endpoint.url}. Its certificate is signed by ${signer}.`)
   }
 }
 

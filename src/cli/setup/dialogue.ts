@@ -155,7 +155,7 @@ export class Dialogue {
     }
     if (unattendedDefault !== undefined) return unattendedDefault
     const question = message.replace(/ \([^()]*\)$/, '')
-    const remedy = option === undefined ? 'Run setup in a terminal.' : `Answer it with ${formatFlag(option)}.`
+    const remedy = option === undefined ? 'Run setup in a terminal.' : `Provide the answer with ${formatFlag(option)}.`
     throw new SetupAbortedError('usage', `Cannot ask "${question}" without a terminal. ${remedy}`)
   }
 

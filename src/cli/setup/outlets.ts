@@ -248,7 +248,7 @@ async function protectOutlets(
   const inUse = candidates
     .filter(({ watts, state }) => (watts === undefined ? state !== 'off' : watts > 0))
     .map(({ outlet }) => outlet)
-  const message = `Which other outlets of ${name} must never be switched, for example because they power a NAS?`
+  const message = `Which other outlets of ${name} must never be switched, such as one that powers a NAS?`
   const selectedIds = await dialogue.multiselect(message, candidates.map(toOutletChoice), {
     option: 'protect',
     initial: inUse,

@@ -32,7 +32,7 @@ export async function grantAsAdministrator(
   if (!result.ok) return result
   const plan = planAccess(result.state, id, buildRoles({ features, major }))
   if (plan.overriddenRoles.length > 0 && options.revokePrivileges !== true) {
-    const warning = `The watchdog’s roles would replace ${formatList(plan.overriddenRoles)} for ${id} or its user.`
+    const warning = `The watchdog’s roles would override roles that ${id} or its user inherits: ${formatList(plan.overriddenRoles)}.`
     if (!(await dialogue.confirm(`${warning} Continue?`, false, { option: 'revokePrivileges' }))) {
       return attemptFailure(`No privileges were changed. Give the watchdog a dedicated user with --token-id.`, 'no')
     }
@@ -81,7 +81,7 @@ async function reconcileClusterPrivileges(
   const id = settings.auth.kind === 'token' ? settings.auth.id : settings.auth.username
   const node = await findReachableNode(session, cluster)
   if (node === undefined) {
-    const remedy = `Run \`${session.command('setup proxmox')}\` when it is back.`
+    const remedy = `Run \`${session.command('setup proxmox')}\` when the cluster is back online.`
     dialogue.print(
       'warning',
       `Cluster ${settings.cluster} is not responding, so the privileges of ${id} were not checked. ${remedy}`,

@@ -64,7 +64,7 @@ function describeCertificate({ subject, issuer, validToDate, fingerprint256 }: X
     `Valid until  ${validToDate.toISOString().slice(0, 10)}`,
     `Fingerprint  ${fingerprint256.slice(0, 48)}`,
     `             ${fingerprint256.slice(48)}`,
-    'To compare it, select the node in Proxmox and open System > Certificates.',
+    'To verify the fingerprint, select the node in Proxmox and open System > Certificates.',
   ].join('\n')
 }
 

@@ -223,7 +223,7 @@ async function createOrReplaceToken(
   const existsMessage = `The token ${requestedId} already exists, and Proxmox cannot show its secret again.`
   let method = freeId === requestedId ? 'new' : dialogue.consumeOption('replaceToken') ? 'replace' : undefined
   if (method === undefined && !dialogue.canPrompt) {
-    const remedy = `Pass it with --token-file, create another with --token-id '${freeId}', or pass --replace-token.`
+    const remedy = `Pass the secret with --token-file, create another token with --token-id '${freeId}', or pass --replace-token.`
     throw new SetupAbortedError('usage', `${existsMessage} ${remedy}`)
   }
   method ??= await dialogue.select(existsMessage, [

@@ -29,7 +29,7 @@ const STEP_DEFINITIONS: Readonly<
   power: ['Power', setUpPower],
   ups: ['UPS', setUpUps],
   updates: ['Updates and the node package', setUpUpdates],
-  page: ['The page', setUpWebUi],
+  page: ['Web page', setUpWebUi],
 }
 
 const DISCOVERY_TIMEOUT_MS = 3_000
