@@ -97,7 +97,7 @@ test.for([
   [[], 'which outlet powers which host'],
   [['--host', 'a=127.0.0.2@switch.typo'], 'outlet switch.typo does not exist or is already assigned'],
   [['--driver', 'sheli'], 'one of kasa, '],
-  [['--driver', 'fence'], 'configured by hand'],
+  [['--driver', 'fence'], 'configured manually'],
   [['--set', 'hunter2'], 'KEY=VALUE'],
   [['--set', 'timeout=[1'], 'KEY=VALUE'],
   [['--set', 'token=hunter2'], 'secrets cannot be written inline'],

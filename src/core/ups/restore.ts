@@ -62,7 +62,7 @@ function beginRestoreIfMainsStable(edit: OutageEditor): void {
     edit.set({ mainsBackAt: now, urgent: undefined })
     const waitText = formatDurationText(policy.stableMs)
     if (confirmation === 'said')
-      edit.report('power-mains-back', `Mains is back. Waiting ${waitText} to be sure that it is stable.`)
+      edit.report('power-mains-back', `Mains is back. Waiting ${waitText} to make sure it is stable.`)
     else
       edit.report(
         'power-mains-unsaid',
@@ -101,7 +101,7 @@ function beginRestore(edit: OutageEditor): void {
 function handleRepeatedMainsFailure(edit: OutageEditor): void {
   edit.report(
     'power-relapsed',
-    'Mains failed again before everything was back. The power failure plan is starting over for everything that is running.',
+    'Mains failed again during recovery. The power failure plan is starting over for all running hosts and guests.',
   )
   edit.set({
     phase: 'on-battery',

@@ -77,7 +77,7 @@ function haRisks(site: PowerPlanCluster, policy: UpsPolicy): readonly PlanRisk[]
 const MISSING_PRIVILEGE_EFFECTS = {
   nodes: 'no node can be shut down through the API',
   guests: 'guests cannot be shut down before their node',
-  ceph: 'the Ceph flag noout cannot be set',
+  ceph: 'the Ceph noout flag cannot be set',
   ha: 'HA cannot be disarmed',
 } as const
 
@@ -101,7 +101,7 @@ function hostRisks(
     risks.push({ code: 'no-way-down', subject: host, sentence, grave: true })
   }
   if (runsWatchdog(state, { host })) {
-    const sentence = `${host} runs the watchdog, so it will shut down last. Only its firmware can start it again, and only after a power cut. Configure the primary upsmon to turn off the UPS after the shutdown (POWERDOWNFLAG), and set the firmware to boot when power returns.`
+    const sentence = `${host} runs the watchdog, so it will shut down last. It can only restart automatically if its power is cut and restored. Configure the primary upsmon to turn off the UPS after the shutdown (POWERDOWNFLAG), and set the firmware to boot when power returns.`
     risks.push({ code: 'carries-us', subject: host, sentence, grave: false })
   } else if (restartMethod?.kind === 'nothing') {
     risks.push({
@@ -186,7 +186,7 @@ function wakeByPeerMethod(
   const noMethod = (sentence: string): RestartMethod => ({ kind: 'nothing', sentence, remedy: NO_START_METHOD_REMEDY })
   if (!startBy.includes('wake')) {
     return noMethod(
-      `${host} can only be started by its firmware, and only if it loses power. It will stay off if mains returns before the battery is empty.`,
+      `${host} can only restart automatically if its power is cut and restored. It will stay off if mains returns before the battery is empty.`,
     )
   }
   const site = sites.find(({ nodes }) => nodes.some((node) => node.host === host))
@@ -196,7 +196,7 @@ function wakeByPeerMethod(
   }
   if (hostNode.wakeable === false) {
     return noMethod(
-      `${host} cannot be started by Wake-on-LAN: Proxmox does not know its MAC address (\`pvenode config set --wakeonlan ADDRESS\` on ${hostNode.node} sets it).`,
+      `${host} cannot be started by Wake-on-LAN: Proxmox does not know its MAC address (to set it, run \`pvenode config set --wakeonlan ADDRESS\` on ${hostNode.node}).`,
     )
   }
   const hasRunningPeer = site.nodes.some(
@@ -204,6 +204,6 @@ function wakeByPeerMethod(
   )
   if (hasRunningPeer) return { kind: 'node' }
   return noMethod(
-    `${host} cannot be started by Wake-on-LAN: no other node of its cluster would be running to send the packet.`,
+    `${host} cannot be started by Wake-on-LAN: no other node in its cluster would be running to send the packet.`,
   )
 }

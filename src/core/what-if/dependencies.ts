@@ -90,7 +90,7 @@ export function describeServedStorages(
     if (users.length === 0 && unknownGuests.length > 0)
       return [{ topic: 'storage', severity: 'warning', sentence: describeImpact(unknownGuests, 'may hang') }]
     if (users.length === 0)
-      return [{ topic: 'storage', severity: 'info', sentence: `${prefix}, which no other running guest uses.` }]
+      return [{ topic: 'storage', severity: 'info', sentence: `${prefix}, but no other running guest depends on it.` }]
     const sentence = describeImpact(users, 'would hang')
     const severity = server.isRestartedByHa ? 'warning' : 'critical'
     return [{ topic: 'storage', severity, sentence, brief: `guests on ${formatList(servedStorages)} hang` }]

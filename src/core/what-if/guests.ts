@@ -86,10 +86,7 @@ export function describeGuests(guests: readonly GuestPrediction[], host: string)
       const risk = failover?.findLatentRisk?.()
       return risk === undefined
         ? []
-        : buildGuestLine(
-            'warning',
-            `Under different conditions, HA may choose a node on which ${name} cannot start: ${risk}.`,
-          )
+        : buildGuestLine('warning', `If conditions change, HA may choose a node where ${name} cannot start: ${risk}.`)
     }),
     ...byReason(notRestarted).map(([reason, group]) =>
       buildGuestLine(

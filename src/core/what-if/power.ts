@@ -233,7 +233,7 @@ export function describeRecovery(
   if (hasFailedToBootInTest(state, host.name))
     return buildLine(
       'warning',
-      `${noticedText}, and ${cycledText}. However, it did not boot by itself in its last test.`,
+      `${noticedText}, and ${cycledText}. However, the host did not boot automatically in its last recovery test.`,
       'may not boot',
     )
   if (outcome === 'delayed') {

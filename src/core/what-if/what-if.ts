@@ -187,7 +187,7 @@ function describeQuorum({ model, settings }: WhatIfCluster, node: string, costsQ
     const sentence =
       rest.length === 0
         ? 'Quorum would be lost. Guests on the other nodes would keep running, but none could be started or changed.'
-        : `Quorum would be lost. After about a minute, ${wouldReset(formatList(rest), rest.length)}, which would stop the guests there too.`
+        : `Quorum would be lost. After about a minute, ${wouldReset(formatList(rest), rest.length)}, which would also stop the guests running there.`
     return [
       {
         topic: 'quorum',
@@ -199,16 +199,21 @@ function describeQuorum({ model, settings }: WhatIfCluster, node: string, costsQ
   }
   const quorumKeptLine: PredictionLine = { topic: 'quorum', severity: 'ok', sentence: 'The cluster would keep quorum.' }
   if (settings?.corosyncLinks !== 1 || fencingNodes.length === 0) return [quorumKeptLine]
-  const sentence = `Corosync has only one link. If that network failed instead, ${wouldReset(formatTruncatedNames(fencingNodes.map((name) => ({ name }))), fencingNodes.length)}.`
+  const sentence = `Corosync has only one link. If the corosync network failed, ${wouldReset(formatTruncatedNames(fencingNodes.map((name) => ({ name }))), fencingNodes.length)}.`
   return [quorumKeptLine, { topic: 'quorum', severity: 'info', sentence }]
 }
 
 function describeCeph({ outcome, reason }: CephPrediction): PredictionLine {
   if (outcome === 'writable') return { topic: 'ceph', severity: 'ok', sentence: 'Ceph would stay writable.' }
   if (outcome === 'unknown')
-    return { topic: 'ceph', severity: 'warning', sentence: `Ceph may block I/O: ${reason}.`, brief: 'Ceph may block' }
+    return {
+      topic: 'ceph',
+      severity: 'warning',
+      sentence: `Ceph may block I/O: ${reason}.`,
+      brief: 'Ceph may block I/O',
+    }
   const sentence = `Ceph would block I/O, and the guests that use it would hang on every node: ${reason}.`
-  return { topic: 'ceph', severity: 'critical', sentence, brief: 'Ceph blocks' }
+  return { topic: 'ceph', severity: 'critical', sentence, brief: 'Ceph blocks I/O' }
 }
 
 function listClusterCaveats(cluster: WhatIfCluster, guests: readonly GuestPrediction[]): string[] {
@@ -223,7 +228,7 @@ function listClusterCaveats(cluster: WhatIfCluster, guests: readonly GuestPredic
     guestsWithoutConfig.length > 0 &&
       `The configuration of ${guestsWithoutConfig.length} of the node’s guests has not been fetched.`,
     hasHiddenResources &&
-      `Bridges and mapped resources are visible only with SDN.Audit and Mapping.Audit. ${grantCommand}`.trim(),
+      `Bridges and mapped resources are visible only with the SDN.Audit and Mapping.Audit privileges. ${grantCommand}`.trim(),
     movedGuests.length > 0 &&
       settings !== undefined &&
       settings.scheduler !== 'basic' &&

@@ -39,7 +39,7 @@ test('a snitch check-in carries a non-zero exit status when the watchdog is unhe
 test('an unknown snitch token is explained, and a token cannot alter the URL', async () => {
   expect(await (await snitch('other')).send(HEALTHY, never)).toMatchObject({
     code: 'not-found',
-    sentence: expect.stringMatching(/no snitch/),
+    sentence: expect.stringMatching(/does not recognize this token/),
   })
   await (await snitch('../x?y#z')).send(HEALTHY, never)
   expect(server.requests.at(-1)?.path).toBe('/..%2Fx%3Fy%23z')

@@ -71,7 +71,7 @@ class DeadMansSnitch implements HeartbeatSender {
       })
       if (!response.ok) return noResponseFailure(response)
       if (response.status === 404) {
-        return heartbeatFailure('not-found', "Dead Man's Snitch has no snitch with this token (404): check the token")
+        return heartbeatFailure('not-found', "Dead Man's Snitch does not recognize this token (404): check the token")
       }
       return outcomeFromStatus(response)
     })

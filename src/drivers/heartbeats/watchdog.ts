@@ -29,7 +29,7 @@ export const schema = z.strictObject({
     .describe('The HTTP address of the other watchdog. Behind a proxy, include the path.'),
   expectedAs: entryName().describe('The name of this watchdog’s entry in the other watchdog’s `deadman.expect`.'),
   token: secret('token').describe(
-    'The token of this watchdog’s entry in the other watchdog’s `deadman.expect`, or the other watchdog’s `hooks` token.',
+    'The token configured for this watchdog in the other watchdog’s `deadman.expect`, or the other watchdog’s `hooks` token.',
   ),
   ...httpSettings(),
 })

@@ -61,7 +61,7 @@ describe('what-if', () => {
     expect(textOf(all[0] as WhatIfResult).split('\n')).toEqual([
       'The failure would be detected after 1 min 30 s, and the host would be power-cycled via strip/1 (verified 12 days ago). It would be back after about 13 min.',
       'The cluster would keep quorum.',
-      'Corosync has only one link. If that network failed instead, pve2 would reset itself.',
+      'Corosync has only one link. If the corosync network failed, pve2 would reset itself.',
       'Ceph would stay writable.',
       'HA would restart web1 (100) on pve1.',
       'HA cannot restart db1 (101): its disk is on local-lvm and is not replicated.',
@@ -81,7 +81,7 @@ describe('what-if', () => {
     )
     const lucky = siteWith([replicated, { ...WEB, node: 'pve1' }], { replications }).predict('pve2')
     expect([lucky.severity, lucky.guests[0]?.target]).toEqual(['warning', 'pve3'])
-    expect(textOf(lucky)).toContain('may choose a node on which db1 (101) cannot start: pve1 has no replica')
+    expect(textOf(lucky)).toContain('may choose a node where db1 (101) cannot start: pve1 has no replica')
     expect(siteWith([{ ...replicated, haNodes: ['pve2', 'pve3'] }], { replications }).predict('pve2').severity).toBe(
       'info',
     )

@@ -258,7 +258,7 @@ function leaveGuestToNode(editor: OutageEditor, guest: GuestProgress): void {
   editor.setGuest(guestKey(guest), { ...guest, step: 'left' })
   const guestLabel = `${formatGuestTitle(guest.name, guest.guest)} on ${guest.node}`
   if (guest.stopAskedAt === undefined) {
-    const sentence = `${guestLabel} will be stopped when its node shuts down: there was no time left to shut the guest down first.`
+    const sentence = `${guestLabel} will be stopped along with its node, because there is not enough time to shut it down first.`
     return editor.report('power-guest-left', sentence)
   }
   const guestStatus = trustedGuestState(editor, guest)

@@ -161,7 +161,7 @@ function recordReleaseFailed(editor: OutageEditor, name: string, reason: string)
   const durationSuffix = haSince === undefined ? '' : ` within ${formatDurationText(elapsedMs(haSince, editor.now))}`
   editor.report(
     'power-ha-refused',
-    `HA in cluster ${name}${serviceList} could not be disarmed${durationSuffix}: ${asClause(reason)}. Nodes will shut down together, unless the remaining nodes would keep quorum.`,
+    `HA in cluster ${name}${serviceList} could not be disarmed${durationSuffix}: ${asClause(reason)}. If shutting down a node would break quorum, all nodes will shut down together.`,
   )
   return 'refused'
 }
@@ -179,7 +179,7 @@ export function recordServicesIgnored(editor: OutageEditor, name: string): void 
   if (editor.getClusterState(name)?.ha.disarmed === true) return
   editor.report(
     'power-ha-letting-go',
-    `HA in cluster ${name} has stopped managing its resources, but ${watchdogHolders(editor, name)} will keep the HA watchdog active for up to ${formatDurationText(LRM_IDLE_MS)} more. Until then, nodes will shut down all at once, unless the remaining nodes keep quorum.`,
+    `HA in cluster ${name} has stopped managing its resources, but ${watchdogHolders(editor, name)} will keep the HA watchdog active for up to ${formatDurationText(LRM_IDLE_MS)} more. Until then, a node whose shutdown would break quorum will only shut down together with the rest.`,
   )
 }
 

@@ -47,7 +47,7 @@ export function computePostponement(
   })
   const [next] = timedStages.toSorted((a, b) => a.inMs - b.inMs)
   if (next === undefined)
-    return failure('nothing-to-postpone', 'None of the remaining stages is triggered by time on battery.')
+    return failure('nothing-to-postpone', 'None of the remaining shutdown stages has a time-based trigger.')
   const dueInMs = Math.max(0, next.inMs)
   const possibleMs = Math.floor(maxDelayMs(upcoming) - dueInMs)
   if (possibleMs < MIN_DELAY_MS) {

@@ -34,8 +34,8 @@ const publicSettings = {
   firingFor: duration(2 * MINUTE_MS, 168 * HOUR_MS)
     .default(5 * MINUTE_MS)
     .describe(
-      'Firing alerts are pushed every minute. Alertmanager resolves them this long after the last push, for example if the ' +
-        'watchdog was shut down or the channel was removed. Make it longer than the watchdog’s machine takes to reboot.',
+      'How long Alertmanager keeps an alert firing after the last push. Alerts are pushed every minute, so they expire only if the ' +
+        'pushes stop, for example when the watchdog is shut down or the channel is removed. Allow enough time for the watchdog’s machine to reboot.',
     ),
 }
 

@@ -227,7 +227,9 @@ class AlertmanagerServer implements StatefulServer {
       // An unexpected exception is converted to a failed result, because the caller may no longer be awaiting this
       // request and would not catch it.
       .catch((error) =>
-        sendFailure('agent-failed', 'later', `the integration failed: ${error?.name}`, { mayHaveArrived: true }),
+        sendFailure('agent-failed', 'later', `unexpected error in the Alertmanager driver: ${error?.name}`, {
+          mayHaveArrived: true,
+        }),
       )
     this.#lastRequest = pendingOutcome
     const outcome = await pendingOutcome

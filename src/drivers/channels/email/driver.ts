@@ -64,8 +64,8 @@ const publicSettings = {
     .refine((addresses) => new Set(addresses).size === addresses.length, 'an address is listed twice')
     .describe(
       'The recipients. A message counts as delivered once the server accepts it for one of them. Temporarily rejected recipients are ' +
-        'retried later. Permanently rejected ones are listed in the alert’s timeline. Use a separate channel for anyone who ' +
-        'must always be reached.',
+        'retried later. Permanently rejected ones are listed in the alert’s timeline. Use a separate channel for each recipient who ' +
+        'must receive every message.',
     ),
   helo: networkAddress().optional().describe('The name to send in EHLO. The default is this machine’s hostname.'),
   tls: tlsSchema().optional(),

@@ -304,7 +304,7 @@ const CLIENT_REJECTED_PATTERN = /\b(?:helo|ehlo|client host)\b/i
 const STAGE_PHRASES: Readonly<Record<SmtpStage, string>> = {
   connect: 'while connecting',
   greeting: 'before the greeting',
-  login: 'during the login',
+  login: 'during login',
   envelope: 'before sending the message',
   body: 'while sending the message',
 }

@@ -25,7 +25,7 @@ export const schema = z.strictObject({
     .enum(['never', 'emergency', 'critical'])
     .prefault('emergency')
     .describe(
-      'The lowest severity at which Pushover repeats a message until it is acknowledged on a phone (Pushover priority 2). Below that severity, critical alerts have priority 1, which bypasses the phone’s quiet hours.',
+      'The minimum severity for Pushover priority 2, which repeats a message until it is acknowledged on a phone. Critical alerts that are not repeated use priority 1, which bypasses the phone’s quiet hours.',
     ),
   repeatEvery: duration(30_000, 10_800_000)
     .prefault('1m')

@@ -24,7 +24,7 @@ export const schema = z.strictObject({
     .describe(
       'The chat or list of chats to send to. Each is the ID of a user, group or channel, or the `@name` of a public channel. Use `ID:THREAD` for a topic in a group.',
     ),
-  threadId: z.int().min(1).optional().describe('The topic to send to in chats that do not specify one.'),
+  threadId: z.int().min(1).optional().describe('The default topic for chats that are listed without one.'),
   silent: z.boolean().default(false).describe('Send messages without a notification sound.'),
   apiUrl: z
     .url({ protocol: /^https?$/, error: 'expected an HTTP or HTTPS URL' })

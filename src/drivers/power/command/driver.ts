@@ -38,7 +38,7 @@ export const schema = z.strictObject({
         'the outlet as its last two arguments. Alternatively, specify one list each for status, off, on and optionally identify. These are ' +
         'run as given, with {outlet} replaced in the arguments. The environment always contains WATCHDOG_ACTION, WATCHDOG_OUTLET ' +
         'and WATCHDOG_DEVICE. Exit code 0 means success, 69 means that the device is not responding, and 77 means that it rejected the ' +
-        'credentials. The status command must print one line: on or off, followed by the power draw in watts if the device has a meter (on 61.5). This command is ' +
+        'credentials. The status command must print one line: on or off, followed by the power draw in watts if the device has a meter (on 61.5). The status command is ' +
         'required, because the watchdog uses it to confirm that the outlet actually switched. The identify command must print ' +
         'the device ID on one line.',
     ),

@@ -25,7 +25,7 @@ export const setup: DeviceSetup<FenceSettings> = {
       return failed(
         'not-supported',
         'Specify the fence agent, for example --set agent=fence_apc_snmp or --set agent=fence_eaton_snmp. ' +
-          'Agents that take no address or login must be configured by hand: see docs/power-devices.md#rack-pdus.',
+          'Agents that do not use an address or login must be configured manually: see docs/power-devices.md#rack-pdus.',
       )
     }
     const optionOverrides = isRecord(overrides.options) ? overrides.options : {}

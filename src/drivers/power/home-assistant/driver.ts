@@ -17,7 +17,7 @@ const schema = z.strictObject({
     .string()
     .regex(/^(?:switch|light)\.[a-z0-9_]{1,248}$/, 'expected a single switch or light entity, such as switch.pve1')
     .describe(
-      'The entity ID of the switch, or of the light if Home Assistant treats the plug as a light. Each entity is a separate power device.',
+      'The plug’s entity ID in Home Assistant, either a switch or a light. Each entity is a separate power device.',
     ),
   powerSensor: z
     .string()

@@ -45,7 +45,7 @@ async function verifyTimerRule(
   const ruleExists = timers.hasTurnOnRule(listResult.value)
   if (ruleExists === undefined || ruleExists === shouldExist) return SUCCESS
   const description = shouldExist
-    ? 'the device accepted the timer, but does not list it'
+    ? 'the device accepted the timer, but it is missing from the timer list'
     : 'the device confirmed that its timers were deleted, but still lists one'
   return { ok: false, code: 'refused', description, mayHaveTakenEffect: true }
 }

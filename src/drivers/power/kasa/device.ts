@@ -257,7 +257,7 @@ export class KasaDevice implements PowerDevice {
     const within = formatDurationText(withinMs)
     const description = switched.mayHaveTakenEffect
       ? `no response to the power-off command within ${within}`
-      : `the power-off command could not be sent within ${within}, and will not be sent later: nothing was switched`
+      : `the power-off command could not be sent within ${within} and was cancelled, so the outlet was not switched`
     return { ...switched, code: 'timeout', description }
   }
 

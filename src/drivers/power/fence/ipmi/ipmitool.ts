@@ -34,7 +34,7 @@ const KNOWN_ERRORS: readonly (readonly [RegExp, DeviceErrorCode, string])[] = [
   [
     /Get Auth Capabilities error|no response from RAKP/,
     'unreachable',
-    'no reply: check the address, and that IPMI over LAN is enabled in the BMC',
+    'no reply: check the address and make sure IPMI over LAN is enabled in the BMC',
   ],
   [/Unable to send RAW command .*rsp=0x(?:c1|d4)/, 'not-supported', 'the command is not supported'],
   // The BMC responded to the first message, because otherwise the "no reply" pattern above would have matched.
