@@ -97,7 +97,7 @@ test('status, metrics and history show host, step and time, and never count an i
   expect(metrics.match(/(?<=update_last_success_timestamp_seconds){.*}/g)).toEqual(['{host="pve1"}'])
   expect(metrics).toContain('_patching_guests{state="updated"} 1')
   expect(await updates('abort', '--force')).toEqual(says('usage', /without cleaning up/))
-  expect(await updates('abort', '--force', '--yes')).toEqual(says('ok', /You need to undo these changes by hand/))
+  expect(await updates('abort', '--force', '--yes')).toEqual(says('ok', /You need to undo these changes manually/))
   expect(await updates()).toEqual(says('ok', /aborted: 1 of 3.*pve2 +incomplete.*pve3 +not updated/s))
   expect(await updates('history')).toEqual(says('ok', /cli:anna +aborted/))
 })

@@ -229,7 +229,7 @@ function restoreFromBreadcrumb(draft: Draft, breadcrumb: FoundBreadcrumb): void 
   })
   draft.report(
     'breadcrumb-honoured',
-    `Outlet ${key} of ${breadcrumb.target} was turned off by the watchdog, which then lost its state. The outlet is being turned on.`,
+    `Outlet ${key} of ${breadcrumb.target} is being turned back on. The watchdog had turned it off before losing its saved state.`,
     eventFields,
   )
 }
@@ -251,7 +251,7 @@ export function prepareToStop(draft: Draft): void {
     } else if (operation.phase === 'holding' && allTimersArmed(operation)) {
       draft.report(
         'cycle-cut-short',
-        `${operation.target} will stay off while the watchdog stops. The power device’s timer will turn it back on.`,
+        `The watchdog is stopping while ${operation.target} is still off. The power device’s timer will turn the host back on.`,
         {
           host: operation.target,
           operation: operation.id,

@@ -38,7 +38,7 @@ describe.concurrent('SIGTERM in mid-cycle', () => {
     const { site, daemon } = await cutsPower(context, true)
     expect(await daemon.stop()).toEqual({ code: 0, signal: null })
     expect(daemon.stdout).toMatch(
-      /will stay off while the watchdog stops\. The power device’s timer will turn it back on/,
+      /The watchdog is stopping while \S+ is still off\. The power device’s timer will turn the host back on/,
     )
     expect(site.outlet(1)).toMatchObject({ on: false, timer: { on: true, fired: false } })
     expect(site.breadcrumbs()).toHaveLength(1)

@@ -179,7 +179,7 @@ class HaRecoverySimulation {
   #explainNoEligibleNode(constraints: HaConstraints, preferredCandidates: readonly string[]): string {
     if (this.#onlineNodes.length === 0) return 'no other node is in service'
     if (preferredCandidates.length > 0)
-      return `an HA rule keeps it apart from the guests on ${formatList(preferredCandidates)}`
+      return `an HA rule prevents it from sharing a node with guests on ${formatList(preferredCandidates)}`
     const allowedNodes = getAllowedNodes(constraints) ?? []
     const others = allowedNodes.filter((node) => node !== this.#failedNode)
     const suffix =
@@ -236,7 +236,7 @@ class HaRecoverySimulation {
     if (commonObstacles.length > 0 || shortage === undefined) return commonObstacles[0]
     return {
       kind: 'doubt',
-      reason: `${node} ${shortage} for all its guests to use their full allocation, so it may kill one of them`,
+      reason: `${node} ${shortage} if all its guests use their full allocation, so the OOM killer may stop one of them`,
     }
   }
 }

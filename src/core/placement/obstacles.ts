@@ -70,7 +70,7 @@ function findDiskObstacle(
   const jobs = REPLICATING_TYPES.includes(source.type) ? getReplicationJobs(site, guest) : []
   if (jobs === undefined) return missingDataObstacle('its replication jobs have not been fetched')
   if (jobs.length === 0) return fatalObstacle(`its disk is on ${storage} and is not replicated`, true)
-  return jobs.some(hasReplica) ? undefined : fatalObstacle('its replication has never finished', true)
+  return jobs.some(hasReplica) ? undefined : fatalObstacle('its first replication has not finished', true)
 }
 
 /** Returns a guest's replication jobs, or undefined if its node has not reported them. */

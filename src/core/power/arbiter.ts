@@ -236,7 +236,7 @@ export function createOperation(
   if (operation.kind === 'cycle') {
     draft.report(
       'cycle-planned',
-      `A power cycle of ${request.target} is planned (${formatOutletList(operation.outlets)}): ${request.reason}. The host will be probed again before anything is switched.`,
+      `A power cycle of ${request.target} is planned (${formatOutletList(operation.outlets)}): ${request.reason}. The host will be probed again before the power is cut.`,
       { host: request.target, operation: operation.id },
     )
   }

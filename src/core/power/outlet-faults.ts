@@ -5,15 +5,15 @@ import { getPolicyIndex } from '../state/policy-index.ts'
 import type { LiveDeviceState, OutletRecord } from '../state/types.ts'
 
 const FAULT_MESSAGES: Readonly<Record<OutletFaultKind, readonly [effect: string, remedy: string]>> = {
-  unreadable: ['will never be power-cycled', 'Use a device or a driver that reports the state of its outlets.'],
+  unreadable: ['cannot be used for power cycles', 'Use a device or a driver that reports the state of its outlets.'],
   locked: ['cannot be switched', 'Unlock it in the device settings.'],
-  tripped: ['has tripped the device’s protection', 'Check the device and its load before you turn it on.'],
+  tripped: ['has tripped the device’s protection', 'Check the device and its load before you turn the outlet on.'],
   'auto-off': ['turns itself off after it is turned on', 'Disable the auto-off timer in the device settings.'],
   'stays-off': [
     'may stay off after its device loses power',
     'Set the outlet’s power-on behaviour to on, or to its last state, in the device settings.',
   ],
-  'ignores-commands': ['has no timer to turn it back on', 'Test it with `proxmox-watchdog outlets verify`.'],
+  'ignores-commands': ['has no working auto-on timer', 'Test it with `proxmox-watchdog outlets verify`.'],
 }
 
 /**

@@ -190,7 +190,7 @@ export function checkIdentity(
     draft.put('pins', device, { device, ...identity, at: draft.now, aliases: collectAliases(readings), outlets })
     draft.report(
       'identity-pinned',
-      `${device} was identified as ${identity.model} with id ${identity.deviceId}, and is now pinned.`,
+      `${device} was identified as ${identity.model} with ID ${identity.deviceId}. This identity is now pinned.`,
       { device },
     )
     reportOutletConflicts(draft, { device, pin })
@@ -249,7 +249,7 @@ function storeAliases(
       markMappingSuspect(
         draft,
         host.name,
-        `Outlet ${outletKey(ref)} was named “${pinnedAlias}” and is now “${alias}”: the plug of ${host.name} may have moved.`,
+        `Outlet ${outletKey(ref)} was renamed from “${pinnedAlias}” to “${alias}”, so ${host.name} may now be plugged into a different outlet.`,
       )
     }
     changedAliases[outlet] = alias

@@ -296,7 +296,7 @@ function mergeStormCauses({ state }: ProblemContext, causes: readonly Cause[]): 
       ...{ id: `storm/${cluster}`, kind: 'storm', planned: false, severity: 'critical', sinceMs: since.wallMs },
       ...{ cluster, clusters: [cluster], hosts },
       title: formatNamesWithState(hosts, 'down'),
-      detail: 'They stopped responding at the same time, so they probably share a cause.',
+      detail: 'They stopped responding at the same time, so there is probably a common cause.',
       doing: 'Power cycles are suspended',
       action: 'Check their shared network and power supply.',
     }

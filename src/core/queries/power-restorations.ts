@@ -15,7 +15,7 @@ export type PowerRestoration = { readonly at: Instant; readonly description: str
 export function listPossiblePowerRestorations(state: State, host: HostPolicy): readonly PowerRestoration[] {
   const { rebootedAt } = getMeta(state)
   const restorations =
-    rebootedAt === undefined ? [] : [{ at: rebootedAt, description: 'the watchdog’s machine booted' }]
+    rebootedAt === undefined ? [] : [{ at: rebootedAt, description: 'the machine running the watchdog booted' }]
   for (const unit of findUpsHostPolicy(state.policy.ups, host.name)?.units ?? []) {
     const restoredAt = state.upsUnits[unit]?.restoredAt
     if (restoredAt !== undefined) restorations.push({ at: restoredAt, description: `UPS ${unit} came back` })

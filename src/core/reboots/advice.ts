@@ -3,17 +3,17 @@ import type { RebootCause } from './types.ts'
 /** Short advice for each reboot cause. docs/reboots.md describes each cause in detail under the same name. */
 const ADVICE: Readonly<Record<RebootCause, string>> = {
   'quorum-loss-fence':
-    'Check the corosync links and the votes. A second link or a QDevice helps the cluster keep quorum after a failure.',
+    'Check the corosync links and quorum votes. A second link or a QDevice helps the cluster keep quorum after a failure.',
   'ha-client-expired':
-    'Find out what kept pve-ha-lrm or pve-ha-crm from running for a minute, such as high load, hung storage or a problem with pmxcfs.',
+    'Find out why pve-ha-lrm or pve-ha-crm stalled for a minute. Possible causes are high load, hung storage or a problem with pmxcfs.',
   'ha-client-died':
     'Find out why the HA daemon exited: check the preceding journal lines for an OOM kill or an interrupted update.',
   'watchdog-daemon-stopped':
     'Never stop or restart watchdog-mux while HA is active. Stop the HA services on the node first, or disarm HA.',
   'watchdog-daemon-crashed':
-    'Find out why watchdog-mux exited: an OOM kill, or a manual kill. It must keep running while HA is active.',
+    'Find out whether watchdog-mux was killed by the OOM killer or by a user. It must keep running while HA is active.',
   'watchdog-reset':
-    'Check netconsole and the last minute of the journal to see why the watchdog was not fed, such as high load, hung storage or lost quorum.',
+    'Check netconsole and the last minute of the journal to see why the node’s watchdog timer expired. Possible causes are high load, hung storage or lost quorum.',
   'host-stall': 'Check the node’s disks, cables, disk controller and memory, then its load.',
   'network-card-hang':
     'Turn off the network card’s offloads: `ethtool -K PORT tso off gso off gro off`. With `nodes.networkCards`, the node keeps them off and can reset a hung card.',

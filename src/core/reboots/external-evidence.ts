@@ -46,7 +46,7 @@ export function diagnoseFromExternalEvidence({
   return buildDiagnosis(
     'power-loss',
     'probable',
-    `These hosts went down within the same 30 s: ${otherDownHosts.join(', ')}.`,
+    `These hosts went down at the same time (within 30 s): ${otherDownHosts.join(', ')}.`,
   )
 }
 

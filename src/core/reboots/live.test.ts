@@ -14,7 +14,7 @@ describe('the journal of a running node', () => {
     expect(scanLiveJournal('pve3', [LOST, WARNED]).fence).toEqual({
       line: WARNED,
       sentence:
-        'pve3: HA has not fed the watchdog for 50 s. Unless it resumes, the node will reset itself in about 20 s.',
+        'pve3: HA has not fed the node’s watchdog timer for 50 s. Unless HA recovers, the node will reset itself in about 20 s.',
     })
     expect(scanLiveJournal('pve3', [LOST]).fence?.requiresActiveLrm).toBe(true)
     const expired = at('watchdog-mux[134]', 'client (PID 144) watchdog expired - disable watchdog updates')

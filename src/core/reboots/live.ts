@@ -85,7 +85,7 @@ function describeImminentReset(node: string, { kind }: LogMatch): string {
     case 'lock-lost':
       return `${node}: HA has lost its lock. Unless it regains the lock, the node will reset itself in about a minute.`
     case 'mux-warned':
-      return `${node}: HA has not fed the watchdog for 50 s. Unless it resumes, the node will reset itself in about 20 s.`
+      return `${node}: HA has not fed the node’s watchdog timer for 50 s. Unless HA recovers, the node will reset itself in about 20 s.`
     default:
       return `${node}: watchdog-mux has stopped feeding the watchdog device. The node will reset within seconds.`
   }

@@ -3,20 +3,19 @@
  * events.
  */
 export const REBOOT_CAUSES = {
-  'quorum-loss-fence': 'It lost quorum while HA was active, and its watchdog reset it (self-fence).',
-  'ha-client-expired':
-    'HA stopped feeding the watchdog although quorum was not lost, and the node’s watchdog reset it.',
-  'ha-client-died': 'An HA daemon died without closing the watchdog, and the node’s watchdog reset it.',
+  'quorum-loss-fence': 'It lost quorum while HA was active, and was reset by its watchdog timer (self-fencing).',
+  'ha-client-expired': 'It was reset because HA stopped feeding its watchdog timer, although quorum was not lost.',
+  'ha-client-died': 'It was reset because an HA daemon died without disarming the watchdog timer.',
   'watchdog-daemon-stopped':
-    'watchdog-mux was stopped or restarted while HA was active, and the node’s watchdog reset it.',
-  'watchdog-daemon-crashed': 'watchdog-mux died, and the node’s watchdog reset it.',
-  'watchdog-reset': 'Its watchdog reset it; the logs do not show why the watchdog was not fed.',
-  'host-stall': 'It stalled (blocked tasks, lockups or I/O errors) until something reset it.',
+    'It was reset by its watchdog timer because watchdog-mux was stopped or restarted while HA was active.',
+  'watchdog-daemon-crashed': 'It was reset by its watchdog timer because watchdog-mux died.',
+  'watchdog-reset': 'It was reset by its watchdog timer. The logs do not show why the timer expired.',
+  'host-stall': 'It stalled (blocked tasks, lockups or I/O errors) and was then reset.',
   'network-card-hang': 'Its network card hung, which cut it off from the network while its kernel kept running.',
   'hardware-error': 'Its hardware failed: the kernel logged the error at the next boot.',
   panic: 'Its kernel panicked.',
   'power-loss': 'It lost power.',
-  'hard-reset': 'It was reset by hand or by its management controller.',
+  'hard-reset': 'It was reset manually or by its management controller.',
   'own-cycle': 'proxmox-watchdog power-cycled it.',
   'clean-reboot': 'It was rebooted cleanly.',
   'clean-shutdown': 'It was shut down cleanly, and started again.',

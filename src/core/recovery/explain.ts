@@ -110,7 +110,7 @@ function describeNextOperationStep(operation: PowerOperation, now: Instant): Exp
   switch (operation.phase) {
     case 'checking':
       return {
-        sentence: `${operation.target} and ${outlets} are being checked once more before anything is switched.`,
+        sentence: `${operation.target} and ${outlets} are being checked once more before the power operation begins.`,
       }
     case 'all-off':
       return { sentence: `${formatOutletSubject(operation)} being turned off.` }

@@ -136,7 +136,7 @@ function finishVerification(draft: Draft, host: HostPolicy, verifying: MappingVe
   if (boot === 'old') {
     return markMappingSuspect(draft, host.name, `${host.name} kept running while its outlet was off.`)
   }
-  const sentence = `${host.name} is responding, but was not seen to go down while its outlet was off, so the mapping could not be verified. Try again.`
+  const sentence = `${host.name} is responding, but the watchdog did not see it go down while its outlet was off, so the outlet mapping could not be verified. Try again.`
   draft.report('mapping-unproven', sentence, eventFields)
 }
 

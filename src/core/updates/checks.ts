@@ -95,7 +95,7 @@ function quorumBlockers(state: State, { clusterState, node: { node } }: HostCont
   }
   if (margin.isQuorumCritical[node] === true) {
     const lasting = margin.missingVotes === 0
-    const sentence = `Without ${node} the cluster would lose quorum: it has ${margin.presentVotes} votes and needs ${margin.neededVotes}.`
+    const sentence = `Without ${node} the cluster would lose quorum: it currently has ${margin.presentVotes} votes and needs ${margin.neededVotes}.`
     const remedy = `Add a QDevice or a node${isTwoNodeCluster ? ', or set updates.twoNodes to disarm-ha' : ''}.`
     return [{ code: 'quorum-cost', sentence: lasting ? `${sentence} ${remedy}` : sentence, lasting }]
   }

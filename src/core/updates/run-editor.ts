@@ -217,7 +217,7 @@ export class UpdateRunEditor {
       last !== undefined && (last.subject ?? last.what) === (subject ?? what) ? last : INITIAL_ATTEMPT
     if (!mayRetry(draft, previousAttempt)) return undefined
     if (previousAttempt.attempts >= MAX_ATTEMPTS) {
-      return `Could not ${withGuestTitles(last?.what ?? what, this.host.guests)}: ${asClause(previousAttempt.lastError ?? 'it was accepted, but had no effect')}.`
+      return `Could not ${withGuestTitles(last?.what ?? what, this.host.guests)}: ${asClause(previousAttempt.lastError ?? 'the request was accepted but had no effect')}.`
     }
     const limitMs = this.#actionTimeoutMs(work)
     const attempt = sendAttempt(draft, previousAttempt, limitMs, (id) => ({

@@ -85,7 +85,7 @@ export const runStories: Stories = {
     night.stops('upgrade-unreachable').order('abort', { force: true })
     expect(night.results).toBe('pve1 incomplete, pve2 not-updated, pve3 not-updated')
     expect(night.run.ended?.sentence).toMatch(
-      /You need to undo these changes by hand: pve1 is in HA maintenance .*web, app.*dpkg may/,
+      /You need to undo these changes manually: pve1 is in HA maintenance .*web, app.*dpkg may/,
     )
     expect(night.sim.state.requests).toEqual({})
   },

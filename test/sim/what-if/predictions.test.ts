@@ -76,7 +76,7 @@ test('what happens to random clusters in the lab is what was predicted', { timeo
     ...['lacks the bridge', 'lacks the mapped resource', 'local device', 'bind mount', 'less memory'],
     ...[
       'allows it only on',
-      'keeps it apart',
+      'prevents it from sharing a node',
       'HA is disarmed',
       'Ceph would block',
       'reset',

@@ -257,7 +257,7 @@ function describeHungRebootOutcome(
         ? ` A power cycle will bring the host back with kernel ${boot.runningKernel}.`
         : ` You would need the console to go back to kernel ${boot.runningKernel}${reasonSuffix}.`
   if (context.runsWatchdog)
-    return `If the reboot hangs, the watchdog may stay down too and be unable to alert you.${kernelNote}`
+    return `If the reboot hangs, the watchdog may also stay down, so you may not get an alert.${kernelNote}`
   const willCycle = policy.onHungReboot === 'cycle' && findHostPolicy(state, context.host)?.levels.length !== 0
   const consequence = willCycle ? `${context.host} will be power-cycled` : 'you will be alerted'
   return `If the reboot hangs, ${consequence} after ${formatDurationText(policy.rebootDeadlineMs)}.${kernelNote}`

@@ -117,7 +117,7 @@ function areOtherNodesReady(editor: UpdateRunEditor, { clusterStates }: UpdateOb
       host !== editor.host.host && (!online || isStartingGuests || (liveHosts[host]?.failures ?? 0) > 0),
   )
   if (unreadyNodes.length === 0 || editor.run.abortedBy !== undefined) return true
-  editor.wait('node-offline', `${formatList(unreadyNodes.map(({ node }) => node))} is not back in the cluster.`)
+  editor.wait('node-offline', `${formatList(unreadyNodes.map(({ node }) => node))} has not rejoined the cluster yet.`)
   return false
 }
 
@@ -150,7 +150,7 @@ function awaitHostStart(editor: UpdateRunEditor, host: HostPolicy, sshError = ''
   if (!mayWake || editor.trySendAction(wakeAction) !== undefined)
     editor.waitWithoutDeadline(
       'booting',
-      `${name} did not boot in ${formatDurationText(bootGraceMs)}, so Wake-on-LAN was tried.`,
+      `${name} did not boot within ${formatDurationText(bootGraceMs)}, so the watchdog tried Wake-on-LAN.`,
     )
 }
 
@@ -181,11 +181,11 @@ function concludeRecoveryTest(editor: UpdateRunEditor, observation: UpdateObserv
   if (trouble !== undefined) return editor.finishTest(false, trouble.code, trouble.sentence)
   const { outlets, wokenAt, times } = editor.proof
   if (wokenAt !== undefined) {
-    const sentence = `${host} did not boot within its bootGrace, and came back only after Wake-on-LAN was tried. ${FIRMWARE_ADVICE} If the host just boots slowly, increase its bootGrace.`
+    const sentence = `${host} did not boot within its bootGrace, and came back only after the watchdog tried Wake-on-LAN. ${FIRMWARE_ADVICE} If the host just boots slowly, increase its bootGrace.`
     return editor.finishTest(false, 'no-boot', sentence)
   }
   if (times.bootMs === undefined && !hasBootedInTime(editor, observation)) {
-    const sentence = `The watchdog was not running when ${host} booted, and its uptime does not show that it booted by itself. Test it again.`
+    const sentence = `The watchdog was not running when ${host} booted, and the host’s uptime does not confirm that it booted automatically. Run the test again.`
     return editor.finishTest(false, 'interrupted', sentence)
   }
   if (hasMappingChanged(editor))

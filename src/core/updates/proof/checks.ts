@@ -64,7 +64,7 @@ export function powerCutBlockers(
     ...stopIf(
       rebootReasons.length > 0,
       'reboot-pending',
-      `${name} has a pending reboot (${formatList(rebootReasons)}), which should not be done by cutting the power. Run proxmox-watchdog updates run --only ${name} first.`,
+      `${name} has a pending reboot (${formatList(rebootReasons)}) and should be rebooted cleanly before its power is cut. Run proxmox-watchdog updates run --only ${name} first.`,
     ),
     ...hostProblemBlockers(facts.problems, true),
     ...packageManagerBlockers(context),

@@ -151,7 +151,7 @@ export function evaluateLoadSamples(
     const sentence = `The power draw on outlet ${formatList(unchangedOutlets)} did not clearly follow the load on ${host}. It may be the wrong outlet, its meter may be too slow, or the host's own load may vary too much.`
     return { outcome: 'unclear', sentence }
   }
-  const sentence = `The power draw on outlet ${describe(testedOutlets)} followed the load on ${host} ${LOAD_ROUNDS} times. No other metered outlet did.`
+  const sentence = `The power draw on outlet ${describe(testedOutlets)} rose with the CPU load on ${host} all ${LOAD_ROUNDS} times. No other metered outlet showed this pattern.`
   return { outcome: 'confirms', sentence }
 }
 

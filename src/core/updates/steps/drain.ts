@@ -98,7 +98,7 @@ function planGuestMoves(editor: UpdateRunEditor, context: HostContext): readonly
   if (flappingGuest === undefined) return moves.filter(({ step }) => step === 'leaving')
   editor.stop(
     'guest-returns',
-    `${flappingGuest.name} keeps coming back to ${context.host}. Pause the balancer that moves or starts it.`,
+    `${flappingGuest.name} keeps coming back to ${context.host}. Pause any load balancer that is migrating or starting it.`,
   )
   return undefined
 }

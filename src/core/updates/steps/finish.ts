@@ -101,7 +101,7 @@ export function endRun(draft: Draft, run: UpdateRun): string {
     testedHost === undefined
       ? `The update ${endText} after ${formatDurationText(elapsedMs(run.startedAt, draft.now))}: ${results.join('; ')}.`
       : testSummary,
-    ...(pendingUndos.length === 0 ? [] : [`You need to undo these changes by hand: ${formatList(pendingUndos)}.`]),
+    ...(pendingUndos.length === 0 ? [] : [`You need to undo these changes manually: ${formatList(pendingUndos)}.`]),
     ...upgradingHosts.map(
       ({ host }) => `dpkg may still be running on ${host}, which is no longer protected from a power cycle.`,
     ),

@@ -153,7 +153,7 @@ function reportUpsChanges(
   } else {
     draft.report(
       'ups-fsd-latched',
-      `UPS ${unit} already had FSD set when the watchdog first read it, so the flag is ignored. Restart upsd to clear it.`,
+      `UPS ${unit} already had its forced shutdown (FSD) flag set when the watchdog first queried it, so the flag is being ignored. Restart upsd to clear it.`,
     )
   }
 }
