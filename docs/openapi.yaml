@@ -3261,7 +3261,7 @@ paths:
                             ha: { type: string }
                             ceph: { type: string }
                           required: [ cluster, ha, ceph ]
-                      report: { description: "a summary of the power failure, available once it is over", type: string }
+                      report: { description: "a summary of the power failure, available after it ends", type: string }
                       story:
                         type: array
                         items:
@@ -3327,7 +3327,7 @@ paths:
                               ha: { type: string }
                               ceph: { type: string }
                             required: [ cluster, ha, ceph ]
-                        report: { description: "a summary of the power failure, available once it is over", type: string }
+                        report: { description: "a summary of the power failure, available after it ends", type: string }
                         story:
                           type: array
                           items:
@@ -3345,7 +3345,7 @@ paths:
       tags: [ ups ]
       operationId: lookAtUps
       description: |-
-        Polls every UPS now, for example after upsmon detects a change. Decisions depend only on the readings, not on this request.
+        Polls every UPS now, for example after upsmon detects a change. The request only triggers a poll; the watchdog acts on the UPS readings.
 
         On the HTTP port, the caller must have the operator role.
       security:

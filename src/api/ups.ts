@@ -37,7 +37,7 @@ const powerOutageSchema = z.object({
   hosts: z.array(z.object({ host: z.string(), step: z.string(), since: pastTimeSchema, error: z.string().optional() })),
   guests: z.array(z.object({ guest: z.string(), name: z.string(), node: z.string(), step: z.string() })),
   clusters: z.array(z.object({ cluster: z.string(), ha: z.string(), ceph: z.string() })),
-  report: z.string().optional().describe('a summary of the power failure, available once it is over'),
+  report: z.string().optional().describe('a summary of the power failure, available after it ends'),
   story: z.array(z.object({ at: isoTimestampSchema, sentence: z.string() })),
 })
 export type UpsOutage = z.infer<typeof powerOutageSchema>
@@ -85,7 +85,7 @@ export const UPS_ROUTES = {
     path: '/api/v1/ups/look',
     on: 'socket',
     description:
-      'Polls every UPS now, for example after upsmon detects a change. Decisions depend only on the readings, not on this request.',
+      'Polls every UPS now, for example after upsmon detects a change. The request only triggers a poll; the watchdog acts on the UPS readings.',
     response: z.object({ ok: z.boolean() }),
   },
   rehearseUps: {

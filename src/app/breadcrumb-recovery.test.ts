@@ -87,7 +87,7 @@ test('thousands of breadcrumbs are processed in batches after startup, configure
   expect(sleeps()).toBeGreaterThan(100)
   expect(notes).toHaveLength(1)
   expect(notes[0]).toMatch(
-    /^200 outlet recovery files .* and 192 more\. .* 1333 outlets whose device is no longer configured: .* and 1325 more\./,
+    /^200 outlet recovery files .* and 192 more\. .* 1333 outlets on power devices that are no longer configured: .* and 1325 more\./,
   )
   expect(notes[0]?.length).toBeLessThan(1_500)
 })

@@ -167,7 +167,7 @@ export class BreadcrumbRecovery {
     if (orphans.length > 0) {
       const count = orphans.length === 1 ? '1 outlet' : `${orphans.length} outlets`
       messages.push(
-        `The watchdog turned off ${count} whose device is no longer configured: ${abbreviateList(orphans)}. Restore power manually, then remove the corresponding files from ${this.#deps.breadcrumbs.folder}.`,
+        `The watchdog turned off ${count} on ${orphans.length === 1 ? 'a power device that is' : 'power devices that are'} no longer configured: ${abbreviateList(orphans)}. Restore power manually, then remove the corresponding files from ${this.#deps.breadcrumbs.folder}.`,
       )
     }
     if (messages.length > 0) this.#deps.reportEvent('breadcrumb-orphaned', messages.join(' '))

@@ -418,7 +418,7 @@ export class RunningDaemon implements Daemon {
     const { rounds, lateRounds, loopLagMs, skippedRounds } = this.#probeRounds.health()
     const round = this.#engine.state.liveRound.now
     const reasons: string[] = []
-    if (!this.#engine.storeOk) reasons.push('The state cannot be written.')
+    if (!this.#engine.storeOk) reasons.push('Cannot write to the state database.')
     if (skippedRounds > 0)
       reasons.push(
         skippedRounds === 1

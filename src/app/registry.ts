@@ -71,6 +71,6 @@ export const REGISTRIES: Registries = {
  */
 export function lookUpDriver<Driver>(drivers: Readonly<Record<string, Driver>>, name: string): Driver {
   const driver = drivers[name]
-  if (driver === undefined) throw new TypeError(`no driver ${name} is registered`)
+  if (driver === undefined) throw new TypeError(`no driver named ${name} is registered`)
   return driver
 }

@@ -119,7 +119,7 @@ function outletsLeftOffWarnings({ env, stateDirectory }: DaemonRunOptions): stri
     .flatMap((name) => breadcrumbs.read(name) ?? [])
     .map(
       ({ device, outlet, target }) =>
-        `Outlet ${device}/${outlet} (${target}) was turned off by the watchdog and is still off. Fix the problem above and start the watchdog now, or turn the outlet on by hand.`,
+        `Outlet ${device}/${outlet} (${target}) was turned off by the watchdog and is still off. Fix the problem above and start the watchdog now, or turn the outlet on manually.`,
     )
   const omittedCount = names.length - MAX_LISTED_OUTLETS
   return omittedCount > 0

@@ -64,7 +64,7 @@ export async function startDaemon(options: StartOptions): Promise<StartedDaemon 
   const { configuration } = loaded
   // An empty configuration is an error, unless an earlier process left outlets off that must be turned on.
   if (hasNothingToDo(configuration) && !openBreadcrumbFolder(configuration.stateDirectory).hasOutletsLeftOff()) {
-    const sentence = 'No hosts are configured, so there is nothing to watch. Add `hosts:` to the file or set HOSTS.'
+    const sentence = 'No hosts are configured, so there is nothing to monitor. Add `hosts:` to the file or set HOSTS.'
     return { ok: false, code: 'configuration', messages: [sentence] }
   }
   for (const warning of loaded.warnings) options.log.warn({ code: warning.code }, warning.sentence)
@@ -159,7 +159,7 @@ function describeStateLoss(
   { stateDirectory }: Configuration,
 ): string | undefined {
   if (openReport.recovered !== undefined)
-    return `${openReport.sentence ?? 'The state was corrupt.'} Nothing was deleted.`
+    return `${openReport.sentence ?? 'The state database was corrupt.'} Nothing was deleted.`
   if (openReport.created === true && breadcrumbs.names().length > 0) {
     return `The state database in ${stateDirectory} was lost, so a new one was created. Only the outlet recovery files remain; they record which outlets the watchdog turned off.`
   }

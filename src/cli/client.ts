@@ -120,7 +120,7 @@ export function connectionFailure(path: string, error: { code?: string; message:
       return {
         ok: false,
         exit: 'unavailable',
-        sentence: `No watchdog is listening on ${path}: it is not running, or keeps its state elsewhere (--state-directory DIR, --config FILE).${setupHint(path)}`,
+        sentence: `No watchdog is listening on ${path}: it is not running, or it uses a different state directory (specify --state-directory DIR or --config FILE).${setupHint(path)}`,
       }
     case 'EACCES':
     case 'EPERM':

@@ -101,7 +101,7 @@ describe('init', () => {
     const { code, err } = await run(args, withPassword)
     expect([code, err]).toEqual([
       0,
-      expect.stringMatching(/no outlet is called pve9 \(available: socket 0, .*by hand/i),
+      expect.stringMatching(/no outlet is called pve9 \(available: socket 0, .*manually/i),
     ])
   })
 

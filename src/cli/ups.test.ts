@@ -111,7 +111,7 @@ test('ups plan shows its times, votes and assumptions', async () => {
   shown(0, true)
   const { out, code } = await command('ups', 'plan')
   expect(code).toBe(0)
-  expect(out).toMatch(/^If mains failed now\n/)
+  expect(out).toMatch(/^If mains power failed now\n/)
   expect(out).toMatch(/^rack .*pve1 120 W, pve2 120 W/m)
   expect(out).toMatch(/^pve2 {2}secondaries {2}1 in 3 min {2}2 min {2}11 min/m)
   expect(out).toContain('Quorum is lost after stage secondaries (pve2): 1 vote left, 2 needed.')
@@ -163,9 +163,9 @@ test('ups plan can read the situation from a file', async () => {
   shown(0, true)
   const file = join(served.directory, 'night.json')
   writeFileSync(file, JSON.stringify(toExportedSituation(served.daemon.current, served.daemon.clock)))
-  expect((await command('ups', 'plan', file)).out).toContain('If mains failed now')
+  expect((await command('ups', 'plan', file)).out).toContain('If mains power failed now')
   // A variadic option consumes all following arguments.
-  expect((await command('ups', 'plan', '--ups', 'rack', file)).out).toContain('If mains failed now')
+  expect((await command('ups', 'plan', '--ups', 'rack', file)).out).toContain('If mains power failed now')
   expect((await command('ups', 'plan', '--ups', 'attic', file)).err).toBe(
     'There is no UPS named attic. Configured: rack.\n',
   )
@@ -186,7 +186,7 @@ test('ups rehearse reports for each part of the plan whether it would work', asy
   expect(code).toBe(1)
   expect(out).toMatch(/^rack\n {2}ok {4}It is responding: OL\.\npve2\n {2}no {4}SSH: permission denied\.\n/)
   expect(out).toContain('1 check failed.')
-  expect(out).toContain('If mains failed now')
+  expect(out).toContain('If mains power failed now')
   const json = JSON.parse((await command('ups', 'rehearse', '--json')).out)
   expect(json).toMatchObject({ parts, plan: { ends: 'over' } })
 })

@@ -54,7 +54,7 @@ describe.skipIf(reason !== undefined)('a full disk', () => {
     expect(JSON.parse(health.text)).toMatchObject({
       live: false,
       storeWritable: false,
-      reasons: ['The state cannot be written.'],
+      reasons: ['Cannot write to the state database.'],
     })
     const { round } = await daemon.status()
     await daemon.sees((status) => status.round.number > round.number + 4, 'more rounds')

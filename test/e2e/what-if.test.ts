@@ -27,7 +27,7 @@ test('what-if, the audit and the status show a guest that HA could not restart, 
 
   await expect
     .poll(() => textOf('cluster'), patiently)
-    .toMatch(/survives \d more failures?, but HA could not restart db1/)
+    .toMatch(/survives \d more failures?, but HA would be unable to restart db1/)
   const problem = 'HA cannot restart db1 (101): its disk is on local and is not replicated.'
   expect(await textOf('what-if', 'PVE2')).toMatch(
     /^If pve2 fails now The failure would be detected after .* dry-run mode\. The cluster would keep quorum\./,

@@ -225,7 +225,7 @@ describe.skipIf(reason)('the Debian package', () => {
       proxmox-watchdog setup ups --ups 127.77.1.251:34930 --password-file - --yes`)
     expect(ups).toMatchObject({
       code: 0,
-      output: expect.stringMatching(/Granted.*has loaded the changes.*If mains failed now/s),
+      output: expect.stringMatching(/Granted.*has loaded the changes.*If mains power failed now/s),
     })
 
     // The default timing would take a quarter of an hour.

@@ -14,7 +14,7 @@ export function describeClusterState({ trusted, viewsAgree, nodes, quorum }: Clu
   const failureLabel = nodes.some(({ standing }) => standing === 'no-quorum') ? 'has NO QUORUM' : 'is NOT RESPONDING'
   const standing = trusted ? colorize('green', 'has quorum') : colorize('red', failureLabel)
   const singleNodeNote =
-    trusted && viewsAgree === null && nodes.length > 1 ? ' according to the only node that responds' : ''
+    trusted && viewsAgree === null && nodes.length > 1 ? ' according to the only responding node' : ''
   const votes = quorum === undefined ? '' : `: ${describeQuorum(quorum, colorize)}`
   return `${standing}${singleNodeNote}${votes}`
 }

@@ -35,7 +35,8 @@ export function describeHostPower({ host }: HostReport, separator = '  '): strin
   const { suspect, verified, verifying, proven = [] } = host.mapping
   const isProven = verified !== undefined || host.outlets.every((outlet) => proven.includes(formatOutletName(outlet)))
   if (suspect !== undefined) lines.push(`the outlet mapping may be wrong: ${suspect.sentence}`)
-  else if (verifying !== undefined) lines.push('a supervised power cycle is waiting for the host to respond')
+  else if (verifying !== undefined)
+    lines.push('outlet verification in progress: waiting for the host to respond after its power cycle')
   else if (!isProven)
     lines.push(`the outlet mapping of ${host.name} is not verified; test it with \`outlets verify ${host.name}\``)
   if (host.recoveryProof !== undefined) lines.push(`recovery ${describeRecoveryProof(host.recoveryProof)}`)

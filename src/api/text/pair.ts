@@ -26,7 +26,7 @@ export function describeInstances({
         ...(instance.version === version ? [] : [`version ${instance.version}`]),
         ...(differences.length === 0 ? [] : [`configuration differs in ${abbreviateList(differences)}`]),
       ]
-      const hostsUpText = hostsUp === undefined ? 'no recent report' : `sees ${formatCount(hostsUp, 'host')} up`
+      const hostsUpText = hostsUp === undefined ? 'no recent report' : `reports ${formatCount(hostsUp, 'host')} up`
       const sentence = `${title}: ${[role === 'leader' ? leaderLabel : role, hostsUpText, ...warnings].join(', ')}`
       return { isHealthy: warnings.length === 0 && role !== 'detached', sentence }
     })

@@ -53,7 +53,7 @@ export function formatOperationTitle(operation: Operation): string {
 
 /** Describes the current step of a power operation in a few words, for a progress line that is redrawn often. */
 export function describeOperationStep(operation: Operation): string {
-  if (operation.barrier === 'checking') return 'running final checks before switching'
+  if (operation.barrier === 'checking') return 'running final checks before cutting power'
   if (operation.barrier === 'all-off') return 'turning off'
   if (operation.barrier === 'holding')
     return operation.holdEnds === undefined ? 'off' : `off, back on ${formatTimeUntil(operation.holdEnds.inMs)}`

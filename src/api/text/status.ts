@@ -24,7 +24,7 @@ export function formatIsolationNotice({ selfIsolated }: Status): string[] {
   return selfIsolated === undefined
     ? []
     : [
-        `No reference target has responded for ${formatDurationText(selfIsolated.agoMs)}: the watchdog itself may be cut off. Automatic power cycles are on hold.`,
+        `No reference target has responded for ${formatDurationText(selfIsolated.agoMs)}: the watchdog may have lost its network connection. Automatic power cycles are on hold.`,
       ]
 }
 
@@ -90,6 +90,6 @@ export function listDeliveryProblems({ channels, failing, away = [], queued, dea
       ? []
       : [`${formatCount(queued, 'message')} ${queued === 1 ? 'is waiting' : 'are waiting'}`]),
     ...(dead === 0 ? [] : [`${formatCount(dead, 'message')} could not be delivered (see \`alerts dead\`)`]),
-    ...(drill?.ok === false ? [`the last drill, ${formatDurationText(drill.started.agoMs)} ago, FAILED`] : []),
+    ...(drill?.ok === false ? [`the last alert drill FAILED (${formatDurationText(drill.started.agoMs)} ago)`] : []),
   ]
 }

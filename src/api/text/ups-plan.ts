@@ -3,11 +3,12 @@ import { formatCount, formatDurationText, formatList } from '../../core/format.t
 import type { Forecast, ForecastCluster, ForecastTimelineEntry } from '../../core/plan/ups/types.ts'
 import type { StagePolicy } from '../../core/state/ups-policy.ts'
 
-export const FORECAST_TRUNCATED_MESSAGE = 'The forecast stops after one day, with the power failure still in progress.'
+export const FORECAST_TRUNCATED_MESSAGE =
+  'The forecast is limited to 24 hours; the power failure would still be in progress at that point.'
 
 export function formatForecastTitle(forecast: Forecast): string {
-  const title = forecast.isLive ? 'Forecast for the current power failure' : 'If mains failed now'
-  const dryRunSuffix = forecast.mode === 'dry-run' ? ' (dry-run: this would only be reported)' : ''
+  const title = forecast.isLive ? 'Forecast for the current power failure' : 'If mains power failed now'
+  const dryRunSuffix = forecast.mode === 'dry-run' ? ' (dry-run: actions would only be reported)' : ''
   return `${title}${dryRunSuffix}`
 }
 

@@ -25,8 +25,8 @@ export function formatUpsCharge({ chargePercent }: UpsUnitReading): string {
 }
 
 export function describePowerOutage({ stage, started, dryRun }: UpsOutage): string {
-  const state = stage === 'returning' ? 'mains is back, hosts are starting' : 'on battery'
-  return `Power failure since ${formatLocalTime(started)}: ${state}${dryRun ? ' (dry-run: nothing is shut down)' : ''}`
+  const state = stage === 'returning' ? 'mains power is back, hosts are starting' : 'on battery'
+  return `Power failure since ${formatLocalTime(started)}: ${state}${dryRun ? ' (dry-run: nothing will be shut down)' : ''}`
 }
 
 export function describeStageProgress({

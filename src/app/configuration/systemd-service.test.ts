@@ -25,7 +25,7 @@ EMPTY=
 
 it.each([
   ['UTF-16', Buffer.from('\uFEFFA=1\r\n', 'utf16le'), 'the whole file because it is encoded in UTF-16'],
-  ['a code page', Buffer.from('A=1\nB=\xfc\n', 'latin1'), 'because line 2 contains a character'],
+  ['a code page', Buffer.from('A=1\nB=\xfc\n', 'latin1'), 'because line 2 is not valid UTF-8'],
   ['a mark before the first assignment', Buffer.from('\uFEFFA=1\n'), 'the first line'],
   ['a mark before a comment', Buffer.from('\uFEFF# a\nA=1\n'), undefined],
   ['a code page in a comment', Buffer.from('# \xfc\nA=1\n', 'latin1'), undefined],

@@ -56,8 +56,7 @@ export function describeIgnoredContent(bytes: Uint8Array): string | undefined {
     const invalidLineIndex = readLines.findIndex(
       (line) => /^\s*[^#;\s]/.test(line) && !isUtf8(Buffer.from(line, 'latin1')),
     )
-    if (invalidLineIndex >= 0)
-      return `the whole file because line ${invalidLineIndex + 1} contains a character that is not UTF-8`
+    if (invalidLineIndex >= 0) return `the whole file because line ${invalidLineIndex + 1} is not valid UTF-8`
   }
   const hasBom = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf
   return hasBom && /^\s*\w+\s*=/.test(decodeText(bytes))

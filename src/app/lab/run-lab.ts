@@ -228,7 +228,7 @@ async function runTourAndWait(
   const outcome = options.tour ? await runTour({ lab, daemon: started.daemon, narrator, clock, signal }) : 'done'
   if (!options.stay || signal.aborted) return outcome
   if (options.tour) printStatusPageLogin(session, started, narrator)
-  narrator.printHeading('The lab keeps running until you press Ctrl-C. From another terminal, try:')
+  narrator.printHeading('The lab will keep running until you press Ctrl-C. From another terminal, try:')
   const labFlag = number === 1 ? '' : ` --lab ${number}`
   narrator.printColumns(
     SUGGESTED_COMMANDS.map(([command, description]) => [`bin/proxmox-watchdog${labFlag} ${command}`, description]),
@@ -248,14 +248,14 @@ const SUGGESTED_COMMANDS = [
   ['lab mains off', 'start a power failure; see ups status and ups plan; end it with lab mains on'],
   ['updates run', 'update the nodes one by one; try updates plan or lab hang-reboot pve2 first'],
   ['outlets verify pve2 --drain', 'test the recovery of a host; try lab swap-plug pve2 first'],
-  ['lab discord down', 'break Discord; alerts are queued until lab discord up'],
+  ['lab discord down', 'break Discord; alerts are queued until you run lab discord up'],
   ['alerts list', 'show alerts and who was notified'],
 ] as const
 
 function printStatusPageLogin({ password }: LabSession, started: StartedDaemon, narrator: Narrator): void {
   const tcp = started.http.tcp()
   if (!tcp.ok) return
-  narrator.printHeading('Watch it in a browser')
+  narrator.printHeading('Watch the lab in a browser')
   narrator.printColumns([
     ['page', `http://127.0.0.1:${tcp.port}/`],
     ['login', `${STATUS_PAGE_USER}, password ${password} (needed to make changes; valid for this run only)`],
@@ -269,7 +269,7 @@ function printIntroduction(session: LabSession, started: StartedDaemon, narrator
   narrator.groupFirstHostUp(hosts.map(({ name }) => name))
   narrator.printHeading('The real watchdog is running against a simulated lab')
   narrator.printWithoutTimestamp(
-    `  Nothing outside this machine is touched. One real second is ${formatDurationText(clock.pace * 1000)} in the lab.`,
+    `  Nothing outside this machine is affected. One real second is ${formatDurationText(clock.pace * 1000)} in the lab.`,
   )
   narrator.printColumns([
     ...hosts.map(({ name, address, httpsPort }): LabelledRow => {

@@ -95,7 +95,7 @@ export class ManagedNode {
     if (settings === undefined)
       warn(
         'settings',
-        'the node is not listed under `nodes`, so a power cycle will not wait for it to repair its network',
+        'the node is not listed under `nodes`, so the watchdog will not wait for it to repair its network before power-cycling it',
       )
     else if (settingsDiff(installed, settings).length > 0)
       warn('settings', `differ from the configuration: ${this.#commandHint('configure')}`)

@@ -85,7 +85,7 @@ export class PairService {
     const file = join(configuration.stateDirectory, 'before-pair.sqlite')
     if (this.#loadPosition() !== undefined || getMeta(state()).epoch === 0 || existsSync(file)) return
     const backupResult = await store.backup(file)
-    if (backupResult.ok) log('info', `The state from before \`pair\` was configured has been backed up to ${file}.`)
+    if (backupResult.ok) log('info', `Backed up the existing state to ${file} before enabling \`pair\`.`)
     else log('warn', backupResult.sentence)
   }
 

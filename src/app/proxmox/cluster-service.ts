@@ -127,7 +127,7 @@ export class ClusterService {
   }
 
   reboots(node: string, boot?: number): Promise<RebootListResult> {
-    const sentence = 'Monitoring of the nodes has not started yet.'
+    const sentence = 'Node monitoring has not started yet.'
     return this.#reboots?.reboots(node, boot) ?? Promise.resolve({ ok: false, code: 'unavailable', sentence })
   }
 

@@ -110,7 +110,7 @@ export class Installation {
     } catch (error) {
       const remedy =
         this.kind === 'container'
-          ? 'Mount a writable volume there, or edit the file by hand'
+          ? 'Mount a writable volume there, or edit the file manually'
           : 'Use sudo, or choose another file with --config'
       return `Could not write to ${folder} (${(error as NodeJS.ErrnoException).code}). ${remedy}.`
     }

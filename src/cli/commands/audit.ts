@@ -12,8 +12,8 @@ type AuditResult = Result<{ findings: readonly AuditFinding[] }, CliFailure>
 const TIMEOUT_MS = 120_000
 
 const EPILOGUE = `
-Exits with 0 if there are no findings or only informational ones, 1 if the worst is a warning, and 2 if one is critical.
-Without a running watchdog it checks the clusters directly, and cannot report on alert drills or temporarily disarmed node watchdogs.`
+Exits with 0 if there are no findings or only informational ones, 1 if there are warnings, and 2 if any finding is critical.
+If the watchdog is not running, this command checks the clusters directly and cannot report on alert drills or temporarily disarmed node watchdogs.`
 
 export function auditCommand(cli: Cli): Command {
   return new Command('audit')

@@ -13,7 +13,10 @@ export function configCommand(cli: Cli): Command {
     .description('report errors and risks in the configuration; exits with 0 only if there are no errors')
     .argument('[file]', 'the file to check; defaults to --config, or the file that the watchdog would load')
     .option('--strict', 'treat risks and warnings as errors')
-    .option('--devices', 'query the power devices for outlet names, states and faults; nothing is switched')
+    .option(
+      '--devices',
+      'query the power devices for outlet names, states and faults, without turning any outlet on or off',
+    )
     .action(async (file: string | undefined, options: CheckOptions) =>
       cli.setExitStatus(await checkConfig(cli, file, options)),
     )

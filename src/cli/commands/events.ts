@@ -21,7 +21,7 @@ export function eventsCommand(cli: Cli): Command {
   return new Command('events')
     .description('show the event history')
     .option('--host <host>', 'only for this host')
-    .option('--code <code>', 'only with this code, such as cycle-begun (docs/codes.md)')
+    .option('--code <code>', 'only events with this code, such as cycle-begun (see docs/codes.md)')
     .option(
       '--since <time>',
       'only events since this time: 2h, "yesterday 22:00" or 2025-03-01T12:00 (same formats as `history`)',

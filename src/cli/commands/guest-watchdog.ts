@@ -37,7 +37,7 @@ export function guestWatchdogCommand(cli: Cli): Command {
   addSubcommand('disable', 'remove the device; takes effect the next time the VM starts')
   addSubcommand('test', 'crash the VM’s kernel and verify that the watchdog device recovers the VM').option(
     '--confirm <name>',
-    'confirm with the name of the VM instead of being prompted',
+    'skip the confirmation prompt by specifying the VM’s name',
   )
   return command
 }

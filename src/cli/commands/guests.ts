@@ -19,8 +19,8 @@ export function guestsCommand(cli: Cli): Command {
     .description('list the Proxmox guests with their node, state, locks, HA state, tags and backups')
     .option('--cluster <name>', 'only for this cluster')
     .option('--all', 'include templates in --json')
-    .option('--node <name>', 'only on this node')
-    .option('--tag <tag>', 'only with this tag')
+    .option('--node <name>', 'only guests on this node')
+    .option('--tag <tag>', 'only guests with this tag')
     .option('--down', 'only guests that are stopped or in an unknown state')
     .option('--json', 'print JSON')
     .addHelpText(

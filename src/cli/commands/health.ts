@@ -6,7 +6,10 @@ export function healthCommand(cli: Cli): Command {
   return new Command('health')
     .description('check whether the watchdog itself is healthy; exits with 0 only if it is')
     .option('--json', 'print JSON')
-    .option('--answers', 'exit with 0 as long as the watchdog responds, since a restart would not fix other problems')
+    .option(
+      '--answers',
+      'exit with 0 as long as the watchdog responds, even if it reports problems (for liveness probes)',
+    )
     .action(async (options: Options) => cli.setExitStatus(await showHealth(cli, options)))
 }
 

@@ -30,16 +30,16 @@ const TIMEOUT_MS = 40_000
 
 export function historyCommand(cli: Cli): Command {
   return new Command('history')
-    .description('chart a metric from the history that Proxmox keeps')
+    .description('chart a metric from Proxmox’s historical data')
     .addArgument(new Argument('[metric]', 'the metric to chart; omit it to list the metrics').choices(HISTORY_METRICS))
     .argument('[target]', 'a node, a guest by VMID or name, or storage/NODE/NAME; by default the whole cluster')
-    .option('--at <time>', 'around this time')
-    .option('--from <time>', 'from this time')
-    .option('--to <time>', 'to this time')
+    .option('--at <time>', 'chart the period around this time')
+    .option('--from <time>', 'the start of the time range')
+    .option('--to <time>', 'the end of the time range')
     .option('--max', 'chart the maximum of each interval instead of the average')
     .option('--cluster <name>', 'the cluster to use, if there are several')
     .option('--json', 'print JSON')
-    .addOption(new Option('--ascii', 'draw with plain characters'))
+    .addOption(new Option('--ascii', 'draw the chart with ASCII characters only'))
     .addHelpText('after', EXAMPLES)
     .action(async (metric: string | undefined, target: string | undefined, options: Options) =>
       cli.setExitStatus(

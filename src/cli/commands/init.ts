@@ -26,13 +26,10 @@ export function initCommand(cli: Cli): Command {
     )
     .option(
       '--wake-on-lan <name=mac>',
-      'wake a host that stays off when its power returns; may be repeated',
+      'use Wake-on-LAN to start a host that stays off after power is restored; may be repeated',
       collectRepeatedOption,
     )
-    .option(
-      '--gateway <address>',
-      'the address to probe to check that the network is up; defaults to this machine’s gateway',
-    )
+    .option('--gateway <address>', 'the address used to check network connectivity; defaults to this machine’s gateway')
     .addHelpText(
       'after',
       '\nFor interactive setup that also covers other features, use `setup` instead.\n\nExamples:\n  proxmox-watchdog init 192.168.1.205 --host pve1=192.168.1.105 --host pve2=192.168.1.106\n  proxmox-watchdog init 192.168.1.206 --driver shelly --host pve1=192.168.1.105@0',
@@ -129,5 +126,5 @@ function warnIfHostUnmatched(cli: Cli, { text, name, outlet }: HostOption, outle
     outlet === undefined
       ? `no outlet is called ${name} (${aliasHint})`
       : `outlet ${outlet} does not exist or is already assigned`
-  cli.terminal.err(`--host ${text}: ${reason}. Add the host under \`hosts\` by hand.`)
+  cli.terminal.err(`--host ${text}: ${reason}. Add the host under \`hosts\` manually.`)
 }

@@ -176,10 +176,14 @@ const POOL_FAULTS = ['scrub', 'scrub-errors', 'metadata-full', 'stop', 'repair']
 
 function poolCommand(cli: Cli): Command {
   return new Command('pool')
-    .description('scrub a pool, fill its metadata, stop its writes, or repair it')
+    .description('scrub a pool, fill up its metadata, block writes to it, or repair it')
     .addArgument(new Argument('<how>').choices(POOL_FAULTS))
     .addArgument(nodeArgument())
-    .argument('[pool]', 'tank (ZFS) or data (LVM-thin) (default: tank, or data for metadata-full)', lowerCaseName)
+    .argument(
+      '[pool]',
+      'the pool name: `tank` (ZFS, the default) or `data` (LVM-thin, the default for metadata-full)',
+      lowerCaseName,
+    )
     .action(async (action: (typeof POOL_FAULTS)[number], host: string, pool?: string) =>
       cli.setExitStatus(
         await sendToLab(cli, {
@@ -193,7 +197,7 @@ function poolCommand(cli: Cli): Command {
 
 function cephCommand(cli: Cli): Command {
   return new Command('ceph')
-    .description('make Ceph report a warning or an error, mute that check, or make Ceph healthy')
+    .description('make Ceph report a warning or an error, mute the health check, or make Ceph healthy again')
     .addArgument(new Argument('<how>').choices(['warn', 'error', 'mute', 'ok']))
     .action(async (action: 'warn' | 'error' | 'mute' | 'ok') =>
       cli.setExitStatus(await sendToLab(cli, { kind: `ceph-${action}` })),

@@ -83,7 +83,7 @@ describe.skipIf(reason).concurrent('several real watchdogs on a real etcd', () =
     await expect
       .poll(shown)
       .toMatch(
-        /wd1: leader for [\w ]+, sees 3 hosts up, configuration differs in hosts.pve3 and mode\n +wd2 \(this one\): follower/,
+        /wd1: leader for [\w ]+, reports 3 hosts up, configuration differs in hosts.pve3 and mode\n +wd2 \(this one\): follower/,
       )
     await expect
       .poll(async () => (await two.get('/api/v1/page/overview')).text)
