@@ -18,7 +18,7 @@ export const GUARDS = {
   'ha-transition': 'HA is already fencing a node, or recovering or migrating a service.',
   'quorum-cost': 'The host may still be contributing a vote, and the cluster would lose quorum without it.',
   'split-brain-risk': 'The nodes disagree about cluster membership.',
-  'storage-hold': 'A storage that the host depends on is down, or Ceph is not clean.',
+  'storage-hold': 'Storage that the host depends on is down, or Ceph is unhealthy.',
   'task-running': 'The host is running a task that must not be interrupted.',
   'cycle-in-flight':
     'Another host is being power-cycled or was just power-cycled. Hosts are power-cycled one at a time.',
@@ -31,7 +31,7 @@ export const GUARDS = {
   'outlet-missing': 'The power device does not have the configured outlet.',
   'identity-mismatch': 'The power device’s identity does not match the one recorded on first use.',
   'runs-here': 'The watchdog runs on this host, so it could not turn the power back on.',
-  'switched-off-by-operator': 'The outlet was turned off outside the watchdog.',
+  'switched-off-by-operator': 'The outlet is off, but the watchdog did not turn it off.',
   maintenance: 'The host is in maintenance.',
   updating: 'The host is being updated.',
   'ups-on-battery': 'The cluster is on battery, so the power failure plan is in control of the hosts.',
@@ -47,7 +47,7 @@ export const GUARDS = {
   'not-leader': 'This instance is not the leader, or etcd cannot confirm that it is.',
   'former-leader': 'A former leader turned the outlet off, and may still turn it back on.',
   'seen-elsewhere': 'Another watchdog instance can still reach the host.',
-  alone: 'Too few other watchdog instances can probe the host.',
+  alone: 'Not enough other watchdog instances are available to confirm that the host is down.',
 } as const satisfies Record<string, string>
 
 export type GuardCode = keyof typeof GUARDS
@@ -93,22 +93,22 @@ export const EVENT_CODES = {
   'store-corrupt': ['critical', 'The state file was corrupt; it was moved aside and a new one created.'],
   'breadcrumb-honoured': [
     'critical',
-    'The watchdog lost its state, but a separate file shows that it had turned an outlet off. The outlet is being turned on.',
+    'The state database was lost, but a marker file shows that the watchdog had turned an outlet off. The outlet is being turned back on.',
   ],
   'breadcrumb-orphaned': [
     'critical',
     'The watchdog turned off an outlet on a power device that is no longer configured. Turn the outlet on manually.',
   ],
-  'pair-leading': ['info', 'This instance has become the leader. It did not take over from another instance.'],
+  'pair-leading': ['info', 'This instance has become the leader without a failover.'],
   'pair-failover': ['warning', 'This instance has taken over from another leader.'],
   'pair-stepped-down': ['warning', 'This instance is no longer the leader.'],
   'pair-detached': [
     'critical',
     'This instance cannot find a leader. It will keep monitoring and sending alerts, but will not turn anything off.',
   ],
-  'pair-debt-paid': ['warning', 'A former leader turned on an outlet that it had turned off.'],
+  'pair-debt-paid': ['warning', 'A former leader restored power to an outlet that it had turned off earlier.'],
   'host-up': ['info', 'A host is responding.'],
-  'host-silent': ['info', 'A host did not respond to a check.'],
+  'host-silent': ['info', 'A host failed a check.'],
   'host-down': ['critical', 'A host is not responding to any probe.'],
   'host-wedged': ['critical', 'A host’s kernel responds, but its services do not.'],
   'host-unknown': ['warning', 'There are no recent probe results for a host.'],
@@ -167,9 +167,9 @@ export const EVENT_CODES = {
   'outlet-missing': ['critical', 'The outlet configured for a host does not exist on the power device.'],
   'person-switched-off': [
     'warning',
-    'An outlet was turned off outside the watchdog, so the watchdog will leave it off.',
+    'An outlet was turned off, but not by the watchdog. The watchdog will leave it off.',
   ],
-  'person-switched-on': ['info', 'An outlet that was turned off outside the watchdog is on again.'],
+  'person-switched-on': ['info', 'An outlet that was turned off externally is on again.'],
   'high-power': ['warning', 'An outlet is drawing more power than its limit.'],
   'high-power-over': ['info', 'An outlet’s power draw is back within its limit.'],
   'order-refused': ['warning', 'An operator’s request was refused.'],
@@ -180,7 +180,7 @@ export const EVENT_CODES = {
   ],
   'claim-made': ['info', 'A power request for a host or outlet was recorded.'],
   'claim-ended': ['info', 'A power request for a host or outlet is no longer active.'],
-  'boot-gate-timed-out': ['critical', 'A node started its guests although their storage was not ready.'],
+  'boot-gate-timed-out': ['critical', 'A node started its guests before their storage was ready.'],
   'network-card-reset': ['warning', 'A node’s network card hung, and recovered after the node reset it.'],
   'network-card-reset-failed': ['critical', 'A node’s network card is hung, and resetting it did not help.'],
   'network-rescued': ['warning', 'A node restored the lost IP address of one of its bridges.'],
@@ -223,7 +223,7 @@ export const EVENT_CODES = {
   'power-outage-begun': ['critical', 'Mains power has failed, and the power failure plan is running.'],
   'power-outage-urgent': [
     'critical',
-    'The battery will not last: all remaining hosts and guests are being shut down now.',
+    'The battery is about to run out, so all remaining hosts and guests are being shut down now.',
   ],
   'power-stage-begun': ['critical', 'A shutdown stage has started.'],
   'power-stage-would-begin': ['warning', 'A shutdown stage would start now if the watchdog were not in dry-run mode.'],
@@ -238,7 +238,7 @@ export const EVENT_CODES = {
   'power-stage-postponed': ['warning', 'An operator has postponed a shutdown stage.'],
   'power-postponement-ended': [
     'warning',
-    'The power failure plan is no longer postponed, and its stages will run at their configured times.',
+    'The power failure plan is no longer postponed, and its shutdown stages will run at their configured times.',
   ],
   'power-stage-finished': ['info', 'A shutdown stage has finished.'],
   'power-ha-quiet': [

@@ -14,9 +14,9 @@ async function watched(agent: boolean, spec: SiteSpec = {}) {
 const rebootInside = (site: GuestSite) => resetGuest(site.lab.world, site.cluster, site.guest())
 
 test.for([
-  { qmeventd: true, agent: true, cause: 'watchdog', words: 'qmeventd logged the expiry' },
-  { qmeventd: true, agent: false, cause: 'watchdog', words: 'qmeventd logged the expiry' },
-  { qmeventd: false, agent: true, cause: 'watchdog', words: 'the watchdog caused this boot' },
+  { qmeventd: true, agent: true, cause: 'watchdog', words: 'qmeventd logged the watchdog timeout' },
+  { qmeventd: true, agent: false, cause: 'watchdog', words: 'qmeventd logged the watchdog timeout' },
+  { qmeventd: false, agent: true, cause: 'watchdog', words: 'the last reboot was caused by the watchdog' },
   { qmeventd: false, agent: false, cause: 'probable', words: 'was probably reset' },
 ])('two resets count as two with qmeventd $qmeventd and agent $agent', async ({ qmeventd, agent, cause, words }) => {
   const site = await watched(agent, { qmeventd })

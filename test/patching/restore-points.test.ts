@@ -70,7 +70,7 @@ test('a fresh, verified backup is the restore point if snapshots are impossible'
 test.each([
   [105, 'Its newest verified backup is'],
   [106, 'None of its backups has been verified'],
-  [107, 'snapshot feature is not available. No backup is visible'],
+  [107, 'snapshot feature is not available. No backups were found'],
   [103, 'is locked (backup)'],
   [108, 'is not running'],
   [999, 'There is no guest 999'],
@@ -131,5 +131,5 @@ test('a run outlasts a restart of the watchdog, and its end is reported once', a
   expect(lab.daemon().events({ code: 'patching-failed', limit: 9 })).toHaveLength(1)
   await expect
     .poll(() => lab.summaries()[0]?.text)
-    .toContain('web was interrupted at "Reboot", and its state is unknown')
+    .toContain('Patching of web was interrupted at "Reboot", and the guest’s state is unknown')
 })

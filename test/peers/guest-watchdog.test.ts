@@ -148,7 +148,7 @@ async function bootGuest({ init, modules = [], files }: Initramfs, args: readonl
     expect(machine.output()).toContain('Kernel panic - not syncing: sysrq triggered crash')
     expect(qmp.events).toContain('WATCHDOG')
     vm.logEvents()
-    expect(vm.expiries).toEqual([expect.stringContaining('the watchdog caused this boot')])
+    expect(vm.expiries).toEqual([expect.stringContaining('the last reboot was caused by the watchdog')])
   }
   const says = async (verdict: string, words: string) =>
     expect(await vm.commands.status(ORDER)).toMatchObject({

@@ -54,7 +54,7 @@ export function evaluateBootStart(
   if (otherTask !== undefined)
     return unwantedVerdict(`another task (${otherTask.type}) has run on it since the node booted`)
   if (tasks.some(({ node, type, startS }) => node === guest.node && BULK_STOP_TASKS.has(type) && startS > sinceS)) {
-    return unwantedVerdict('a bulk stop has run on its node since the node booted')
+    return unwantedVerdict('a bulk stop task has run since its node booted')
   }
   if (startallTask?.log === 'unread') return { kind: 'unread' }
   const loggedResult = startallTask?.log?.guests[guest.vmid]

@@ -41,12 +41,12 @@ function haTransitionFromStatus(ha: HaStatus, isOnline: (node: string) => boolea
   const activities = [
     ...movingServices.slice(0, 4).map(describeMove),
     ...(movingServices.length > 4
-      ? [`${movingServices.length - 4} more ${movingServices.length === 5 ? 'service is' : 'services are'} moving`]
+      ? [`${movingServices.length - 4} more ${movingServices.length === 5 ? 'service is' : 'services are'} being moved`]
       : []),
     // HA does not fence nodes if it has no services.
     ...(ha.services.length === 0 ? [] : lostNodes.map((node) => `${node} is not responding or is about to be fenced`)),
     ...(isMasterLost ? [`the HA manager on ${ha.master?.node} is offline and no other node has taken over`] : []),
-    ...(ha.armed === 'disarming' ? ['it is being disarmed'] : []),
+    ...(ha.armed === 'disarming' ? ['disarming is in progress'] : []),
   ]
   const failoverNodes = [
     ...movingServices.filter(({ state }) => FAILOVER_SERVICE_STATES.has(state)).map(({ node }) => node),

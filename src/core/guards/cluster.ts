@@ -118,7 +118,7 @@ function findPeerView(context: GuardContext): PeerViewSource {
     return { kind: 'unheard', sentence: `The latest cluster status is ${formatDurationText(ageMs)} old.` }
   const rivalNodes = report.elsewhere === undefined ? undefined : describeRivalPartition(context, report.elsewhere)
   if (rivalNodes === undefined) return { kind: 'peers', view, quorate: report.quorate }
-  const sentence = `None of the other responding nodes has quorum: they may be cut off from ${rivalNodes}, which could have quorum without them.`
+  const sentence = `None of the other responding nodes has quorum. They may be cut off from ${rivalNodes}, which could have quorum without them.`
   return { kind: 'unheard', sentence }
 }
 

@@ -99,7 +99,7 @@ function checkRunsWatchdog({ state, host, purpose }: GuardContext): string | und
 function checkDeviceIdentity({ state, host }: GuardContext): string | undefined {
   const mismatchedOutlet = listHostOutlets(host).find(({ device }) => state.liveDevices[device]?.identityOk === false)
   if (mismatchedOutlet === undefined) return undefined
-  return `${mismatchedOutlet.device} does not match its pinned identity. If it was replaced, run proxmox-watchdog devices accept ${mismatchedOutlet.device}.`
+  return `${mismatchedOutlet.device} is reporting a different identity than the one on record. If it was replaced, run proxmox-watchdog devices accept ${mismatchedOutlet.device}.`
 }
 
 function checkDeviceReachable({ state, host, ownOperation }: GuardContext): string | undefined {
@@ -189,7 +189,8 @@ function checkSwitchedOff({ state, host }: GuardContext): string | undefined {
     if (outlet?.offOnPurpose !== undefined)
       return `Outlet ${outletKey(ref)} is off at the request of ${outlet.offOnPurpose.by}.`
     if (outlet?.manuallyOffSince !== undefined) {
-      const advice = outlet.tripped === undefined ? 'Turn it on when you are done.' : 'Check the device and its load.'
+      const advice =
+        outlet.tripped === undefined ? 'Turn it back on when you are ready.' : 'Check the device and its load.'
       return `Outlet ${outletKey(ref)} was turned off ${describeTurnOffCause(outlet)}. ${advice}`
     }
   }

@@ -96,6 +96,6 @@ export function explainUnsafeHangTest(facts: WatchdogFacts): string | undefined 
   const { verdict, sentence } = diagnoseVmWatchdog(facts)
   if (verdict !== 'fed') return sentence
   const action = facts.settings.current?.action
-  if (action !== 'reset') return `Its watchdog’s action is ${action}, so the VM would not restart after a hang.`
+  if (action !== 'reset') return `The watchdog action is set to ${action}, so the VM would not restart after a hang.`
   return facts.inspection === undefined ? `The guest agent cannot run commands. ${facts.error}` : undefined
 }

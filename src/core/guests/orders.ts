@@ -55,7 +55,7 @@ function describeWrongState(order: GuestOrder, guest: GuestModel): string {
   }
   if (guest.running) return `${name} has already been started.`
   return isManagedByHa(guest)
-    ? `HA manages ${name}, so only HA may start it. Check its HA state in Proxmox.`
+    ? `${name} is managed by HA and can only be started through HA. Check its HA state in Proxmox.`
     : `${name} is not set to start at boot, so it may be stopped on purpose. Start it in Proxmox.`
 }
 

@@ -183,7 +183,7 @@ export function findGlobalHold(state: State, target: HoldTarget, now: Instant): 
   if (state.policy.hosts.some(({ name, levels }) => name === hostName && levels.length > 0)) {
     return {
       code: 'has-power-device',
-      sentence: `This VM is also configured as host ${hostName}, so its power device is used to recover it.`,
+      sentence: `This VM is also configured as host ${hostName}, so it will be recovered through that host’s power device.`,
     }
   }
   if (getRoundState(state).referencesAnswer === false) {

@@ -200,8 +200,8 @@ const ACTION_DESCRIPTIONS: Readonly<Record<WatchdogAction, string>> = {
 }
 
 const EVIDENCE_DESCRIPTIONS: Readonly<Record<ResetSource, string>> = {
-  journal: 'qmeventd logged the expiry',
-  agent: 'its kernel reports that the watchdog caused this boot',
+  journal: 'qmeventd logged the watchdog timeout',
+  agent: 'the guest kernel reports that the last reboot was caused by the watchdog',
   status: 'QEMU reports the status "watchdog"',
   balloon: 'it restarted without a Proxmox task, but this could also be a normal reboot from inside the VM',
 }

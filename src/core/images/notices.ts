@@ -75,5 +75,5 @@ function imageChangeNotices(result: CheckedImage, previous: PreviousImageResult 
   if (isBehind && digest !== undefined && digest !== previous?.digest) updates.push(`Its tag now points to ${digest}.`)
   return updates.length === 0
     ? []
-    : [{ code: 'image-update', sentence: `${image} has an update. ${updates.join(' ')} ${usage}` }]
+    : [{ code: 'image-update', sentence: `An update is available for ${image}. ${updates.join(' ')} ${usage}` }]
 }

@@ -50,12 +50,12 @@ function verifyDeviceClosed({ node }: DisarmRow, facts: NodeWatchdogFacts): Disa
     return muxActionStep('mask-mux', `Masking watchdog-mux on ${node}, so that it stays off after a reboot.`)
   const [holder] = facts.holders
   if (holder !== undefined) {
-    const sentence = `watchdog-mux on ${node} is stopped, but ${holder.command} (PID ${holder.pid}) holds ${holder.device}.`
+    const sentence = `watchdog-mux on ${node} is stopped, but ${holder.command} (PID ${holder.pid}) has ${holder.device} open.`
     return { do: 'settle', sentence }
   }
   const activeDevice = facts.devices.find(({ state }) => state === 'active')
   if (activeDevice !== undefined) {
-    const sentence = `${activeDevice.name} on ${node} is running, but no process is feeding it. The node will reset when it times out.`
+    const sentence = `${activeDevice.name} on ${node} is running, but no process is feeding it. The node will be reset when the timer expires.`
     return { do: 'wait', sentence }
   }
   if (facts.modules.some(({ name }) => name === 'softdog')) {

@@ -40,7 +40,7 @@ export function checkDisarm(request: DisarmTarget, observation: DisarmObservatio
   if (needsHaDisarm(observation) || observation.armedState === 'disarmed') return undefined
   if (observation.nodesHoldingWatchdog.length > 0)
     return observation.armedState === 'unknown' ? stillHeldRefusal(cluster, observation) : undefined
-  const sentence = `HA in cluster ${cluster} manages no services, so no node fences itself and there is nothing to disarm.`
+  const sentence = `HA in cluster ${cluster} manages no services, so the nodes will not fence themselves and there is nothing to disarm.`
   return disarmRefusal('nothing-to-disarm', sentence)
 }
 
@@ -69,11 +69,11 @@ export function checkMuxCanStop(node: string, facts: NodeWatchdogFacts): Hold<Di
   if (!facts.root)
     return disarmRefusal(
       'not-root',
-      `The SSH user on ${node} is not root and cannot see which process holds the watchdog device.`,
+      `The SSH user on ${node} is not root and cannot see which process has the watchdog device open.`,
     )
   const otherHolder = facts.holders.find((holder) => !isWatchdogMux(holder))
   if (otherHolder !== undefined) {
-    const sentence = `${otherHolder.command} (PID ${otherHolder.pid}) also holds ${otherHolder.device} on ${node}, so the device would keep running.`
+    const sentence = `${otherHolder.command} (PID ${otherHolder.pid}) also has ${otherHolder.device} open on ${node}, so the device would keep running.`
     return disarmRefusal('device-held', sentence)
   }
   if (facts.holders.length === 0) return undefined

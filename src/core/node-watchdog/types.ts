@@ -53,14 +53,14 @@ export const DISARM_REFUSALS = {
   'ha-transition': 'HA is fencing, recovering or moving a service.',
   'too-old':
     'This version of HA cannot be disarmed through the API; the error message lists the commands to use instead.',
-  'no-inside': 'The node cannot be inspected over SSH, so its watchdog is left alone.',
-  'not-root': 'The SSH user is not root and cannot see which process holds the watchdog device.',
+  'no-inside': 'The node cannot be inspected over SSH, so its watchdog was not disarmed.',
+  'not-root': 'The SSH user is not root and cannot see which process has the watchdog device open.',
   'node-away': 'The node is offline.',
   nowayout: 'The watchdog device cannot be stopped once it has started, so stopping watchdog-mux would reset the node.',
-  'device-held': 'A process other than watchdog-mux holds the watchdog device.',
+  'device-held': 'A process other than watchdog-mux has the watchdog device open.',
   'quorum-cost': 'If the node were reset by accident, the cluster would lose quorum.',
   'not-released': 'HA did not release the watchdogs in time.',
-  'nothing-to-disarm': 'HA manages no services, so no node fences itself anyway.',
+  'nothing-to-disarm': 'HA manages no services, so the nodes will not fence themselves and there is nothing to disarm.',
   'api-refused': 'Proxmox refused to disarm HA.',
   'store-unavailable': 'Nothing was disarmed: the state database cannot be written.',
 } as const

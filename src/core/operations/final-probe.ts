@@ -119,7 +119,7 @@ function recordFinalProbe(
     ({ says, channel }) => says === 'probe-broken' && canProveHostAlive(host, channel),
   )
   if (brokenResult !== undefined && (operation.purpose === 'recovery' || operation.purpose === 'update')) {
-    const sentence = `The probe ${brokenResult.channel} is not working: ${brokenResult.detail}.`
+    const sentence = `The ${brokenResult.channel} probe is not working: ${brokenResult.detail}.`
     return updateOperation(draft, operation.id, { aborted: { code: 'evidence-missing', sentence } })
   }
   const alive = freshResults.some((entry) => provesAlive(operation, host, entry))

@@ -53,7 +53,7 @@ export function runChecksBeforePowerCut(draft: Draft, operation: PowerOperation)
         draft,
         operation,
         'identity-mismatch',
-        `${outlet.ref.device} does not match its pinned identity.`,
+        `${outlet.ref.device} is reporting a different identity than the one on record.`,
       )
     }
     if (outlet.identityOk === true || outlet.command !== undefined) continue
@@ -205,7 +205,7 @@ export function cancelOperation(
   }
   draft.report(
     'cycle-abandoned',
-    `The planned ${OPERATION_NAMES[operation.kind]} of ${operation.target} was cancelled before anything was switched: ${sentence}`,
+    `The planned ${OPERATION_NAMES[operation.kind]} of ${operation.target} was cancelled before any outlet was switched: ${sentence}`,
     {
       host: operation.target,
       operation: operation.id,

@@ -69,7 +69,10 @@ function handleIdentifyResult(draft: Draft, operation: PowerOperation, command: 
   const reading = result.reading
   const identityOk = checkIdentity(draft, device, result.identity, reading === undefined ? {} : { [outlet]: reading })
   draft.put('liveDevices', device, { ...getLiveDeviceState(draft, device), reachable: true, identityOk, failures: 0 })
-  const mismatch = { code: 'identity-mismatch', sentence: `${device} does not match its pinned identity.` }
+  const mismatch = {
+    code: 'identity-mismatch',
+    sentence: `${device} is reporting a different identity than the one on record.`,
+  }
   updateOutletProgress(draft, operation.id, command.outletIndex, {
     identityOk,
     ...(operation.phase === 'all-off' ? { attempts: 0 } : {}),

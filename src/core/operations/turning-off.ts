@@ -156,7 +156,9 @@ export function recordOffConfirmed(draft: Draft, operation: PowerOperation, inde
 
 function beginOffPeriod(draft: Draft, operation: PowerOperation): void {
   const durationPhrase =
-    operation.kind === 'off' ? 'until the request ends' : `for ${formatDurationText(operation.holdMs)}`
+    operation.kind === 'off'
+      ? 'until the power-off request expires or is released'
+      : `for ${formatDurationText(operation.holdMs)}`
   updateOperation(draft, operation.id, { phase: 'holding', allOffAt: draft.now, mappingProbes: 0 })
   draft.report(
     'outlets-off',

@@ -237,7 +237,7 @@ function reportOperationResult(
   if (operation.kind !== 'on' && operation.outlets.every(({ offCommittedAt }) => offCommittedAt === undefined)) {
     draft.report(
       'cycle-abandoned',
-      `The ${OPERATION_NAMES[operation.kind]} of ${operation.target} was cancelled before anything was switched.`,
+      `The ${OPERATION_NAMES[operation.kind]} of ${operation.target} was cancelled before any outlet was switched.`,
       eventContext,
     )
   } else if (operation.kind === 'cycle' && operation.aborted === undefined) {

@@ -158,12 +158,12 @@ function acceptDevice(draft: Draft, order: Extract<OperatorRequest, { order: 'ac
   draft.put('pins', order.device, undefined)
   const deviceState = draft.state.liveDevices[order.device]
   if (deviceState !== undefined) draft.put('liveDevices', order.device, { ...deviceState, identityOk: undefined })
-  const sentence = `The identity of ${order.device} will be pinned the next time it responds. Verify each of its hosts: proxmox-watchdog outlets verify HOST.`
+  const sentence = `The identity of ${order.device} will be recorded the next time the device responds. Verify the outlet of each connected host: proxmox-watchdog outlets verify HOST.`
   draft.report('identity-accepted', `${order.by}: ${sentence}`, { device: order.device })
   for (const host of getPolicyIndex(draft.state.policy).hostsOnDevice(order.device)) {
     const suspect = {
       at: draft.now,
-      sentence: `${order.device} was replaced: the outlet of ${host.name} is not verified yet.`,
+      sentence: `${order.device} was replaced, and ${host.name}’s outlet has not been verified yet.`,
     }
     draft.updateHostRecord(host.name, {
       mappingSuspect: suspect,

@@ -174,7 +174,7 @@ function startPoweredHost(draft: Draft, order: SwitchOrder, host: HostPolicy): v
   const bootingNote =
     graceUntil === undefined || isReached(graceUntil, draft.now)
       ? ''
-      : ' It was switched on a short while ago and may still be booting.'
+      : ' It was switched on recently and may still be booting.'
   const sentence = `${name} is not responding, but its power is already on and it has no wakeOnLan setting.${bootingNote} To start it, power-cycle it: proxmox-watchdog outlets cycle ${name}.`
   refuseOperatorRequest(draft, order, 'needs-cycle', sentence, name)
 }
@@ -228,7 +228,7 @@ function turnOff(draft: Draft, order: SwitchOrder, target: string): void {
       draft,
       order,
       'end-missing',
-      'Specify how long it should stay off, with --for 2h or --until-released.',
+      'Specify how long the power should stay off, for example --for 2h or --until-released.',
       target,
     )
   }

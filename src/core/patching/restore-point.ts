@@ -37,7 +37,7 @@ export function findUsableBackup(
   if (backups.length === 0) {
     return {
       ok: false,
-      sentence: 'No backup is visible (the API token needs VM.Backup and Datastore.AllocateSpace to see them).',
+      sentence: 'No backups were found (the API token needs VM.Backup and Datastore.AllocateSpace to list backups).',
     }
   }
   const [newest] = backups.filter(({ verified }) => verified).sort((a, b) => b.createdS - a.createdS)

@@ -110,7 +110,7 @@ function describePatchFailure({ name, state, step, error, wayBack }: PatchedGues
   const errorSuffix = error === undefined ? '' : `: ${error.replace(/\.$/, '')}`
   const message =
     state === 'unknown'
-      ? `${name} was interrupted${stepSuffix}, and its state is unknown.`
+      ? `Patching of ${name} was interrupted${stepSuffix}, and the guest’s state is unknown.`
       : `${name} failed${stepSuffix}${errorSuffix}.`
   if (state === 'rolled-back') return `${message} It was rolled back to its snapshot.`
   return wayBack === undefined ? message : `${message} ${wayBack}`
