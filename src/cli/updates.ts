@@ -136,7 +136,7 @@ export async function followUpdate(cli: Cli, client: Client, afterId: number): P
     const currentRun = reply.ok ? reply.value.run : undefined
     if (currentRun === undefined || !eventsReply.ok) {
       if (unreachableSinceMs === undefined)
-        cli.terminal.err('The watchdog is not responding. The update will continue when it is back.')
+        cli.terminal.err('The watchdog is not responding. The update will resume once the watchdog is running again.')
       unreachableSinceMs ??= performance.now()
       if (performance.now() - unreachableSinceMs > MAX_UNREACHABLE_MS) break
       continue

@@ -104,7 +104,7 @@ async function detectLocalNode(
   const location = localGuest === undefined ? `on ${host}` : `in guest ${localGuest.guest} on ${host}`
   dialogue.print(
     'warning',
-    `The watchdog runs ${location}. It cannot power-cycle that node and will stop if the node goes down. Set up a heartbeat to be alerted when that happens.`,
+    `The watchdog runs ${location}. It cannot power-cycle that node, and if the node goes down, so will the watchdog. Set up a heartbeat so that you are alerted if the watchdog stops.`,
   )
 }
 

@@ -71,7 +71,7 @@ export async function runSetup(
   const dialogue = new Dialogue(cli.terminal, options, prompts)
   const reportAbort = (sentence: string) => {
     const token = readPendingToken(installation)
-    const tokenNote = token === undefined ? '' : ` The next setup run will reuse API token ${token.id}.`
+    const tokenNote = token === undefined ? '' : ` API token ${token.id} will be reused the next time you run setup.`
     dialogue.print(
       'error',
       installation.isWritten

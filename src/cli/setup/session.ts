@@ -19,7 +19,7 @@ import type { Exit } from '../exit-codes.ts'
 import { type Dialogue, SetupAbortedError } from './dialogue.ts'
 import type { SetupOptions } from './options.ts'
 
-const NEW_CONFIG_TEMPLATE = `# proxmox-watchdog configuration. Edit it by hand or with \`proxmox-watchdog setup STEP\`.
+const NEW_CONFIG_TEMPLATE = `# proxmox-watchdog configuration. Edit this file manually or with \`proxmox-watchdog setup STEP\`.
 # docs/configuration.md describes every key, and \`proxmox-watchdog config check\` reports errors and risks.
 
 # In dry-run mode, the watchdog only reports what it would do. To let it take action, run \`proxmox-watchdog setup act\`.

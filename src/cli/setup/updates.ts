@@ -20,7 +20,11 @@ export async function setUpUpdates(session: SetupSession): Promise<void> {
     'These features require root access to the nodes over SSH. Which do you want to enable? (Space to select)',
     [
       { value: 'updates', label: 'Rolling updates', hint: 'one node at a time, on demand' },
-      { value: 'node-package', label: 'The node package', hint: 'waits for storage at boot, repairs the network' },
+      {
+        value: 'node-package',
+        label: 'The node package',
+        hint: 'makes nodes wait for storage at boot and repair their network',
+      },
     ],
     { option: 'sshFor', initial: [], unattendedDefault: [] },
   )

@@ -215,7 +215,7 @@ async function chooseStages(session: SetupSession): Promise<SetupResult> {
       ? initial
       : await dialogue.select(message, choices, { option: 'upsLast', initial, unattendedDefault: initial }),
   )
-  const question = 'Time on battery before shutdown (two durations: other hosts, last host)'
+  const question = 'Time on battery before shutdown (one duration for the other hosts, then one for the last host)'
   const times = splitList(
     await dialogue.text(question, { option: 'upsAfter', initial: '5m, 15m', unattendedDefault: '' }),
   )

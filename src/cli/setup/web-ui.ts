@@ -66,7 +66,7 @@ async function askForLogin(session: SetupSession, users: readonly string[]): Pro
   const promptsForName = users.length > 0 && !isScripted && dialogue.canPrompt
   const name =
     options.pageUser ??
-    (promptsForName ? await dialogue.text('Login name to add or change (Enter for none)') : DEFAULT_USER)
+    (promptsForName ? await dialogue.text('Login name to add or change (Enter to skip)') : DEFAULT_USER)
   if (name === '') return { ok: true }
   const message = `Choose a password for the login ${name} (Enter to skip)`
   const password = await dialogue.secret(message, {

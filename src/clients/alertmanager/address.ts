@@ -55,7 +55,7 @@ export function buildRelayHookUrl(relay: string): string {
 export type IncompatibleService = { readonly description: string; readonly reason: string; readonly remedy: string }
 
 const ALERTMANAGER_API: IncompatibleService = {
-  description: "Alertmanager's own API, which receives alerts",
+  description: "Alertmanager's own alerts API",
   reason: 'That API rejects notifications with HTTP 400',
   remedy:
     'Use the URL of the service that delivers the notifications. Alertmanager’s own address belongs in prometheus.yml.',
@@ -85,7 +85,10 @@ const INCOMPATIBLE_SERVICES: readonly (readonly [address: RegExp, service: Incom
   ],
   [
     /^(?:\w+\.)?discord(?:app)?\.com\/api\/(?:v\d+\/)?webhooks\//,
-    createIncompatibleService('a Discord webhook', 'Use `discord_configs`, or post to proxmox-watchdog.'),
+    createIncompatibleService(
+      'a Discord webhook',
+      'Use `discord_configs`, or send the alerts to proxmox-watchdog instead.',
+    ),
   ],
   [/^hooks\.slack(?:-gov)?\.com\/services\//, createIncompatibleService('a Slack webhook', 'Use `slack_configs`.')],
   [

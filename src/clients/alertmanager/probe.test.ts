@@ -46,7 +46,7 @@ describe('probing webhook URLs', () => {
       severity: 'error',
       path: ['receivers', 0, 'webhook_configs', 0, 'url'],
     })
-    expect(found?.sentence).toContain(`responds with a redirect (301), to ${elsewhere.url}/hooks/alertmanager.`)
+    expect(found?.sentence).toContain(`responds with a redirect (301) to ${elsewhere.url}/hooks/alertmanager.`)
     expect(JSON.stringify(found)).not.toContain('hunter2')
     expect([server.asked, elsewhere.asked]).toEqual([['HEAD /hooks/alertmanager?token=hunter2 '], []])
   })

@@ -52,7 +52,7 @@ async function probeWebhook(hook: Webhook, url: string, signal: AbortSignal): Pr
     redirectUrl !== undefined && followsRedirects(hook),
   )
   return buildConfigFinding(severity, 'url-redirects', webhookUrlEntry(hook), {
-    sentence: `${redactUrl(url)} responds with a redirect (${response.status})${redirectUrl === undefined ? '' : `, to ${redactUrl(redirectUrl)}`}.`,
+    sentence: `${redactUrl(url)} responds with a redirect (${response.status})${redirectUrl === undefined ? '' : ` to ${redactUrl(redirectUrl)}`}.`,
     impact,
     remedy: 'Use the final URL, and set follow_redirects: false.',
   })

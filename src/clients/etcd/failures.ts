@@ -45,7 +45,7 @@ const KNOWN_ETCD_ERRORS: readonly (readonly [RegExp, EtcdErrorCode, string])[] =
   [
     /too many operations/,
     'too-large',
-    'etcd allows too few operations per transaction. Set `--max-txn-ops` to 128 or more.',
+    'The etcd limit on operations per transaction is too low. Set `--max-txn-ops` to 128 or more.',
   ],
   [
     /request is too large|larger than max/,

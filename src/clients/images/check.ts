@@ -68,7 +68,10 @@ export async function checkImages(request: CheckRequest): Promise<ImageReport> {
 /** Downgrades `missing` to `unknown` if it is not certain that the image will be pulled. */
 function downgradeIfUncertain(verdict: ImageVerdict, uncertainty: string | undefined): ImageVerdict {
   if (verdict.state !== 'missing' || uncertainty === undefined) return verdict
-  return { state: 'unknown', why: `${verdict.why} However, the image may never be pulled: ${uncertainty}.` }
+  return {
+    state: 'unknown',
+    why: `${verdict.why} However, this image might not actually be used, because ${uncertainty}.`,
+  }
 }
 
 function collectImages({ sources, ignore }: CheckRequest): {
@@ -95,7 +98,10 @@ function collectImages({ sources, ignore }: CheckRequest): {
       use.uncertaintyReason &&= uncertaintyReason
     } else if (used.size < MAX_IMAGES) used.set(image, { image, places: [place], parsed, uncertaintyReason })
     else {
-      readErrors.push({ place, why: `Only the first ${MAX_IMAGES} images are checked. Search fewer folders.` })
+      readErrors.push({
+        place,
+        why: `Only the first ${MAX_IMAGES} images were checked. Limit the search to fewer folders.`,
+      })
       break
     }
   }

@@ -66,7 +66,7 @@ export async function forceShutdown(unit: NutUpsSettings, timeoutMs: number): Pr
   return {
     ok: true,
     code: 'done',
-    sentence: `Set the forced shutdown (FSD) flag on ${unit.name}. All its NUT clients will now shut down.`,
+    sentence: `The forced shutdown (FSD) flag has been set on ${unit.name}. All its NUT clients will now shut down.`,
   }
 }
 

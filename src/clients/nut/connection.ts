@@ -193,7 +193,7 @@ async function connectSocket(
   signal?: AbortSignal,
 ): Promise<Socket | string> {
   const socket = connect({ host, port, noDelay: true })
-  const timeoutError = new Error('did not accept the connection before the timeout')
+  const timeoutError = new Error('did not accept the connection in time')
   const timer = setTimeout(() => socket.destroy(timeoutError), timeoutMs)
   try {
     await once(socket, 'connect', { signal })

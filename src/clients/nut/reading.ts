@@ -108,7 +108,7 @@ function parseRuntimeMs(text: string | undefined): number | undefined {
 /** APC's two-letter self-test results, which the apcsmart and apcupsd-ups drivers pass on unchanged. */
 const APC_SELF_TEST_FAILURES: Readonly<Record<string, string>> = {
   BT: 'insufficient battery capacity (BT)',
-  NG: 'failed, possibly due to overload (NG)',
+  NG: 'possible overload (NG)',
   WN: 'a warning (WN)',
 }
 

@@ -82,7 +82,7 @@ export function createBackupServerClient(settings: BackupServerSettings): Backup
       const commands = [...grants].flatMap((grant) =>
         ids.map((id) => `proxmox-backup-manager acl update ${grant} --auth-id ${id}`),
       )
-      return `Run on ${name}: ${commands.join('; ')}`
+      return `Run this on ${name}: ${commands.join('; ')}`
     },
   }
 }

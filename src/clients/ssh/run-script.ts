@@ -142,12 +142,12 @@ const SSH_ERRORS: readonly (readonly [RegExp, ShellFailureCode, string])[] = [
   [
     /REMOTE HOST IDENTIFICATION HAS CHANGED|Host key verification failed/i,
     'host-key',
-    'presented a different host key. If the node was reinstalled, remove its entries from the known hosts file',
+    'presented an unexpected SSH host key. If the node was reinstalled, remove its entries from the known hosts file',
   ],
   [
     /UNPROTECTED PRIVATE KEY|bad permissions/i,
     'unauthorized',
-    'cannot be reached by SSH because other users can read the private key file. Restrict it with chmod 600',
+    'cannot be reached by SSH because other users can read the private key file. Run chmod 600 on the file',
   ],
   [/Permission denied|Too many authentication failures|no mutual signature/i, 'unauthorized', 'rejected the SSH key'],
   [

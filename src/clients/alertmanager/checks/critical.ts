@@ -29,7 +29,7 @@ export const checkCriticalDelivery: AlertmanagerCheck = (model) => {
       'critical-muted',
       route.entry.get(key),
       {
-        sentence: `Critical alerts to ${route.receiver} are muted at certain times (${names}).`,
+        sentence: `Critical alerts routed to ${route.receiver} are muted at certain times (${names}).`,
         impact: hasUnmutedRoute
           ? 'While the route is muted, fewer people are notified.'
           : 'While the route is muted, you will not be notified of critical alerts.',
@@ -52,7 +52,7 @@ export const checkInhibitScope: AlertmanagerCheck = ({ inhibitions }) =>
       const subject = source.length === 0 ? 'Any alert' : 'A single alert'
       return buildConfigFinding(mutesCritical ? 'error' : 'warning', 'inhibits-everywhere', entry, {
         sentence: 'This rule has no `equal` labels.',
-        impact: `${subject} that matches the rule’s source matchers mutes every alert that matches its target matchers${mutesCritical ? ', including critical alerts' : ''}, on every host.`,
+        impact: `${subject} that matches the rule’s source matchers will mute all target alerts on every host${mutesCritical ? ', including critical alerts' : ''}.`,
         remedy:
           'List the labels that the source and target alerts must share, such as equal: [host] or equal: [cluster, namespace].',
       })

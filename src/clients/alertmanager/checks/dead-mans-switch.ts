@@ -27,7 +27,7 @@ export const checkDeadMansSwitch: AlertmanagerCheck = (model) => {
       buildConfigFinding('error', 'watchdog-nowhere', findReceiverEntry(first, root), {
         sentence: `${options.deadMan} is routed to ${first.receiver}, which does not send any notifications.`,
         impact:
-          'This alert always fires, so that you can detect an Alertmanager, Prometheus or network failure when it stops arriving. With the current routing, such a failure would go unnoticed.',
+          'This alert is always firing, so its absence indicates an Alertmanager, Prometheus or network failure. With the current routing, such a failure would go unnoticed.',
         remedy:
           "Add a dedicated route that sends this alert to the relay and to an external dead man's switch about once a minute.",
       }),
@@ -46,7 +46,7 @@ function sharedRouteFinding({ options, root }: AlertmanagerModel, route: Alertma
     sentence: `${options.deadMan} goes to ${route.receiver} together with ordinary alerts, about every ${formatPrometheusDuration(effectiveRepeatIntervalMs(route))}.`,
     impact: 'People learn to ignore the repeated message, and will not notice when it stops.',
     remedy:
-      'Add a dedicated route above the others that sends this alert to a service that pages you when it stops arriving.',
+      'Add a dedicated route for this alert above the other routes. Point it at a service that pages you if the alert stops arriving.',
   })
 }
 
@@ -63,7 +63,7 @@ function checkDedicatedRoute(model: AlertmanagerModel, route: AlertmanagerRoute)
         repeat.isPresent ? repeat : route.entry,
         {
           sentence: `${options.deadMan} is sent to ${route.receiver} only about every ${formatPrometheusDuration(intervalMs)}.`,
-          impact: 'If the alert stops arriving, it will take at least that long to detect the outage.',
+          impact: 'With such a long interval, an outage will not be detected promptly.',
           remedy:
             'Set group_interval: 30s and repeat_interval: 45s on the alert’s route, so that the alert is sent every minute.',
         },
@@ -113,7 +113,7 @@ export const checkDeadManInhibition: AlertmanagerCheck = ({ inhibitions, options
         sentence: `This rule may mute ${options.deadMan}.`,
         impact:
           equal.length === 0
-            ? 'Whenever any alert matches the rule’s source matchers, the heartbeat stops and causes a false alarm.'
+            ? 'Whenever any alert matches the rule’s source matchers, the heartbeat will be muted, causing a false alarm.'
             : `The rule applies if both alerts have the same values for ${equal.join(', ')}, or if neither alert has these labels.`,
         remedy: `Add alertname!="${options.deadMan}" to the target matchers.`,
       }),

@@ -110,7 +110,7 @@ export const checkRepeatInterval: AlertmanagerCheck = ({ route }) =>
         {
           sentence: '`repeat_interval` is the same as `group_interval`.',
           impact:
-            'When the group is next evaluated, the last notification is not yet older than `repeat_interval`, so the notification repeats only every other interval.',
+            'Notifications will repeat half as often as configured, because `repeat_interval` has not quite elapsed when the group is next evaluated.',
           remedy:
             'Set `repeat_interval` slightly below the desired time between notifications, and `group_interval` to a fraction of that time.',
         },

@@ -114,7 +114,7 @@ export const checkFollowRedirects: AlertmanagerCheck = (model) =>
         'follows-redirects',
         flag === true ? followEntry : hook.entry,
         {
-          sentence: `Alertmanager follows redirects for ${hook.receiver.name}${flag === true ? '' : ', which is the default'}.`,
+          sentence: `Alertmanager follows redirects for ${hook.receiver.name}${flag === true ? '' : ' by default'}.`,
           impact:
             'A 301, 302 or 303 redirect turns the POST into an empty GET that counts as delivered, so the alert is silently lost.',
           remedy:

@@ -27,7 +27,7 @@ export function validateRange(text: string, kind: CalendarRangeKind): CalendarPr
   if (first === undefined || last === undefined || numbers.includes(undefined))
     return problem('is not a valid value or range')
   if (kind === 'daysOfMonth')
-    return isValidDayRange(first, last) ? undefined : problem('is not a range of days within a month')
+    return isValidDayRange(first, last) ? undefined : problem('is not a valid range of days of the month')
   return first > last ? problem('ends before it begins') : undefined
 }
 

@@ -177,7 +177,7 @@ function assembleImageUse(nameValue: YamlValue, fields: YamlValue, defaults: Ima
   if (!defaults.isChart) {
     const isPartial = defaults.isCustom && !reference.tag && !reference.digest
     const uncertaintyReason = isPartial
-      ? 'a Kubernetes operator may add the tag, or it may not be a container image'
+      ? 'a Kubernetes operator may add a tag, or the value may not refer to a container image'
       : defaults.uncertaintyReason
     return { ...createImageUse(nameValue.text, nameValue.line), uncertaintyReason }
   }

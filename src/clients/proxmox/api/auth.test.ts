@@ -150,7 +150,7 @@ describe('the ticket', () => {
     const script: ResponseScript = () => ({ data: { ticket: 'PVE:!tfa!x', CSRFPreventionToken: 'x', NeedTFA: 1 } })
     expect(await failing(script, { auth: TICKET })).toMatchObject({
       code: 'unauthorized',
-      sentence: expect.stringMatching(/second factor.*API token/),
+      sentence: expect.stringMatching(/two-factor authentication.*API token/),
     })
   })
 

@@ -130,7 +130,7 @@ export class TicketSession implements Authenticator {
     if (!response.ok) return response
     const data = (response.data ?? {}) as Readonly<Record<string, unknown>>
     if (data.NeedTFA !== undefined && data.NeedTFA !== 0) {
-      const sentence = `requires a second factor for ${this.#auth.username}: use an API token instead of the password`
+      const sentence = `requires two-factor authentication for ${this.#auth.username}: use an API token instead of a password`
       return { ok: false, code: 'unauthorized', sentence }
     }
     if (typeof data.ticket !== 'string' || typeof data.CSRFPreventionToken !== 'string') {

@@ -156,7 +156,8 @@ function toExchangeFailure(error: ExchangeError, limit: BodyLimit, tls: TlsSetti
     )
   }
   if (SELF_SIGNED_ERRORS.test(detail)) {
-    const advice = 'Proxmox uses self-signed certificates, so pin its CA or fingerprint in the tls setting'
+    const advice =
+      'Proxmox uses self-signed certificates, so specify the cluster CA or the certificate fingerprint in the tls setting'
     return failure(
       'tls',
       `is not trusted: its certificate is signed by an unknown authority (${detail}); ${advice}`,

@@ -161,7 +161,7 @@ describe('certificate verification', () => {
   test('a self-signed certificate is rejected unless it is pinned', async () => {
     const { code, sentence, server } = await failing(() => ({ data: [] }), { tls: 'usual' })
     expect(code).toBe('tls')
-    expect(sentence).toMatch(/pin its CA or fingerprint/)
+    expect(sentence).toMatch(/specify the cluster CA or the certificate fingerprint/)
     expect(server.receivedRequests).toEqual([])
   })
 
@@ -242,9 +242,9 @@ describe('failed calls', () => {
   test.each([
     ['', /an empty body/],
     ['{"data":[1,2', /incomplete JSON/],
-    ['[]', /not from the Proxmox API/],
-    ['{"errors":1}', /not from the Proxmox API/],
-    ['7', /not from the Proxmox API/],
+    ['[]', /does not look like a Proxmox API response/],
+    ['{"errors":1}', /does not look like a Proxmox API response/],
+    ['7', /does not look like a Proxmox API response/],
   ])('the response body %j is reported as malformed', async (body, sentence) => {
     expect(await failing(() => ({ body }))).toMatchObject({
       code: 'malformed-answer',

@@ -100,7 +100,12 @@ export class Endpoint {
     const body = parseJson(text)
     if (body === undefined) return this.#callFailure(request, 'malformed-answer', describeInvalidJson(text), true)
     if (!isRecord(body) || !('data' in body)) {
-      return this.#callFailure(request, 'malformed-answer', 'returned JSON that is not from the Proxmox API', true)
+      return this.#callFailure(
+        request,
+        'malformed-answer',
+        'returned JSON that does not look like a Proxmox API response',
+        true,
+      )
     }
     return { ok: true, value: { ...timestamps, data: body.data } }
   }
