@@ -43,7 +43,7 @@ export const NO_LONGER_LEADER = failure('not-leader', 'This instance is no longe
 export function notReplicatedFailure({ sentence }: Failure): CodedFailure<'not-copied'> {
   return failure(
     'not-copied',
-    `The change could not be replicated to etcd. It will be lost if another instance becomes the leader before replication succeeds. Check \`status\`. ${sentence}`,
+    `The change could not be replicated to etcd. It will be lost if another instance becomes the leader before replication succeeds. Check \`proxmox-watchdog status\`. ${sentence}`,
   )
 }
 

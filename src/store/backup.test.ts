@@ -142,7 +142,7 @@ describe('a state that is not in use', () => {
     expect(offline()).toMatchObject({
       ok: false,
       code: 'in-use',
-      sentence: expect.stringContaining('Query that watchdog instead'),
+      sentence: expect.stringContaining('Query the running watchdog instead'),
     })
     store.close()
     const database = new DatabaseSync(store.file)

@@ -77,7 +77,7 @@ function explainLockFailure(cause: StoreFailure, directory: string, lockFile: st
   if (cause.code !== 'in-use') return cause
   const pid = readPid(pidFile)
   const owner = pid === undefined ? 'Another watchdog' : `Another watchdog (pid ${pid})`
-  const sentence = `${owner} is already using the state directory ${directory}. Two instances would switch the same outlets, so stop the other instance first, or use a separate state directory.`
+  const sentence = `${owner} is already using the state directory ${directory}. Two instances must not control the same outlets. Stop the other instance first, or use a separate state directory.`
   return { ...failure('in-use', sentence), pid }
 }
 

@@ -35,7 +35,7 @@ export function readSchemaVersion(database: DatabaseSync): SchemaVersion {
 /** Checks that the file belongs to this program and that its schema is not newer than the supported one. */
 export function checkSchemaSupported(file: string, found: SchemaVersion, latestVersion: number): StoreResult {
   if (found.applicationId !== APPLICATION_ID) {
-    return failure('foreign', `${file} is another program's database and was left unchanged.`)
+    return failure('foreign', `${file} belongs to another program and was not modified.`)
   }
   if (found.version > latestVersion) {
     const sentence = `The state in ${file} was written by a newer version of this program (schema ${found.version}; this version supports up to ${latestVersion}). Run that version, or restore a backup of the older state.`

@@ -47,7 +47,7 @@ export function openOffline(directory: string, migrations = loadBundledMigration
     if (database?.isOpen) database.close()
     const cause = toStoreFailure(error, context)
     return cause.code === 'in-use'
-      ? failure('in-use', `${context}: a running watchdog is using it. Query that watchdog instead.`)
+      ? failure('in-use', `${context}: it is in use. Query the running watchdog instead.`)
       : cause
   }
 }

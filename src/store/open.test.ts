@@ -233,7 +233,7 @@ describe('opening is refused with a message and changes nothing', () => {
     const database = new DatabaseSync(file)
     database.exec('create table photos (id)')
     database.close()
-    refusedWith('foreign', "is another program's database")
+    refusedWith('foreign', 'belongs to another program')
   })
 
   test('a state that another store has open is refused', () => {

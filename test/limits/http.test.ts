@@ -86,7 +86,7 @@ test('the 17th concurrent history query gets 503, and succeeds once the others h
   })
   const waiting = queries.slice(0, 16).map(get)
   await expect.poll(() => cluster.asked).toHaveLength(16)
-  const error = { sentence: expect.stringContaining('16 history queries') }
+  const error = { sentence: expect.stringContaining('history queries are running (the limit is 16)') }
   expect(await get(queries[16] ?? '')).toMatchObject({ status: 503, body: { error } })
   proxmox.resolve({ ok: true, value: [] })
   await Promise.all(waiting)

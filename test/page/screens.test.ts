@@ -46,7 +46,7 @@ test('every screen has a heading, fits 320 px and passes axe-core in both themes
   await check(/web1 \(100\) running.*Node pve1/)
   await page.goto(`${site().url}#/hosts/pve2`)
   await check(
-    /pve2 up for \d+ d.*If pve2 fails now.*db1.*Last 30 days.*Why it last rebooted.*armed Disarm.*All \d+ guards/,
+    /pve2 up for \d+ d.*If pve2 fails now.*db1.*Last 30 days.*Cause of last reboot.*armed Disarm.*All \d+ guards/,
   )
   expect(await textOf(main(page))).not.toContain('peers-see-it')
   await page.getByText(/All \d+ guards/).tap()

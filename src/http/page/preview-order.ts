@@ -91,7 +91,7 @@ function describeEffect(order: Exclude<OperatorRequest, SwitchOrderRequest>): st
     case 'maintenance-end':
       return `Maintenance will end for ${order.host}.`
     case 'clear-lockout':
-      return `The lockout, the power cycle count and any outlet mapping warning will be cleared for ${order.host}.`
+      return `The lockout on ${order.host} will be cleared, along with its power cycle count and any outlet mapping warning.`
     case 'accept-device':
     case 'postpone':
       return undefined

@@ -171,7 +171,7 @@ function previewDrill({ alerting }: Daemon, channelName: string | undefined): Pr
   return {
     will: [
       `A test alert will be sent through ${channelName ?? 'every channel'}, and the watchdog will check that it arrives.`,
-      'Everyone who reads these notifications will see it, marked as a test.',
+      'All recipients will see the alert, marked as a test.',
     ],
   }
 }
@@ -198,10 +198,12 @@ function previewArm(daemon: Daemon, name: NodeSelector): PreviewDetails {
   const { row } = progress
   return {
     will: [
-      `The node watchdog on ${name.node} will be re-armed. If HA is in use, the node will reset itself if it loses quorum.`,
+      `The node watchdog on ${name.node} will be re-armed. While HA is in use, the node will reset itself if it loses quorum.`,
     ],
     against:
-      row?.goal === 'disarmed' ? [`It was disarmed by ${row.by}${row.reason ? `: ${asClause(row.reason)}` : ''}.`] : [],
+      row?.goal === 'disarmed'
+        ? [`The node watchdog was disarmed by ${row.by}${row.reason ? `: ${asClause(row.reason)}` : ''}.`]
+        : [],
     facts: row?.madeAt,
   }
 }

@@ -43,7 +43,7 @@ export function addPageApi(app: Hono, { daemon, onInternalError, closeSignal }: 
   app.get(PAGE_PATHS.stream, (context) => {
     if (closeSignal.aborted) return errorResponse(context, 'unavailable', 'The watchdog is stopping.')
     if (feed.isFull) {
-      const sentence = `${MAX_PAGE_STREAMS} browser tabs are already receiving live updates, which is the limit. Poll ${PAGE_PATHS.overview} instead.`
+      const sentence = `Too many browser tabs are receiving live updates (the limit is ${MAX_PAGE_STREAMS}). Poll ${PAGE_PATHS.overview} instead.`
       return errorResponse(context, 'too-many-streams', sentence)
     }
     const visitor = getVisitor(context)

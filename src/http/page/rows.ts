@@ -133,7 +133,7 @@ function renderWithTone(render: (paint: Colorizer) => string): StatusMessage {
 function toQuorumStatus(cluster: Cluster): StatusMessage {
   if (cluster.nodes.length === 0) return { tone: 'unknown', sentence: 'has not responded yet' }
   // A single-node cluster can never survive a failure, so its quorum margin would always be shown as critical.
-  if (cluster.nodes.length === 1 && cluster.trusted) return { tone: 'ok', sentence: 'is a single node' }
+  if (cluster.nodes.length === 1 && cluster.trusted) return { tone: 'ok', sentence: 'has only one node' }
   // Convert the words that the CLI capitalizes for emphasis to lower case, because the page uses colours and icons
   // instead.
   const { tone, sentence } = renderWithTone((paint) => describeClusterState(cluster, paint))

@@ -17,7 +17,7 @@ import { buildUpdatesView, listRunsNewestFirst, toPlacementResponse, toUpdateRun
 const UPDATES_NOT_CONFIGURED = failure('not-configured', UPDATES_NOT_CONFIGURED_MESSAGE)
 const PROOFS_NOT_CONFIGURED = failure(
   'not-configured',
-  'A recovery test requires rolling updates to be configured. Add `ssh` to the cluster under `proxmox`, and add `updates: {}` to the configuration. These settings will not start any updates.',
+  'Configure rolling updates before running a recovery test. Add `ssh` to the cluster under `proxmox`, and add `updates: {}` to the configuration. These settings will not start any updates.',
 )
 
 export function addUpdateReadRoutes(app: Hono, daemon: Daemon): void {

@@ -256,7 +256,7 @@ function findClusterProblems(model: ClusterModel): SiteProblem[] {
     const omittedCount = messages.length - MAX_LISTED_NAMES
     const visibleMessages =
       omittedCount > 1
-        ? [...messages.slice(0, MAX_LISTED_NAMES), `${omittedCount} more have the same problem.`]
+        ? [...messages.slice(0, MAX_LISTED_NAMES), `${omittedCount} similar problems are not shown.`]
         : messages
     return visibleMessages.map((sentence) => ({ severity, sentence }))
   })

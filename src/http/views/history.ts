@@ -199,7 +199,7 @@ export class HistoryQueue {
     // A configuration reload replaces the cluster poller with a new object, which invalidates the cache entry.
     if (cachedEntry?.watch === watch && monoMs - cachedEntry.atMs < CACHE_TTL_MS) return cachedEntry.points
     if (this.#inFlight >= MAX_CONCURRENT_QUERIES) {
-      const sentence = `${MAX_CONCURRENT_QUERIES} history queries are already running, which is the limit. Try again in a moment.`
+      const sentence = `Too many history queries are running (the limit is ${MAX_CONCURRENT_QUERIES}). Try again in a moment.`
       return Promise.resolve({ ok: false, code: 'aborted', sentence })
     }
     this.#inFlight += 1

@@ -56,7 +56,7 @@ export function actionLabels(action: Action): readonly [verb: string, title: str
     case 'arm':
       return ['Arm', `Arm the node watchdog on ${action.node}`]
     case 'plan-update':
-      return ['Plan', 'Check what an update would do']
+      return ['Plan', 'Preview the update']
     case 'run-update':
       return ['Start update', 'Update the hosts']
     case 'pause-update':

@@ -55,7 +55,9 @@ function Dialog({ action, session }: { action: Action; session: Session }) {
             {actionLabels(action)[1]}
           </h2>
           <div class="outcome" role="status">
-            {outcome === 'sent' ? 'Sent. Waiting for the response…' : outcome && <StatusList messages={outcome} />}
+            {outcome === 'sent'
+              ? 'Request sent. Waiting for the response…'
+              : outcome && <StatusList messages={outcome} />}
           </div>
         </div>
         {outcome !== undefined ? (
@@ -146,7 +148,7 @@ function ConfirmationForm({ action, send }: { action: Action; send: (call: Previ
         {previewState === undefined && <p class="dim">Checking what would happen…</p>}
         {previewState?.changed && (
           <Note tone="info">
-            Something changed while this dialog was open, so nothing was done. Please review it again.
+            Something changed while this dialog was open, so nothing was done. Review the details and confirm again.
           </Note>
         )}
         {preview && preview.will.length > 0 && (

@@ -47,7 +47,7 @@ export function ActionOptions({ action, onChange, refusalCode }: Props) {
               <SelectField<number | 'release'>
                 label="Duration"
                 value={action.untilMs ?? 'release'}
-                options={[...DURATIONS, ['release', 'until turned on']]}
+                options={[...DURATIONS, ['release', 'until turned back on']]}
                 onChange={(untilMs) => onChange({ ...action, untilMs })}
               />
             )}

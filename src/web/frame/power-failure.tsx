@@ -15,7 +15,7 @@ export function StageCountdown({ overview: { powerFailure, mode } }: { overview:
       {remainingMs !== undefined && <b role="timer">{formatElapsed(remainingMs)}</b>}
       {remainingMs !== undefined && <ActionButton action={POSTPONE_ACTION} />}
       <p>
-        {next.sentence} {mode.state === 'paused' && 'Recovery is paused, but that does not stop this shutdown.'}
+        {next.sentence} {mode.state === 'paused' && 'The shutdown will go ahead even though recovery is paused.'}
       </p>
     </div>
   )

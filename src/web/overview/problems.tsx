@@ -25,7 +25,7 @@ export function Problems({ problems, headline }: Pick<Overview, 'problems' | 'he
         problems={others.filter((problem) => !problem.planned && !isInformational(problem))}
       />
       <ProblemList title="In progress" problems={others.filter(({ planned }) => planned)} />
-      <ProblemList title="Good to know" problems={others.filter(isInformational)} />
+      <ProblemList title="For your information" problems={others.filter(isInformational)} />
     </>
   )
 }

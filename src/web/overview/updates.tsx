@@ -65,7 +65,7 @@ export function UpdatesCard({ updates, pendingUpdates }: Pick<Overview, 'updates
 }
 
 function PendingUpdates({ nodes }: { nodes: Overview['pendingUpdates'] }) {
-  if (nodes.length === 0) return <p class="sentences">Pending updates are unknown. Click Plan to list them.</p>
+  if (nodes.length === 0) return <p class="sentences">Click Plan to check for pending updates.</p>
   const nodesBySummary = Map.groupBy(nodes, ({ packages, needsReboot }) =>
     joinWithDots(!!packages && `${formatCount(packages, 'update')} pending`, needsReboot && 'reboot needed'),
   )

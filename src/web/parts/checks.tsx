@@ -36,7 +36,7 @@ export function CheckCards({ checks }: { checks: readonly CheckResult[] }) {
         (check) => !emptyChecks.includes(check) && <CheckCard key={check.source + check.name} check={check} />,
       )}
       {emptyChecks.length > 0 && (
-        <Card title="Also checked">
+        <Card title="Other checks">
           <ul class="tight sentences">
             {emptyChecks.map((check) => (
               <li key={check.source + check.name} class="row spread">

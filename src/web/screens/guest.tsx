@@ -59,7 +59,7 @@ function GuestDetailsView({ guest, overview }: { guest: GuestDetails; overview: 
               rows={[
                 ['Node', host ? <a href={linkTo('hosts', host.id)}>{node}</a> : node],
                 ['HA', guest.ha ?? 'not managed'],
-                ['Last backup', lastBackup === undefined ? 'none known' : `${formatApproximateAge(lastBackup)} ago`],
+                ['Last backup', lastBackup === undefined ? 'none found' : `${formatApproximateAge(lastBackup)} ago`],
                 ...guest.facts,
               ]}
             />

@@ -64,7 +64,7 @@ export function GuestsScreen({ cluster, overview }: { cluster: string; overview:
               <>
                 {outdated.length > 0 && (
                   <Note tone="warning">
-                    No node with quorum is responding in {formatList(outdated)}. Showing the last known state.
+                    Cannot reach a node with quorum in {formatList(outdated)}. Showing the last known state.
                   </Note>
                 )}
                 <GuestTable guests={guests.filter(isShown)} showCluster={clusters.length > 1} />
@@ -141,7 +141,7 @@ function GuestLine({ guest, showCluster }: { guest: GuestRow; showCluster: boole
         <Gauge ratio={guest.memoryRatio} />
       </td>
       <td class="wide">{ha}</td>
-      <td class="wide">{backup ?? <span class="dim">none known</span>}</td>
+      <td class="wide">{backup ?? <span class="dim">none found</span>}</td>
     </tr>
   )
 }

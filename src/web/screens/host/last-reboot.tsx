@@ -21,7 +21,7 @@ export function LastReboot({ cluster, node, verdict }: { cluster: string; node: 
     useLongTimeout: true,
   })
   return (
-    <Card title="Why it last rebooted">
+    <Card title="Cause of last reboot">
       <FetchedContent state={history}>
         {({ reboots: [last] }) =>
           last === undefined ? (
@@ -58,8 +58,8 @@ function RebootCauseDetails({ reboot }: { reboot: Reboot }) {
           )}
           <DefinitionList
             rows={[
-              ['Other causes', describeAlternativeCauses(reboot).join(' ')],
-              ['Not available', missing.join('; ')],
+              ['Other possible causes', describeAlternativeCauses(reboot).join(' ')],
+              ['Missing evidence', missing.join('; ')],
               ['What to do', getRebootAdvice(reboot).text],
             ]}
           />

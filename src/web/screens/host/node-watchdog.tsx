@@ -16,7 +16,7 @@ const MAX_STEPS = 6
 type NodeProps = { cluster: string; node: string }
 
 const FENCING_STATES = {
-  armed: ['ok', 'HA is using the node’s own watchdog, so the node will reset itself if it loses quorum.'],
+  armed: ['ok', 'HA is active, so this node will reset itself if it loses quorum.'],
   idle: ['unknown', 'No HA services are running on this node, so it will not reset itself if it loses quorum.'],
   disarmed: ['warning', 'HA is disarmed. The node will not reset itself, and HA will not recover any guests.'],
   unknown: ['unknown', 'The cluster has not recently reported this node’s HA state.'],
