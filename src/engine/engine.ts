@@ -385,7 +385,7 @@ function isPersistentOrder(input: Input): boolean {
 /** Adds a warning to a successful response, saying that the command is in effect but has not been stored. */
 function withNotStoredWarning(effect: Effect): Effect {
   if (effect.kind !== 'answer' || !effect.ok) return effect
-  const sentence = `${effect.sentence} The change is in effect but was not stored, because the state database is not writable. Free up disk space. If the watchdog restarts before you do, repeat the command.`
+  const sentence = `${effect.sentence} The change is in effect but was not stored, because the state database is not writable. Free up disk space. If the watchdog restarts before the change is stored, repeat the command.`
   return { ...effect, code: 'not-stored', sentence }
 }
 

@@ -110,12 +110,12 @@ test.for<[string, SiteSpec, string?]>([
 })
 
 test.for<[string, string, (site: GuestSite) => unknown]>([
-  ['failed', 'its watchdog did not reset it', (site) => Object.assign(site.system().frozen!, { expiresMs: undefined })],
   [
     'failed',
-    'nothing is feeding its watchdog after the reboot',
-    (site) => Object.assign(site.system(), { feeder: undefined }),
+    'the reboot was not triggered by its watchdog',
+    (site) => Object.assign(site.system().frozen!, { expiresMs: undefined }),
   ],
+  ['failed', 'its watchdog is no longer being fed', (site) => Object.assign(site.system(), { feeder: undefined })],
   ['failed', 'Check its console', (site) => Object.assign(site.system(), { agent: 'stopped' })],
   ['passed', 'is feeding the watchdog again', () => {}],
 ])(

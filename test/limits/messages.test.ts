@@ -182,6 +182,8 @@ test('a replay takes 10,000 dead letters and says so, and the next takes the res
     onObserved: () => {},
     log: () => {},
   })
-  expect(path.replay({}, 'root').sentence).toMatch(/^10000 undelivered messages .* Replay again to send the rest\.$/)
+  expect(path.replay({}, 'root').sentence).toMatch(
+    /^10000 undelivered messages .* Repeat the command to send the rest\.$/,
+  )
   expect(path.replay({}, 'root').sentence).toBe('1 undelivered message is being sent again.')
 })

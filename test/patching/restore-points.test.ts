@@ -103,7 +103,9 @@ test('failed runs leave two snapshots at most, and those of the owner are never 
   }
   const { snapshot } = await protect(102)
   expect(names()).toEqual(['mine', kept, first, snapshot])
-  expect(await ask({ action: 'roll-back', vmid: 102, snapshot: first })).toMatchObject(refusal('is not the last'))
+  expect(await ask({ action: 'roll-back', vmid: 102, snapshot: first })).toMatchObject(
+    refusal('is not the most recent'),
+  )
   expect(await ask({ action: 'roll-back', vmid: 102, snapshot })).toMatchObject({ ok: true })
   expect(lab.tasks().at(-1)).toBe('vzrollback 102')
   await ask({ action: 'release', vmid: 102 })

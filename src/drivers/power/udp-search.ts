@@ -54,5 +54,5 @@ export async function searchByUdp<Found extends { readonly address: string }>(
   signal?.removeEventListener('abort', end)
   socket.close()
   if (error === undefined) return { ok: true, value: [...found.values()] }
-  return failed('unreachable', `searching ${address} for ${search.targetDescription} failed: ${error.code}`)
+  return failed('unreachable', `could not search for ${search.targetDescription} on ${address}: ${error.code}`)
 }

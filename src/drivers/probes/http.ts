@@ -10,7 +10,7 @@ const schema = z.strictObject({
   timeout: duration(100)
     .prefault('5s')
     .describe(
-      'How long to wait for a response. If the host accepts the connection but does not respond, only its kernel is known to be running.',
+      'How long to wait for a response. If the host accepts the connection but does not respond, the probe confirms only that the kernel is running.',
     ),
 })
 

@@ -25,7 +25,7 @@ const schema = z
     timeout: duration(100)
       .prefault('5s')
       .describe(
-        'How long to wait for a response. If the host accepts the connection but sends no banner, only its kernel is known to be running.',
+        'How long to wait for a response. If the host accepts the connection but sends no banner, the probe confirms only that the kernel is running.',
       ),
   })
   .refine(({ banner, bannerPattern }) => banner === undefined || bannerPattern === undefined, {

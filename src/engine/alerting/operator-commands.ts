@@ -58,7 +58,7 @@ export function executeSilence(tx: AlertTransaction, { matchers, forMs, by, comm
   if (!(forMs > 0 && forMs <= MAX_SILENCE_MS)) {
     return failure(
       'invalid-time',
-      `A silence must last more than 0 s and at most ${formatDurationText(MAX_SILENCE_MS)}.`,
+      `The silence duration must be greater than zero and no longer than ${formatDurationText(MAX_SILENCE_MS)}.`,
     )
   }
   const { rows, nowMs, effects } = tx
@@ -81,7 +81,10 @@ export function executeEndSilence(tx: AlertTransaction, id: number, by: string):
   if (found === undefined) return failure('unknown-silence', `There is no silence ${id}, or it has expired.`)
   rows.updateSilence({ ...found, endsMs: nowMs })
   tx.afterCommit(() => effects.reevaluateMuting('muted'))
-  return successResponse('silence-ended', `${by} ended silence ${id}: muted alerts that are still firing will be sent.`)
+  return successResponse(
+    'silence-ended',
+    `${by} ended silence ${id}. Notifications will be sent for any silenced alerts that are still firing.`,
+  )
 }
 
 const MAX_DEAD_LETTERS_PER_REPLAY = 10_000
@@ -111,7 +114,9 @@ export function executeReplay(
   if (replayed === 0)
     return failure('nothing-to-replay', 'No matching undelivered messages were found for any configured channel.')
   const limitNote =
-    replayed < MAX_DEAD_LETTERS_PER_REPLAY ? '' : ' That is the limit for one replay. Replay again to send the rest.'
+    replayed < MAX_DEAD_LETTERS_PER_REPLAY
+      ? ''
+      : ' No more can be sent in a single replay. Repeat the command to send the rest.'
   return successResponse(
     'replayed',
     `${replayed} undelivered ${replayed === 1 ? 'message is' : 'messages are'} being sent again.${limitNote}`,

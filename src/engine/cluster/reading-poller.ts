@@ -147,7 +147,7 @@ export class ReadingPoller {
     const count = (hangCounts.get(hungReading) ?? 0) + 1
     hangCounts.set(hungReading, count)
     const total = [...hangCounts.values()].reduce((sum, item) => sum + item, 0)
-    const sentence = `Slow requests are paused because the request for ${hungReading.description} got no response.`
+    const sentence = `Slow API queries to this node are paused because the request for ${hungReading.description} got no response.`
     for (const reading of this.#listReadings(schedule).filter(({ isSlow }) => isSlow === true)) {
       const pauseMs = Math.max(
         delayForAttempt(HUNG_NODE_PAUSE_MS, total),

@@ -85,7 +85,7 @@ export class HangTest {
       fallbackS: timeoutS + FALLBACK_REBOOT_DELAY_S,
     })
     if (NOT_RUN_CODES.includes(hangResult.code)) {
-      this.#finishTest('failed', `could not be made to hang. ${hangResult.sentence}`)
+      this.#finishTest('failed', `did not run the command that triggers the hang. ${hangResult.sentence}`)
       return failure('refused', this.progress.sentence)
     }
     this.progress = { state: 'running', sentence }
@@ -111,7 +111,7 @@ export class HangTest {
         recordGuestBoot(guestState, bootResult.value, now),
       )
       if (boot?.timer?.causedBoot === false)
-        return this.#finishTest('failed', 'is back, but its watchdog did not reset it.')
+        return this.#finishTest('failed', 'rebooted, but the reboot was not triggered by its watchdog.')
       if (boot?.timer?.isActive !== true) continue
       const elapsedText = formatDurationText(elapsedMs(startedAt, clock.now()))
       return this.#finishTest(
@@ -139,5 +139,5 @@ export class HangTest {
 
 function describeTimeout(before: GuestBoot, boot: GuestBoot | undefined, limitMs: number): string {
   if (boot === undefined) return `did not come back within ${formatDurationText(limitMs)}. Check its console.`
-  return boot.id === before.id ? 'did not hang.' : 'is back, but nothing is feeding its watchdog after the reboot.'
+  return boot.id === before.id ? 'did not hang.' : 'rebooted, but its watchdog is no longer being fed.'
 }

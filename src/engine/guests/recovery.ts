@@ -122,7 +122,7 @@ export class GuestRecovery {
       })
     }
     const resetCountText = `This is reset number ${stateWithReset.record.resets.length} in the last 24 hours.`
-    const sentence = `${formatGuestWithNode(guest)} is hung and is being reset: ${signs}. It no longer responds to probes either. ${resetCountText}`
+    const sentence = `${formatGuestWithNode(guest)} is hung and is being reset: ${signs}. It has also stopped responding to probes. ${resetCountText}`
     this.#tracks.report(guest, { code: 'guest-recovering', sentence })
     const result = await this.#deps.runAction('guest-recovery', guest, { do: 'reset-vm' })
     if (result.outcome === 'done') {

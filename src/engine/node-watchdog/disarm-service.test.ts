@@ -217,7 +217,7 @@ describe('a temporary disarm', () => {
     await pass(clock, 20_000)
     ha.queuedFailures = Array(20).fill({ ok: false, code: 'no-quorum', sentence: 'pve1 has no quorum.' })
     await pass(clock, 400_000)
-    expect(late.get('pve1')).toContain('pve1 should have been armed again by now, but is not')
+    expect(late.get('pve1')).toContain('Re-arming the watchdog on pve1 is taking longer than expected')
     await pass(clock, 600_000)
     expect(ha.armedState).toBe('armed')
     expect(late.get('pve1')).toBeUndefined()

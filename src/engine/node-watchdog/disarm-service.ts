@@ -113,7 +113,7 @@ export class DisarmService implements NodeWatchdogs {
     if (!this.#store.put(requestedRow)) return failure('store-unavailable', DISARM_REFUSALS['store-unavailable'])
     this.#startOrUpdateRun(requestedRow, inspection)
     const durationLabel = request.forMs === undefined ? 'permanently' : `for ${formatDurationText(request.forMs)}`
-    const sentence = `The watchdog of ${request.node} is being disarmed ${durationLabel}.`
+    const sentence = `Disarming the watchdog on ${request.node} ${durationLabel}.`
     this.#deps.report(requestedRow, sentence, 'begun')
     return { ok: true, code: 'disarming', sentence }
   }
@@ -159,9 +159,7 @@ export class DisarmService implements NodeWatchdogs {
     this.#startOrUpdateRun(row)
     const next = decideSettingRelease(mustRearmHa ? this.#haDisarmOwners(cluster, name.node) : [])
     const sentence =
-      next.action === 'undo'
-        ? `The watchdog of ${name.node} is being armed again.`
-        : staysDisarmedMessage(cluster, next.reason)
+      next.action === 'undo' ? `Re-arming the watchdog on ${name.node}.` : staysDisarmedMessage(cluster, next.reason)
     return { ok: true, code: 'arming', sentence }
   }
 
@@ -187,7 +185,7 @@ export class DisarmService implements NodeWatchdogs {
     if (!trusted)
       return failure(
         'not-trusted',
-        `Cannot arm: no node with quorum has recently reported the status of cluster ${cluster}. Try again.`,
+        `Cannot arm the watchdog: no node with quorum has recently reported the status of cluster ${cluster}. Try again.`,
       )
     const mustRearmHa = armedState === 'disarmed' || armedState === 'disarming'
     const muxModified =

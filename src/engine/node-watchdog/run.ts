@@ -186,8 +186,8 @@ export class DisarmRun {
   }
 
   async #armHa(row: DisarmRow): Promise<void> {
-    this.#saveRow({ ...row, askedAt: this.#deps.clock.now(), note: 'Arming HA again.' })
-    this.#addProgress('Arming HA again.')
+    this.#saveRow({ ...row, askedAt: this.#deps.clock.now(), note: 'Re-arming HA.' })
+    this.#addProgress('Re-arming HA.')
     const result = await this.#perform('arm-ha', row, { do: 'arm-ha', method: 'disarm' })
     if (result.outcome !== 'done') this.#addProgress(result.sentence)
   }
@@ -219,7 +219,7 @@ export class DisarmRun {
 
   async #removeRecord(row: DisarmRow, sentence: string): Promise<void> {
     if (!this.#deps.store.remove(row)) {
-      this.#addProgress(`${sentence} Saving this to the state database failed; retrying.`)
+      this.#addProgress(`${sentence} Could not update the state database; retrying.`)
       return this.#sleep(row)
     }
     this.#row = undefined
@@ -255,7 +255,7 @@ export class DisarmRun {
     this.#rearmOverdue = true
     this.#deps.reportRearmOverdue(
       row,
-      `The watchdog of ${row.node} should have been armed again by now, but is not. ${sentence}`,
+      `Re-arming the watchdog on ${row.node} is taking longer than expected. ${sentence}`,
     )
   }
 

@@ -131,7 +131,7 @@ export class PatchingService implements Patching {
     const { guest, points, patchingSnapshots } = found
     const { clock, ownAddresses } = this.#deps
     if (guest.running !== true)
-      return refuse(`${guest.name} is not running. Anything that responds at its address is a different machine.`)
+      return refuse(`${guest.name} is not running. If its address responds, another machine is using that address.`)
     const isSelf = runsWatchdog(guest, ownAddresses())
     const snapshot = snapshotName(new Date(clock.now().wallMs).toISOString())
     const snapshotResult = await this.#runSnapshotAction(found, {
@@ -144,7 +144,9 @@ export class PatchingService implements Patching {
       // because it predates the first failed run.
       await this.#removeSnapshots(found, patchingSnapshots.slice(1))
       const oldestSnapshotNote =
-        patchingSnapshots.length === 0 ? '' : ` Snapshot ${patchingSnapshots[0]} is from before the first failed run.`
+        patchingSnapshots.length === 0
+          ? ''
+          : ` Snapshot ${patchingSnapshots[0]} was taken before the first failed patching run.`
       return {
         ok: true,
         sentence: `Snapshot ${snapshot} was taken.`,
@@ -180,7 +182,7 @@ export class PatchingService implements Patching {
     if (!hasTag(guest, 'auto-rollback')) return refuse(`${name} does not have the auto-rollback tag.`)
     if (runsWatchdog(guest, this.#deps.ownAddresses())) return refuse(`The watchdog itself runs in ${name}.`)
     if (patchingSnapshots.at(-1) !== snapshot)
-      return refuse(`${snapshot} is not the last snapshot taken before patching ${name}.`)
+      return refuse(`${snapshot} is not the most recent pre-patch snapshot of ${name}.`)
     const sentence = `${formatGuestTitle(name, guest.id)} is being rolled back to snapshot ${snapshot}, because patching it failed.`
     this.#deps.dispatch({ kind: 'noted', code: 'patching-rollback', sentence })
     const result = await this.#runSnapshotAction(found, { do: 'roll-back', snapshot })

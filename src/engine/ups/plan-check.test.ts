@@ -53,7 +53,7 @@ test('a rehearsal reports how a host is woken and what remains unverified', asyn
     'pve2 ok: Another node in the cluster will start this host with Wake-on-LAN; this can only be tested with a real shutdown.',
   ])
   expect(await waysBack({ pve2: wake })).toEqual([
-    'pve2 hint: Proxmox may not know this host’s MAC address for Wake-on-LAN. Set `mac` to be sure.',
+    'pve2 hint: Proxmox may not know this host’s MAC address for Wake-on-LAN. Set `mac` in the host’s configuration.',
   ])
 })
 

@@ -119,14 +119,14 @@ function checkHa({ cluster, ha }: PowerPlanCluster): PlanCheckResult[] {
   const resourcesText = ha.services.length === 0 ? 'no resources' : formatList(ha.services.map(({ sid }) => sid))
   if (ha.way === 'none')
     return [hintResult(cluster, `HA (${resourcesText}) stays armed: ${ha.why ?? 'it cannot be disarmed'}.`)]
-  const haActionText = ha.way === 'disarm' ? 'will be disarmed' : 'will be set to ignored'
+  const haActionText =
+    ha.way === 'disarm'
+      ? `HA (${resourcesText}) will be disarmed`
+      : `HA resources (${resourcesText}) will be set to ignored`
   const watchdogNote =
     ha.way === 'disarm' ? '' : ' The HA watchdogs stay active for ten minutes after the resources are set to ignored.'
   return [
-    okResult(
-      cluster,
-      `HA (${resourcesText}) ${haActionText} before the first node shuts down, and armed again afterwards.${watchdogNote}`,
-    ),
+    okResult(cluster, `${haActionText} before the first node shuts down, and restored afterwards.${watchdogNote}`),
   ]
 }
 
@@ -141,7 +141,7 @@ async function checkHost(
   const { guests, guestsMs, nodeMs, learned } = estimateHostShutdown(state, policy, hostPlan)
   const guestsText =
     guests === 0 ? '' : `${formatDurationText(guestsMs)} for ${guests} ${guests === 1 ? 'guest' : 'guests'} and `
-  const sourceLabel = learned ? 'measured' : 'configured, not measured yet'
+  const sourceLabel = learned ? 'measured' : 'based on the configuration; not measured yet'
   const hostRisks = risks.filter(({ subject }) => subject === host)
   const restartMethod = computeRestartMethods(policy, state.policy.hosts, Object.values(state.powerSites)).get(host)
   return [
@@ -201,7 +201,12 @@ function checkStartMethod(
     const isWakeable = nodes.find((node) => node.host === host)?.wakeable === true
     if (isWakeable)
       return [okResult(host, `Another node in the cluster will start this host with Wake-on-LAN; ${caveat}.`)]
-    return [hintResult(host, 'Proxmox may not know this host’s MAC address for Wake-on-LAN. Set `mac` to be sure.')]
+    return [
+      hintResult(
+        host,
+        'Proxmox may not know this host’s MAC address for Wake-on-LAN. Set `mac` in the host’s configuration.',
+      ),
+    ]
   }
   const refs = state.policy.hosts.find(({ name }) => name === host)?.levels[0] ?? []
   return refs.map(({ device, outlet }) => {

@@ -113,7 +113,7 @@ async function handleHookRequest(
     const reply = errorReply('unauthorized', sentence, 'unauthorized', { 'www-authenticate': AUTH_CHALLENGE })
     return { ...reply, rejectionLogMessage: sentence }
   }
-  if (alerting === undefined) return unavailableReply('Alerting is not running in this watchdog.')
+  if (alerting === undefined) return unavailableReply('Alerting is not running on this watchdog instance.')
   const maxBytes = hook.maxBodyBytes ?? auth.maxBodyBytes
   const { kind, bytes, size, skippedCount } = await readBody(incoming, maxBytes)
   if (kind === 'gone') {

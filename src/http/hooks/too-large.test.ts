@@ -36,7 +36,7 @@ describe('more alerts than fit', () => {
     expect(taken).toBeGreaterThan(1_000)
     expect([status, text]).toEqual([
       413,
-      expect.stringContaining(`${taken} of its alerts were accepted, and ${5_000 - taken}`),
+      expect.stringContaining(`accepted ${taken} alerts and dropped ${5_000 - taken}`),
     ])
     expect(ours()).toMatchObject([{ severity: 'critical', labels: { sender: '127.0.0.1' } }])
     const description = ours()[0]?.annotations.description
@@ -65,7 +65,7 @@ describe('more alerts than fit', () => {
 describe('a single oversized item', () => {
   it('an oversized Proxmox notification loses the end of its log but keeps its severity', async () => {
     const body = JSON.stringify({ title: 'Backup failed', message: 'vm 100\n'.repeat(50_000), severity: 'error' })
-    expect(await post('/hooks/proxmox', body)).toEqual([200, expect.stringContaining('long values were truncated')])
+    expect(await post('/hooks/proxmox', body)).toEqual([200, expect.stringContaining('truncated long values')])
     expect(alerting.alerts).toMatchObject([
       {
         severity: 'critical',

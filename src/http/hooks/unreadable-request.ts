@@ -124,11 +124,11 @@ export function wereAlertsDropped({ skippedCount = 1 }: OversizedBody, accepted:
 /** Describes the size of an oversized body, and how much of it was accepted or dropped. */
 export function describeOversizedBody(oversized: OversizedBody, accepted: number): string {
   const size = bodyTooLargeMessage(oversized.size, oversized.maxBytes)
-  if (accepted === 0) return `${size}: no alert could be read from the truncated body.`
+  if (accepted === 0) return `${size}. The body was truncated, and no alerts could be read from it.`
   const lossText = wereAlertsDropped(oversized, accepted)
-    ? `${oversized.skippedCount ?? 'others'} ${oversized.skippedCount === 1 ? 'was' : 'were'} dropped`
-    : 'long values were truncated'
-  return `${size}: ${accepted} of its alerts ${accepted === 1 ? 'was' : 'were'} accepted, and ${lossText}.`
+    ? `dropped ${oversized.skippedCount ?? 'the rest'}`
+    : 'truncated long values'
+  return `${size}. The watchdog accepted ${accepted} ${accepted === 1 ? 'alert' : 'alerts'} and ${lossText}.`
 }
 
 /**
@@ -146,7 +146,7 @@ export function oversizedBodyAlert(
   const sender = userAgent === undefined ? clientAddress : `${clientAddress} (${userAgent})`
   const isLost = wereAlertsDropped(oversized, accepted)
   const retryNote = senderRetries
-    ? 'The group will be sent again, but will still be too large unless you change the configuration.'
+    ? 'The sender will resend this alert group, but it will still be too large unless you change the configuration.'
     : 'The missing alerts will not be sent again.'
   return {
     kind: 'alert',

@@ -9,7 +9,7 @@ export const INSTANCE_METRICS = {
   },
   proxmox_watchdog_pair_leader_since_timestamp_seconds: {
     type: 'gauge',
-    help: 'Unix time at which the current leader became the leader.',
+    help: 'Unix time at which the current leader was elected.',
     labels: ['leader'],
   },
   proxmox_watchdog_pair_etcd_up: {

@@ -106,7 +106,7 @@ const UPS_METRICS = {
   },
   proxmox_watchdog_ups_login_refused: {
     type: 'gauge',
-    help: 'Whether upsd rejects the watchdog’s login, in which case the primary upsmon does not wait for the watchdog to shut down the hosts.',
+    help: 'Whether upsd is rejecting the watchdog’s login. If so, the primary upsmon will not wait for the watchdog to shut down the hosts.',
     labels: UPS_LABELS,
   },
   proxmox_watchdog_ups_budget_need_seconds: {
@@ -121,7 +121,7 @@ const UPS_METRICS = {
   },
   proxmox_watchdog_power_failure: {
     type: 'gauge',
-    help: 'Whether the current power failure is in the given phase: on-battery or returning (mains power is back).',
+    help: 'Phase of the current power failure: 1 for the current phase, 0 otherwise. The phases are on-battery and returning (mains power is back).',
     labels: ['phase'],
   },
   proxmox_watchdog_power_failure_seconds: {
@@ -141,7 +141,7 @@ const UPS_METRICS = {
   },
   proxmox_watchdog_power_failure_host_not_back: {
     type: 'gauge',
-    help: 'Whether every method of starting the host after a power failure has failed.',
+    help: 'Whether all attempts to start the host after a power failure have failed.',
     labels: HOST_LABELS,
   },
   proxmox_watchdog_power_failure_return_stuck: {
@@ -190,7 +190,7 @@ const FIXED_METRICS = {
   },
   proxmox_watchdog_host_hands_off: {
     type: 'gauge',
-    help: 'Whether the host is in maintenance, or was turned off on purpose by an operator or a plan.',
+    help: 'Whether the host is in maintenance, or was intentionally turned off by an operator or the watchdog.',
     labels: HOST_LABELS,
   },
   proxmox_watchdog_host_power_cycles_total: {
@@ -215,7 +215,7 @@ const FIXED_METRICS = {
   },
   proxmox_watchdog_host_lockout: {
     type: 'gauge',
-    help: 'Whether the host has reached its power cycle limit and needs an operator.',
+    help: 'Whether the host has reached its power cycle limit and needs manual intervention.',
     labels: HOST_LABELS,
   },
   proxmox_watchdog_host_recovery_proved_timestamp_seconds: {
@@ -230,7 +230,7 @@ const FIXED_METRICS = {
   },
   proxmox_watchdog_host_mapping_suspect: {
     type: 'gauge',
-    help: 'Whether the host appears not to be powered by its configured outlet.',
+    help: 'Whether the watchdog suspects that the wrong outlet is configured for the host.',
     labels: HOST_LABELS,
   },
   proxmox_watchdog_guard_refusals_total: {
@@ -334,7 +334,7 @@ const FIXED_METRICS = {
   proxmox_watchdog_power_operation_on_overdue_seconds: {
     formerName: 'proxmox_watchdog_plan_on_overdue_seconds',
     type: 'gauge',
-    help: 'Longest time that any outlet has stayed off after it was due to be turned back on, or 0 if none is overdue.',
+    help: 'How long the most overdue outlet has been waiting to be turned back on, or 0 if none is overdue.',
     labels: NO_LABELS,
   },
   proxmox_watchdog_events_total: {
@@ -529,7 +529,7 @@ const FIXED_METRICS = {
   },
   proxmox_watchdog_node_guests_not_started: {
     type: 'gauge',
-    help: 'Whether any guest that is set to start at boot has not started since the node booted. Absent if none has ever failed to start.',
+    help: 'Whether any start-at-boot guest has failed to start since the node booted; absent if this has never happened.',
     labels: NODE_LABELS,
   },
   proxmox_watchdog_node_fence_countdown: {

@@ -24,7 +24,7 @@ const schema = z.strictObject({
     .boolean()
     .default(true)
     .describe(
-      'Log in at each check, so that a wrong password is reported before the power has to be switched. The user needs `upsmon secondary`.',
+      'Log in during every device check, so that a wrong password is detected before a power cycle is needed. The user needs `upsmon secondary`.',
     ),
   timer: z
     .boolean()
@@ -35,7 +35,7 @@ const schema = z.strictObject({
   tls: tlsSchema().optional(),
   timeout,
   verifyWithin: verifyWithin.describe(
-    "How long to wait for upsd to report an outlet's new state or an unresponsive device. Set this higher than the NUT driver's `pollfreq`.",
+    "How long to wait for upsd to report an outlet's new state, or to report that the device is not responding. Set this higher than the NUT driver's `pollfreq`.",
   ),
 })
 

@@ -54,7 +54,9 @@ function detectFaults(errors: readonly string[], settings: ShellyRelaySettings |
     tripped: tripReason && `it reports ${tripReason}`,
     'auto-off': settings?.hasAutoOff && '"auto off" is enabled',
     'stays-off':
-      initialState === 'off' ? 'it is set to stay off at power-up' : followsInput && 'it is set to follow its input',
+      initialState === 'off'
+        ? 'it is set to stay off at power-up'
+        : followsInput && 'its power-up state depends on its switch input',
   })
 }
 

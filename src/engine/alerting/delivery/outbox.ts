@@ -209,7 +209,7 @@ function recordDeliveryAttempt(
       // Only the first failure is added to the incident's timeline, because three days of retries would flood the
       // timeline.
       if (delivery.attempts === 1) {
-        const sentence = `Not yet delivered by ${delivery.channel}: ${outcome.sentence}`
+        const sentence = `Delivery via ${delivery.channel} failed and will be retried: ${outcome.sentence}`
         addTimelineEntries(tx, outgoing.incidents, [{ kind: 'failed', sentence }])
       }
     }

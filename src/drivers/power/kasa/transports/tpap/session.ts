@@ -127,7 +127,7 @@ function selectPasscode({ account }: TransportContext, { mac, tpap }: LoginOptio
   if (tpap.pake.includes(PAKE_UNBOUND_TYPE))
     return { ok: true, value: { type: 'default_userpw', derive: () => deriveDefaultPasscode(mac) } }
   if (!tpap.pake.some((kind) => PAKE_ACCOUNT_TYPES.includes(kind)))
-    return unsupportedVariantFailure('no password login')
+    return unsupportedVariantFailure('password login is not available')
   const credentials = account.preferredCredentials()
   if (typeof credentials === 'string')
     return handshakeFailure('denied', `the device is linked to a TP-Link account, but ${credentials}`)
