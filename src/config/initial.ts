@@ -89,7 +89,7 @@ function headerLines(): string[] {
 function referenceLines(gateway: string | undefined): string[] {
   const hasGateway = gateway !== undefined && isNetworkAddress(gateway)
   return [
-    '# Targets that always respond while the network is healthy. Without one, a loose cable on this machine makes every host look dead.',
+    '# Reference targets that always respond while the network is healthy. If none is set, a loose cable on this machine makes every host look dead.',
     'references:',
     `  ${hasGateway ? '' : '# '}- { name: gateway, address: ${hasGateway ? JSON.stringify(gateway) : 'ADDRESS'}, probes: [icmp] }`,
     '',
@@ -101,7 +101,7 @@ function powerDeviceLines({ name, driver, section, model, outletNumberingHint, o
   const outletLines = [
     `    # The outlets found on this device are listed below.${outletNumberingHint === undefined ? '' : ` ${outletNumberingHint}`}`,
     ...outlets.map((outlet) => `    #   ${describeOutlet(outlet)}`),
-    '    # List any outlet that must never be switched automatically, or that may draw more than 150 W:',
+    '    # List any outlet that must never be switched automatically, or that needs a limit above 150 W:',
     '    # outlets:',
     `    #   - { outlet: ${formatOutletValue(lastOutlet)}, label: NAS, protected: true, maxWatts: 150 }`,
   ]

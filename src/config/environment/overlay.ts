@@ -87,7 +87,7 @@ class EnvironmentOverlay {
     for (const name of needsStrip ? KASA_VARIABLES : []) if (!definedNames.includes(name)) missing.add(name)
     for (const name of missing) {
       const example = name === 'HOSTS' ? '; for example, set HOSTS to pve1=192.168.1.105@0' : ''
-      const message = `is not set; without a configuration file, it is required in addition to ${definedNames.join(', ')}${example}`
+      const message = `is not set; it is required when there is no configuration file (already set: ${definedNames.join(', ')})${example}`
       this.#addProblem(name, message)
     }
   }

@@ -8,7 +8,7 @@ export const noChannelRisk: RiskRule = ({ mode, alerting }) => {
     {
       code: 'acting-untold',
       sentence:
-        'The mode is act, but no notification channel is configured: you will not be notified when a host is power-cycled.',
+        'The mode is set to act, but no notification channel is configured: you will not be notified when a host is power-cycled.',
       remedy: 'Add `channels:` (docs/alerting.md), or stay in `mode: dry-run`.',
     },
   ]
@@ -32,7 +32,7 @@ export const noHeartbeatRisk: RiskRule = ({ mode, alerting }) => {
     {
       code: 'nobody-outside',
       sentence: 'No external service monitors the watchdog itself: if its machine fails, you will not be alerted.',
-      remedy: 'Add `heartbeats:` that go to an external service or to a second watchdog at another site.',
+      remedy: 'Configure `heartbeats:` to ping an external service or a second watchdog at another location.',
     },
   ]
 }

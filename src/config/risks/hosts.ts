@@ -24,7 +24,7 @@ export const noPowerDeviceRisk: RiskRule = ({ hosts, mode }) => {
   return [
     {
       code: 'nothing-to-cycle',
-      sentence: 'The mode is act, but no host has a power device, so hosts will only be monitored.',
+      sentence: 'The mode is set to act, but no host has a power device, so hosts will only be monitored.',
       remedy: 'Add `power` to each host that should be power-cycled.',
     },
   ]
@@ -201,7 +201,7 @@ function soleEndpointRisks({ proxmox, hosts }: Configuration): Risk[] {
       .filter((host) => canBePowerCycled(host) && entry.endpoints.every((endpoint) => isEndpointOf(endpoint, host)))
       .map(({ name }) => ({
         code: 'never-recovered',
-        sentence: `${name} is the only API endpoint of cluster ${entry.cluster}. If it hangs, the watchdog cannot confirm the failure with another node and will not power-cycle it (except in a single-node cluster).`,
+        sentence: `${name} is the only API endpoint of cluster ${entry.cluster}. If ${name} hangs, it will not be power-cycled, because the watchdog cannot query another node to confirm the failure (except in a single-node cluster).`,
         remedy: 'Add the other nodes to the cluster’s `endpoints` under `proxmox`.',
       }))
   })
@@ -237,8 +237,8 @@ function missingReferenceRisks(configuration: Configuration, { gateway }: Machin
     {
       code: 'never-recovered',
       sentence: affectsLastHostOnly
-        ? 'If the last running host fails, it will not be power-cycled, because no other target can rule out a fault in the watchdog’s own network.'
-        : `If ${joinNames(unrecoverableHosts.map(({ name }) => name))} fails, it will never be power-cycled, because no other target can rule out a fault in the watchdog’s own network.`,
+        ? 'If the last running host fails, it will not be power-cycled, because the watchdog has no other target to probe to verify that its own network is working.'
+        : `If ${joinNames(unrecoverableHosts.map(({ name }) => name))} fails, it will never be power-cycled, because the watchdog has no other target to probe to verify that its own network is working.`,
       remedy: 'Add another target that always responds, such as the gateway, under `references`.',
     },
   ]

@@ -32,7 +32,7 @@ export const etcdShutdownRisk: RiskRule = ({ pair, ups }) => {
     {
       code: 'plan-needs-etcd',
       sentence:
-        'The power failure plan needs etcd for every step: it cannot continue once a majority of the etcd members have been shut down.',
+        'Every step of the power failure plan requires etcd, so the plan will stall once a majority of the etcd members have been shut down.',
       remedy:
         'Run a majority of the etcd members and one watchdog instance on machines that the plan does not shut down.',
     },

@@ -93,7 +93,7 @@ describe('the API', () => {
     const [read, sent, ...more] = reported(`${hosts}http: { listen: 10.0.0.50 }\nhooks: { token: ${SECRET} }`)
     expect([read, sent, more]).toEqual([
       expect.stringContaining('api-open'),
-      expect.stringContaining('secret-in-clear: The secrets for hooks are received'),
+      expect.stringContaining('secret-in-clear: The secrets for hooks are sent to the watchdog'),
       [],
     ])
   })

@@ -96,7 +96,7 @@ export const exposedApiRisk: RiskRule = ({ http, alerting }: Configuration): Ris
   const location = unauthenticatedApiLocation(http)
   if (LOOPBACK.test(http.listen)) {
     if (location === undefined) return []
-    const sentence = `Anyone who can reach ${location} (http.url) can read the hosts, outlets and alerts without a login, unless the proxy at that address requires one.`
+    const sentence = `Anyone who can reach ${location} (http.url) can view hosts, outlets and alerts without a login, unless the proxy at that address requires one.`
     return [
       { code: 'api-open', sentence, remedy: 'Set `http: { read: login }`, and add a user with `users add NAME`.' },
     ]
@@ -110,16 +110,16 @@ export const exposedApiRisk: RiskRule = ({ http, alerting }: Configuration): Ris
   ]
   const openApiRisk: Risk = {
     code: 'api-open',
-    sentence: `Anyone who can reach port ${http.port} on this machine can read the hosts, outlets and alerts without a login (http.listen is ${http.listen}).`,
+    sentence: `Anyone who can reach port ${http.port} on this machine can view hosts, outlets and alerts without a login (http.listen is ${http.listen}).`,
     remedy: 'Set `http: { read: login }`, or `http: { listen: 127.0.0.1 }` if only this machine needs access.',
   }
   const openApiRisks = location === undefined ? [] : [openApiRisk]
   if (callers.length === 0 || http.tls !== undefined) return openApiRisks
   const plaintextRisk: Risk = {
     code: 'secret-in-clear',
-    sentence: `The secrets for ${joinNames(callers)} are received over plain HTTP: anyone who can intercept the traffic can read them.`,
+    sentence: `The secrets for ${joinNames(callers)} are sent to the watchdog over plain HTTP: anyone who can intercept the traffic can read them.`,
     remedy:
-      'Set `http.tls`, put a TLS proxy in front of the watchdog and listen on 127.0.0.1, or use a trusted network.',
+      'Set `http.tls`, or listen on 127.0.0.1 behind a TLS proxy. Otherwise, make sure that the network is trusted.',
   }
   return [...openApiRisks, plaintextRisk]
 }

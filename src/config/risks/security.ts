@@ -59,7 +59,7 @@ export const malformedSecretRisk: RiskRule = (configuration, { revealSecrets = f
       return [
         {
           code: problem.isUsable ? 'secret-blank' : 'secret-unusable',
-          sentence: `The ${path} for ${name} in ${sourceName} ${problem.description}.`,
+          sentence: `The ${path} for ${name} (from ${sourceName}) ${problem.description}.`,
           remedy: problem.remedy,
         },
       ]

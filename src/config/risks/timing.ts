@@ -20,7 +20,7 @@ export const shortDetectionRisk: RiskRule = ({ rounds }) => {
     {
       code: 'quick-to-cut',
       sentence: `A host is considered dead after ${formatDurationText(noReplyMs)} with no reply, but a network switch can take longer than that to restart.`,
-      remedy: `Raise \`rounds.interval\` or \`rounds.failureThreshold\` so that their product is at least ${formatDurationText(SWITCH_RESTART_MS)}, preferably ${formatDurationText(3 * SWITCH_RESTART_MS)}.`,
+      remedy: `Increase \`rounds.interval\` or \`rounds.failureThreshold\` so that interval × threshold is at least ${formatDurationText(SWITCH_RESTART_MS)}, preferably ${formatDurationText(3 * SWITCH_RESTART_MS)}.`,
     },
   ]
 }

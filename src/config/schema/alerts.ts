@@ -47,7 +47,9 @@ export const receiverSchema = section({
   until: z
     .enum(['delivered', 'acknowledged'])
     .default('delivered')
-    .describe('When a message counts as confirmed: once the service accepts it, or once someone runs `alerts ack`.'),
+    .describe(
+      'Whether a message is considered confirmed when the notification service accepts it, or only when someone runs `alerts ack`.',
+    ),
 })
 
 export const routeSchema = section(
@@ -71,7 +73,9 @@ export const routeSchema = section(
 )
 
 const inhibitionSchema = section({
-  source: matcherListSchema().min(1).describe('Matchers for the alert that inhibits others while it is firing.'),
+  source: matcherListSchema()
+    .min(1)
+    .describe('Matchers for the source alert. While it is firing, the target alerts are inhibited.'),
   target: matcherListSchema().min(1).describe('Matchers for the alerts that are inhibited.'),
   equal: z
     .array(z.string().regex(/^[a-zA-Z_]\w*(?:=[a-zA-Z_]\w*)?$/, 'expected a label name or SOURCE_LABEL=TARGET_LABEL'))
@@ -111,7 +115,7 @@ export const alertsSchema = section({
     .max(MAX_ENTRIES)
     .prefault([])
     .describe(
-      'Rules that mute alerts while another alert is firing. The alert for a dead host always inhibits alerts about its guests and services. A silenced dead-host alert does not inhibit `Pve...` alerts.',
+      'Rules that mute alerts while another alert is firing. A dead-host alert automatically inhibits alerts about that host’s guests and services. If the dead-host alert is silenced, it does not inhibit alerts named `Pve...`.',
     ),
   groupWaitMs: duration(0, DAY_MS)
     .prefault('10s')
@@ -128,7 +132,9 @@ export const alertsSchema = section({
     ),
   expireAfterMs: duration(MINUTE_MS, MAX_TIMER_MS)
     .prefault('3d')
-    .describe('How long to keep retrying an undelivered message. After that, it is listed by `alerts dead`.'),
+    .describe(
+      'How long to keep retrying an undelivered message. After that, the message is listed by the `alerts dead` command.',
+    ),
   quietHours: quietHoursSchema,
   runbookUrl: z
     .url({ protocol: /^https?$/, error: 'expected an http:// or https:// URL' })
@@ -146,7 +152,7 @@ export const alertsSchema = section({
     atMinute: timeOfDay()
       .optional()
       .describe(
-        'The time of day for the test alert, such as `"09:00"`. If unset, the `every` interval is measured from the previous test.',
+        'The time of day for the test alert, such as `"09:00"`. If unset, each test runs one interval (`every`) after the previous test.',
       ),
   })
     .prefault({})

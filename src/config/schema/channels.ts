@@ -15,17 +15,17 @@ const commonKeys = () => ({
     .boolean()
     .optional()
     .describe(
-      'Whether the channel works without an Internet connection. These channels are used to report an Internet outage. Default: false, except for `command`.',
+      'Whether the channel works without an Internet connection. Such channels are used to report Internet outages. Default: true for `command` channels, false for all others.',
     ),
   rate: section(
     {
-      burst: z.int().min(1).max(1000).describe('How many messages may be sent at once.'),
+      burst: z.int().min(1).max(1000).describe('Maximum number of messages that can be sent in a burst.'),
       refillMs: duration(0, HOUR_MS).describe('The interval between messages once the `burst` limit has been reached.'),
     },
     { refillMs: 'every' },
   )
     .optional()
-    .describe('The notification service’s rate limit. Default: the limit that the service documents.'),
+    .describe('The notification service’s rate limit. Default: the service’s documented limit.'),
 })
 
 /** A parsed channel. For the type `url`, the integration is only known once the secret URL has been read. */

@@ -28,7 +28,7 @@ export function heartbeatSchema(heartbeats: Registries['heartbeats']) {
 }
 
 const expectedHeartbeatSchema = section({
-  name: entryName().describe('Name of the sender, which must call /heartbeats/NAME.'),
+  name: entryName().describe('Name of the sender. It must send its heartbeats to /heartbeats/NAME.'),
   everyMs: duration(1000, 30 * DAY_MS)
     .optional()
     .describe(
@@ -36,7 +36,7 @@ const expectedHeartbeatSchema = section({
     ),
   graceMs: duration(0, 30 * DAY_MS)
     .optional()
-    .describe('How late a heartbeat may be. Default: twice the expected interval, but at least `90s`.'),
+    .describe('Grace period for a late heartbeat. Default: twice the expected interval, but at least `90s`.'),
   alert: z
     .array(matcherSchema())
     .min(1)
@@ -61,16 +61,18 @@ export function deadmanSchema(probes: Registries['probes']) {
       .array(
         section({
           name: entryName().describe('The name used for this address in messages.'),
-          address: networkAddress().describe('A public hostname or IP address at the monitored site.'),
+          address: networkAddress().describe('A public hostname or IP address at the monitored location.'),
           probes: probeListSchema(probes, ['https']).describe('The probes to run against this address.'),
         }),
       )
       .max(MAX_ENTRIES)
       .prefault([])
-      .describe('Addresses to probe from outside, so that you are notified even if the whole site is down.'),
+      .describe(
+        'Public addresses to probe at the monitored location, so that you are notified even if everything there is down.',
+      ),
   })
     .prefault({})
     .describe(
-      'Makes this instance a dead man’s switch for a watchdog at another site. Only this section and a notification channel are required.',
+      'Makes this instance a dead man’s switch for a watchdog at another location. Only this section and a notification channel are required.',
     )
 }

@@ -19,7 +19,9 @@ const outletListSchema = () =>
         device: z.string().min(1).describe('Name of a power device.'),
         outlet: outletIdSchema()
           .optional()
-          .describe('The outlet on the power device. Omit it for a device that is a single switch, such as a BMC.'),
+          .describe(
+            'The outlet on the power device. Omit it if the device has no individual outlets (for example, a BMC).',
+          ),
       }),
     )
     .max(MAX_POWER_SUPPLIES)
@@ -40,12 +42,14 @@ export function hostSchema(probes: Registries['probes']) {
         'The host’s node name in Proxmox, or `none` if the host is not a Proxmox node. Needed only if the node cannot be identified by the host’s name or address.',
       ),
     probes: probeListSchema(probes, DEFAULT_HOST_PROBES).describe(
-      'The probes to run against the host, each specified by name or as a map of settings. Any reply counts as a sign of life.',
+      'The probes to run against the host, each specified by name or as a map of settings. A reply to any probe shows that the host is alive.',
     ),
     power: outletListSchema().describe(
       'The outlets that power the host, one entry per power supply. They are switched together. If none are listed, the host is only monitored.',
     ),
-    fallback: outletListSchema().describe('The device to use if `power` cannot be switched, such as the host’s BMC.'),
+    fallback: outletListSchema().describe(
+      'A fallback power device, such as the host’s BMC. It is used if the outlets under `power` cannot be switched.',
+    ),
     wakeOnLan: section({
       mac: macAddress().describe('MAC address of the network card that wakes the host.'),
       broadcast: z

@@ -73,7 +73,7 @@ export const httpSchema = section({
     .enum(['local', 'everybody', 'login'])
     .default('local')
     .describe(
-      'Controls read access without a login. With `local`, anyone can use the read-only API, /metrics and /pve. The web page needs a login unless it is opened on this machine and `url` is unset or a loopback address. With `everybody`, anyone can also view the web page. With `login`, all of these need a login or a token.',
+      'Controls what can be viewed without logging in. `local`: the read-only API, /metrics and /pve are public. The web page requires a login, except from localhost when `url` is unset or a loopback address. `everybody`: the web page is also public. `login`: all of these require a login or a token.',
     ),
   tls: tlsFilesSchema
     .optional()

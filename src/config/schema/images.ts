@@ -54,4 +54,4 @@ export const imagesSchema = section({
     'expected at least one entry under `paths` or `repositories`',
   )
   .optional()
-  .describe('Reports container images that are missing or have an update (docs/images.md).')
+  .describe('Reports container images that are missing or have an update available (docs/images.md).')

@@ -51,7 +51,9 @@ const bootGateSchema = section({
   intervalMs: duration(1_000, MINUTE_MS).prefault('2s').describe('Delay between readiness checks.'),
   timeoutMs: duration(1_000, 60 * MINUTE_MS)
     .prefault('5m')
-    .describe('The maximum time that a node waits at boot. After that, its guests start anyway and an alert fires.'),
+    .describe(
+      'How long a booting node waits for its storage and services to be ready. After that, its guests start anyway and an alert fires.',
+    ),
   except: z
     .array(entryName())
     .prefault([])
@@ -72,7 +74,7 @@ const networkRescueSchema = section({
     .describe('Minimum time between repair attempts.'),
   waitMs: duration(0, 60 * MINUTE_MS)
     .prefault('3m')
-    .describe('How long to wait for an unreachable node to repair its network before it is power-cycled.'),
+    .describe('How long an unreachable node is given to repair its network before the watchdog power-cycles it.'),
 })
 
 const ipAddressSchema = () =>
@@ -96,7 +98,9 @@ const networkCardsSchema = section({
   offloadsOff: z
     .array(z.string().regex(/^\w[\w.-]{0,14}$/, 'expected a port or driver name, such as eno1 or e1000e'))
     .prefault([])
-    .describe('Ports or drivers, such as `eno1` or `e1000e`, for which TSO, GSO and GRO offloading is kept disabled.'),
+    .describe(
+      'Keep TSO, GSO and GRO offloading disabled for these network ports or drivers, such as `eno1` or `e1000e`.',
+    ),
 })
 
 export const nodesSchema = section({

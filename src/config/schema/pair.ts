@@ -53,16 +53,18 @@ export const pairSchema = section({
     .max(8)
     .default(1)
     .describe(
-      'How many other watchdog instances must have probed a host before the host is power-cycled. If fewer have done so, the power cycle is delayed (see `aloneFor`).',
+      'Number of other watchdog instances that must also probe a host before it is power-cycled. Without enough probe results, the power cycle is delayed (see `aloneFor`).',
     ),
   aloneForMs: duration(0, 86_400_000)
     .prefault('15m')
-    .describe('How long to delay power-cycling a dead host if too few other instances have probed it.'),
+    .describe(
+      'How long to wait for probe results from other instances (see `witnesses`) before power-cycling a dead host.',
+    ),
   whenAlone: z
     .enum(['act', 'hold'])
     .default('act')
     .describe(
-      'After `aloneFor`, the leader either relies on its own probes (`act`) or keeps waiting for the other instances (`hold`).',
+      'What the leader does when the `aloneFor` timeout expires: `act` relies on its own probes, and `hold` keeps waiting for the other instances.',
     ),
 })
   .refine(({ timeoutMs, leaseMs }) => !(3 * timeoutMs > leaseMs), {

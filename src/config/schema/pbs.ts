@@ -29,7 +29,7 @@ const backupServerSchema = section({
     .array(entryName())
     .optional()
     .describe(
-      'The Proxmox VE storages that are on this server. By default, those with the same address or fingerprint. Use `[]` for a server that only holds copies.',
+      'The Proxmox VE storages that point to this server. Default: all storages with this server’s address or fingerprint. Use `[]` for a server that only stores copies of backups.',
     ),
   timeoutMs: duration(500, 120_000).prefault('30s').describe('Timeout for each request.'),
 })

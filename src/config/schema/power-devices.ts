@@ -44,7 +44,7 @@ const commonKeys = {
     .array(outletSchema)
     .max(MAX_OUTLETS)
     .prefault([])
-    .describe('Outlets that need a label, protection or a limit. Other outlets do not need to be listed.'),
+    .describe('Per-outlet settings: label, protection and power limit. Other outlets do not need to be listed.'),
 }
 
 export type ParsedDevice = Readonly<z.output<z.ZodObject<typeof commonKeys>> & { driver: string }>

@@ -47,7 +47,7 @@ const clusterSchema = section({
     .array(endpointSchema)
     .min(1, 'expected at least one endpoint')
     .max(MAX_ENTRIES)
-    .describe('The API endpoints. List every node, so that each can report its own view of the cluster.'),
+    .describe('The API endpoints. List every node, so that the cluster status can be queried from each one.'),
   token: section({
     id: z
       .string()
@@ -94,15 +94,15 @@ export const guestsSchema = section({
     .boolean()
     .default(false)
     .describe(
-      'Once per boot, start guests that should have started with their node but did not. They start in order once their ' +
-        'storage is available, if the cluster has quorum and HA does not manage them. Requires VM.PowerMgmt.',
+      'Start guests that were set to start at boot but did not. This is done once per boot, in startup order, when their ' +
+        'storage is available and the cluster has quorum. HA-managed guests are skipped. Requires VM.PowerMgmt.',
     ),
   watchdogPrivileges: z
     .enum(['none', 'read', 'manage'])
     .default('none')
     .describe(
-      'Which privileges `proxmox role` grants, and `audit` checks, for working with VM watchdog devices. `read`: read files in VMs. ' +
-        '`manage`: also add the device and run commands in VMs (docs/guest-watchdogs.md).',
+      'The privileges for VM watchdog devices. They are granted by `proxmox role` and checked by `audit`. `read` allows reading files in VMs. ' +
+        '`manage` also allows adding the device and running commands in VMs (docs/guest-watchdogs.md).',
     ),
   recover: z
     .boolean()
@@ -132,13 +132,13 @@ export const guestsSchema = section({
       .describe('Maximum number of times a VM is reset in any 24-hour period.'),
     clearAfterHealthyMs: duration(MINUTE_MS, DAY_MS)
       .prefault('30m')
-      .describe('An outage ends once the guest agent has been responding for this long.'),
+      .describe('A VM’s outage is considered over once its guest agent has been responding for this long.'),
   })
     .prefault({})
     .describe('Timing and limits for the automatic reset of unresponsive VMs (`recover`).'),
 })
   .prefault({})
-  .describe('Automatic actions on the guests of the Proxmox clusters.')
+  .describe('Automatic actions for Proxmox guests.')
 
 export const netconsoleSchema = section({
   listen: networkAddress().default('0.0.0.0').describe('Address to listen on.'),

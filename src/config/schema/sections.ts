@@ -62,7 +62,7 @@ export const recoverySchema = section({
   bootGraceMs: bootGraceSchema()
     .optional()
     .describe(
-      'How long a host may take to boot after it is turned on or after a blackout. Default: the value of `offHold`.',
+      'How long a host may take to boot after it is turned on or after a power failure. Default: the value of `offHold`.',
     ),
   startupGraceMs: duration(0, DAY_MS)
     .optional()
@@ -85,7 +85,9 @@ export const recoverySchema = section({
     .describe('Maximum number of times a host is power-cycled in any 24-hour period.'),
   clearAfterHealthyMs: duration(0, MAX_TIMER_MS)
     .prefault('30m')
-    .describe('An outage ends, and its power cycle count is reset, once the host has been healthy for this long.'),
+    .describe(
+      'How long a host must stay healthy before its outage is considered over and its power cycle count is reset.',
+    ),
   cycleSpacingMs: duration(0, DAY_MS)
     .prefault('60s')
     .describe(
@@ -110,7 +112,7 @@ export const recoverySchema = section({
   stormCanaryAfterMs: duration(0, MAX_TIMER_MS)
     .prefault('30m')
     .describe(
-      'If too many hosts stop responding at once while the network is healthy, one of them is power-cycled as a test after this time.',
+      'How long to wait when too many hosts stop responding at once while the network is healthy. After that, one of them is power-cycled as a test.',
     ),
 })
   .prefault({})

@@ -39,7 +39,7 @@ export const updatesSchema = section({
     .max(MAX_ENTRIES)
     .prefault(['severity="critical"'])
     .describe(
-      'Host updates will not start while a firing alert matches one of these matchers. Silenced alerts are ignored.',
+      'Host updates will not start while an alert that matches any of these label filters is firing. Silenced alerts are ignored.',
     ),
   canary: section({
     host: z.string().min(1).describe('The host that is updated first.'),
@@ -48,7 +48,7 @@ export const updatesSchema = section({
       .describe('How long the first updated host (the canary) must stay up before the next host is updated.'),
   })
     .optional()
-    .describe('Try the update on one host first.'),
+    .describe('Settings for testing the update on one host before updating the others.'),
   securityOnly: z.boolean().default(false).describe('Install only packages from security repositories.'),
   changedFiles: z
     .enum(['keep', 'replace'])
@@ -102,7 +102,7 @@ export const updatesSchema = section({
   proveRecoveryAfterMs: duration(DAY_MS, 3_650 * DAY_MS)
     .optional()
     .describe(
-      'How often to test the recovery of each host, such as `180d`. If a test is due, an update that reboots the host also power-cycles it once before its guests are moved back (docs/proving-recovery.md). Default: never.',
+      'Interval between recovery tests for each host, such as `180d`. When a test is due and an update reboots the host, the host is also power-cycled once before its guests are migrated back (docs/proving-recovery.md). Default: never.',
     ),
   waitDeadlineMs: deadlineSchema('45m').describe(
     'How long an update waits for a backup, a lock, Ceph or an alert before giving up.',

@@ -53,7 +53,7 @@ const poweredHostSchema = section({
     .enum(['any', 'all'])
     .default('any')
     .describe(
-      'For a host with several UPSes: whether it is considered to be on battery when `any` of them is on battery, or only when `all` of them are.',
+      'Determines when a host with several UPSes is considered to be on battery: `any` means at least one UPS is on battery, and `all` means every UPS is.',
     ),
   shutdownBy: z
     .array(z.enum(['api', 'ssh']))
@@ -67,12 +67,12 @@ const poweredHostSchema = section({
     .max(3)
     .optional()
     .describe(
-      'The methods for starting the host, tried in order. `firmware` waits for it to power on by itself, `wake` sends a magic packet, and `outlet` power-cycles it once it is confirmed down. Default: all available methods.',
+      'The methods for starting the host, tried in order. `firmware` waits for the host to power on by itself, `wake` sends a Wake-on-LAN packet, and `outlet` power-cycles the host after confirming that it is down. Default: all available methods.',
     ),
   mac: macAddress()
     .optional()
     .describe(
-      'The MAC address for `wake`. If it is set, the watchdog sends the magic packet itself; otherwise a running node must send it.',
+      'The MAC address for `wake`. If set, the watchdog sends the Wake-on-LAN packet itself. Otherwise, the packet must be sent by another node that is running.',
     ),
 })
 
@@ -159,7 +159,7 @@ export const upsSchema = section(
       ),
     stableMs: duration(0, 24 * HOUR_MS)
       .prefault('5m')
-      .describe('How long mains power must be stable before it counts as restored.'),
+      .describe('How long mains power must be stable before it is considered restored.'),
     returnChargePercent: percentSchema()
       .default(20)
       .describe('Hosts are not started until the battery charge has reached this percentage.'),

@@ -17,7 +17,7 @@ export function explainAptFailure(node: string, lines: readonly string[]): strin
     return `${node} uses a Proxmox enterprise repository without a valid subscription. Add a subscription, or switch to the no-subscription repository under Updates > Repositories.`
   }
   if (denyingHost)
-    return `The repository at ${denyingHost} denied access to ${node}. Check the credentials or disable the repository.`
+    return `${node} was denied access to the repository at ${denyingHost}. Check the credentials or disable the repository.`
   const name = find(/(?:Could not resolve|failure resolving|happened resolving) '([^':]+)/)
   if (name) return `${node} cannot resolve ${name}. Check its DNS settings and the name in its apt sources.`
   const mirror = find(/^E: Failed to fetch \w+:\/\/([^/\s]+).*(?:Connection failed|timed out|(?:not|to) connect)/m)

@@ -99,7 +99,7 @@ function parseUpgradeStatus(node: string, report: ScriptReport): UpgradeUnit {
     }
     case 'done': {
       const files = report.all('changed-file')
-      const sentence = `The upgrade includes a new version of ${formatShortNameList(files)}, which you had modified on ${node}. If your version was kept, the new one is saved as .dpkg-dist; otherwise yours is saved as .dpkg-old.`
+      const sentence = `The upgrade includes a new version of ${formatShortNameList(files)}, which you had modified on ${node}. Look for a .dpkg-dist file (the new version, if yours was kept) or a .dpkg-old file (your version, if it was replaced).`
       return files.length === 0 ? { state } : { state, sentence }
     }
     case 'failed': {
