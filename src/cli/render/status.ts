@@ -90,7 +90,7 @@ function problemLines(problem: DisplayedProblem, { paint, columns }: Canvas): st
     ...(acknowledgedBy === undefined ? [] : [`(acknowledged by ${acknowledgedBy})`]),
   ]
   const detailLines = [
-    ...(action === undefined ? [] : [`Needs you: ${action}`]),
+    ...(action === undefined ? [] : [`Action required: ${action}`]),
     ...consequences.slice(0, MAX_SHOWN_CONSEQUENCES).map(({ sentence }) => `- ${sentence}`),
     ...(hiddenCount > 0 ? [`- and ${hiddenCount} more`] : []),
   ]

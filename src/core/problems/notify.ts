@@ -188,11 +188,11 @@ function buildProblemText(context: NotificationContext): ProblemText {
   const actionDescription = descriptions.findLast((description) => action !== undefined && description.includes(action))
   const lines = [
     ...(isOneOfMany ? truncateLines(mergeGuestTexts(descriptions)) : descriptions.toReversed()).map((description) =>
-      description === actionDescription ? `Needs you: ${description}` : stripTitlePrefix(description, title),
+      description === actionDescription ? `Action required: ${description}` : stripTitlePrefix(description, title),
     ),
     record.cause.isGroup === true ? '' : background,
     doing === undefined ? '' : formatProgressText(doing, due?.what, due && due.atMs - nowMs),
-    action === undefined || actionDescription !== undefined ? '' : `Needs you: ${action}`,
+    action === undefined || actionDescription !== undefined ? '' : `Action required: ${action}`,
     ...formatBullets(rest.map(({ sentence }) => sentence)),
     inhibitedCount > 0
       ? `• ${formatCount(inhibitedCount, 'more alert is', 'more alerts are')} inhibited by this problem`

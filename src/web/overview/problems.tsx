@@ -91,7 +91,7 @@ export function ProblemBody({ problem }: { problem: ProblemRow }) {
       {doing && <p class="doing">{formatProgressText(doing, due?.what, getRemainingMs(due?.at))}</p>}
       {action && (
         <p>
-          <b>Needs you:</b> <InlineText text={action} />
+          <b>Action required:</b> <InlineText text={action} />
         </p>
       )}
       {detail && (

@@ -40,6 +40,7 @@ const RELEASED_INPUT_FIELDS: Names = {
   stateLossReason: 'storeLost',
   uncertaintyReason: 'doubt',
   upgradeCheck: 'checked',
+  watchdogHosts: 'carriesUs',
 }
 
 /** The current name for each renamed field of the release's events and effects, at any depth. */
