@@ -6,10 +6,7 @@ import { alertmanagerMissing, startAlertmanager } from '../test/peers/alertmanag
 import { AlertDaemon, PORT, TOKEN } from './alert-daemon.ts'
 import { type BenchModule, rowWithoutLimit } from './row.ts'
 
-/**
- * The number of alerts that are sent one at a time, each in its own alert group, to measure how long an alert takes to
- * reach the receiving HTTP server.
- */
+/** The number of alerts in the latency test. They are sent one at a time, each in its own alert group. */
 const SEQUENTIAL_ALERTS = 200
 /** The number of alerts that are sent at once, in groups of ten. */
 const BURST_ALERTS = 2_000

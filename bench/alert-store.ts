@@ -13,8 +13,8 @@ const QUEUED_DELIVERIES = 100_000
 const MAX_START_MS = 1_000
 const DISPATCH_ITERATIONS = 500
 /**
- * The maximum factor by which finding and postponing the most urgent delivery may slow down when the queue grows from
- * 2,000 to 100,000 deliveries.
+ * Finding and postponing the next delivery may be this many times slower with 100,000 queued deliveries than with
+ * 2,000.
  */
 const MAX_DISPATCH_SLOWDOWN = 3
 const CHANNELS = ['discord', 'ntfy', 'email'] as const
@@ -55,7 +55,7 @@ function enqueueAlert(rows: AlertRows, index: number, createdMs: number): void {
   rows.insertDelivery(delivery({ notification: storedNotification.id, channel, priority: index % 4, ...times }), events)
 }
 
-/** Measures opening the store and the queries that the dispatcher runs before it sends its first message. */
+/** Measures the time to open the store and run the dispatcher's startup queries. */
 function measureStartup(directory: string): BenchRow {
   const startMs = performance.now()
   const store = openStoreOrThrow(directory)

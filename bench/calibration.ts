@@ -1,9 +1,6 @@
 import { type BenchRow, rowWithMaxRatio } from './row.ts'
 
-/**
- * The CPU time of the calibration workload on the reference machine, which is the machine that the benchmark limits
- * were chosen for.
- */
+/** The CPU time of the calibration workload on the reference machine. Benchmark limits are chosen for that machine. */
 const REFERENCE_MS = 10
 const WORKLOAD_ROWS = 10_000
 /**
@@ -13,9 +10,9 @@ const WORKLOAD_ROWS = 10_000
 const RUNS = 10
 
 /**
- * Returns the result row for a timing that has no baseline of its own. `referenceLimitMs` is the limit on the reference
- * machine. The limit is scaled up if this machine runs the calibration workload more slowly. It is never scaled down,
- * because some timings include fixed waits.
+ * Returns a result row that checks a duration against a limit. `referenceLimitMs` is the limit on the reference
+ * machine. On a slower machine, the limit is raised in proportion. On a faster machine it is not lowered, because some
+ * durations include fixed delays.
  */
 export function calibratedRow(name: string, ms: number, referenceLimitMs: number, unit = 'ms'): BenchRow {
   const baseline = Math.max(REFERENCE_MS, measureWorkloadMs())

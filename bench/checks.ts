@@ -9,7 +9,7 @@ import { FREE_PORTS, reserveSubnet } from '../src/lab/testing/network.ts'
 import type { WorldSpec } from '../src/lab/world/index.ts'
 import { type BenchModule, type BenchRow, type BenchSkip, rowWithMaxRatio } from './row.ts'
 
-/** The last commit before the health checks for disks, backup schedules and so on were added. */
+/** The baseline is the last commit without the cluster health checks (disks, backup schedules and so on). */
 const BASELINE_COMMIT = 'b6f58908'
 const MAX_RATIO = 1.25
 const ROOT = fileURLToPath(new URL('..', import.meta.url))
@@ -17,8 +17,8 @@ const ROOT = fileURLToPath(new URL('..', import.meta.url))
 const NODE_FLAGS = ['--memory-saver-mode', '--no-maglev', '--min-semi-space-size=3', '--max-semi-space-size=3']
 const WARM_UP_MINUTES = 2
 /**
- * The result is skipped if a daemon polls each node less often than this, because the machine is then too slow for a
- * fair comparison. A daemon that keeps up requests the cluster status from each node about four times a minute.
+ * The minimum polls per node per minute. The normal rate is about four. Below the minimum, the machine is too slow for
+ * a fair comparison and the result is skipped.
  */
 const MIN_POLLS_PER_MINUTE = 3.6
 

@@ -9,8 +9,8 @@ const NODES = 5
 const GUESTS = 500
 const SCRAPES = 100
 /**
- * The number of batches of scrapes. Only the scrape duration of the fastest batch is reported, because other programs
- * on the machine may slow down the other batches.
+ * Scrapes run in this many batches. The scrape duration is taken from the fastest batch, to reduce noise from other
+ * programs.
  */
 const BATCHES = 3
 const WARM_UP_SCRAPES = 100

@@ -42,9 +42,9 @@ class RawHttpClient {
 }
 
 /**
- * Posts `count` bodies made by `buildBody` from several concurrent clients, each of which posts again as soon as it
- * gets a response. The requests are built in advance, because the clients compete for CPU with the server under test.
- * Each client also completes one warm-up request, so that accepting connections is not measured.
+ * Sends `count` POST requests from several concurrent clients. Each client sends its next request as soon as it gets a
+ * response. The requests are built in advance, because the clients compete for CPU with the server under test. Each
+ * client first sends a warm-up request, so that connection setup is not measured.
  */
 export async function postAll(
   endpoint: { readonly host: string; readonly port: number; readonly path: string; readonly token?: string },

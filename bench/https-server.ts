@@ -1,4 +1,5 @@
-// This server for the probing benchmark returns 401 over TLS, as pveproxy does for an unauthenticated request.
+// This program is the HTTPS server for the probing benchmark. It always returns 401, as pveproxy does for an
+// unauthenticated request.
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { selfSigned } from '../test/sockets/certificate.ts'

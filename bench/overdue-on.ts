@@ -13,8 +13,8 @@ const OFF_HOLD_MS = 1_000
 const NODE_PATH = fileURLToPath(new URL('../bin/node', import.meta.url))
 
 /**
- * Measures how long a restarted watchdog takes to turn on an outlet whose power-on is overdue. The watchdog is killed
- * while the outlet is off, and restarted after the off time has elapsed. The baseline is the startup time of an empty
+ * Measures how quickly the watchdog restores power after it crashes during a power cycle. The watchdog is killed while
+ * the outlet is off, and restarted once the outlet is due to be turned on. The baseline is the startup time of an empty
  * Node process.
  */
 export async function benchOverduePowerOn(): Promise<readonly BenchRow[]> {

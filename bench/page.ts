@@ -94,8 +94,8 @@ async function openOnSlowPhone(browser: Browser): Promise<Page> {
 }
 
 /**
- * Measures the time from navigation with an empty cache to the end of the first frame that shows the given part of the
- * page.
+ * Measures how long the given part of the page takes to appear when the browser cache is empty. Timing runs from
+ * navigation until the first frame with that part is complete.
  */
 async function measureRenderTime(
   browser: Browser,

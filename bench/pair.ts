@@ -87,7 +87,7 @@ function comparisonRow(name: string, measured: number, baseline: number, unit: s
   return rowWithoutLimit({ name, measured, baseline, unit })
 }
 
-/** Returns the memory of a daemon that has finished starting, and its CPU time per minute. */
+/** Waits for the daemon to warm up, then returns its resident memory and its CPU time per minute. */
 async function measureIdleUsage({ pid }: DaemonProcess) {
   await setTimeout(WARM_UP_MS)
   const before = readCpuSeconds(pid).self

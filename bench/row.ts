@@ -1,4 +1,6 @@
-/** One row of the results table, which compares a measurement with a baseline from the same run or with a limit. */
+/**
+ * One row of the results table. It compares a measurement with either a baseline from the same run or a fixed limit.
+ */
 export type BenchRow = {
   readonly name: string
   readonly measured: number

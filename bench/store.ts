@@ -13,8 +13,8 @@ const COMMITS = 500
 const ROUNDS = 5
 const EVENTS = 200_000
 /**
- * A typical commit (a power operation, a host and an event) must reach at least this fraction of the rate of plain
- * single-row inserts.
+ * The minimum commit rate, as a fraction of the rate of plain single-row inserts. Each commit writes a power operation,
+ * a host and an event.
  */
 const MIN_RATE_RATIO = 0.4
 const MAX_OPEN_MS = 500
@@ -71,8 +71,8 @@ function createStoreCommitter(directory: string): {
 }
 
 /**
- * Compares the store's commit rate with the rate of plain SQLite inserts, and measures opening the store. The two rates
- * are measured alternately so that a busy disk slows both, and the pair with the median ratio is reported.
+ * Compares the store's commit rate with plain SQLite inserts, and measures the time to open the store. The two rates
+ * are measured alternately, so that a busy disk affects both. The pair with the median ratio is reported.
  */
 export function benchStore(): BenchRow[] {
   const directory = mkdtempSync(join(tmpdir(), 'bench-store-'))
@@ -101,8 +101,8 @@ export function benchStore(): BenchRow[] {
 }
 
 /**
- * Measures opening the store. This includes an integrity check of every database page, which delays an overdue power-on
- * after a restart.
+ * Measures the time to open the store, including the integrity check of every database page. After a restart, an
+ * interrupted power cycle cannot turn its outlet back on until the store is open.
  */
 function measureStoreOpen(directory: string): BenchRow {
   const startMs = performance.now()

@@ -25,8 +25,8 @@ export async function benchUps(): Promise<readonly BenchRow[]> {
 }
 
 /**
- * Measures the time from a mains failure until it is committed and reported, at the default poll interval of one
- * second.
+ * Measures how long the daemon takes to record and report a mains failure. The UPS is polled at the default interval of
+ * one second.
  */
 async function measureDetectionLatency(): Promise<readonly BenchRow[]> {
   const spec = { ...smallLab(), upses: [{ name: 'ups', strips: ['strip'], capacityWattHours: 165 }] }
@@ -39,7 +39,7 @@ async function measureDetectionLatency(): Promise<readonly BenchRow[]> {
   try {
     await instance.seesAllUp()
     const pollLatencies = await timePowerFailures(site, instance, () => {})
-    // Trigger an immediate poll, as the `ups notify` command does when upsmon runs it as NOTIFYCMD.
+    // Simulate upsmon's NOTIFYCMD running `ups notify`, which triggers an immediate poll.
     const notifyLatencies = await timePowerFailures(site, instance, () => instance.daemon.upsControl()?.inspect())
     return [
       latencyRow('a UPS on battery is reported, by poll, slowest', Math.max(...pollLatencies)),

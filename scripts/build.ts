@@ -48,17 +48,17 @@ const rewriteEntryPointUrls: Plugin = {
 }
 
 /**
- * Escapes non-ASCII characters, because V8 uses twice the memory for source code that contains any character beyond
- * Latin-1. The escapes do not change the meaning of strings, template literals or regular expressions, and the line
- * numbers in the source map stay valid.
+ * Escapes non-ASCII characters to save memory. A single character outside Latin-1 makes V8 store the whole source at
+ * two bytes per character. Escaping does not change the meaning of strings, template literals or regular expressions.
+ * Line numbers in the source map stay valid.
  */
 function escapeNonAscii(code: string): string {
   return code.replace(/[^\0-\x7f]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`)
 }
 
 /**
- * Replaces imports of Node modules with `getBuiltinModule`. An `import` evaluates every export, and one export of
- * `node:http` loads a second HTTP client, which costs time and memory at each start.
+ * Replaces imports of built-in Node modules with `getBuiltinModule` calls, to save time and memory at startup. An
+ * `import` evaluates every export of a module. For `node:http`, that would load a second, unneeded HTTP client.
  */
 function inlineBuiltinImports(code: string): string {
   return code.replace(/^import (\w+|\{[^}]*\}) from "(node:[\w/]+)";$/gm, (_, names: string, module: string) => {

@@ -17,7 +17,7 @@ const FILE_HEADER = `# Generated from src/core/checks/ by \`npm run generate\`; 
 # avoid duplicates, either list them in \`alerts.disable\` or omit this file.
 `
 
-/** Returns the labels that name the subject of an alert, in the order in which they are shown. */
+/** Returns the labels that identify what an alert is about, such as `node` and `guest`, in display order. */
 function getSubjectLabels({ subjectKind }: DeclaredAlert): readonly string[] {
   if (typeof subjectKind !== 'string') return subjectKind
   if (subjectKind === 'guest-or-node') return ['node', 'guest']
@@ -26,14 +26,14 @@ function getSubjectLabels({ subjectKind }: DeclaredAlert): readonly string[] {
 }
 
 /**
- * Returns the template reference to a label. Prometheus renames the watchdog's `job` label to `exported_job`, because
- * Prometheus sets a `job` label itself.
+ * Returns the template expression for a label, such as `$labels.node`. The watchdog's `job` label becomes
+ * `exported_job`, because Prometheus sets its own `job` label.
  */
 const labelReference = (label: string) => `$labels.${label === 'job' ? 'exported_job' : label}`
 
 /**
- * Returns the template for an alert's summary. The template allows for missing subject labels, because an alert about a
- * whole cluster or Backup Server has none.
+ * Returns the template for an alert's summary. Labels such as `node` are optional in the template, because an alert
+ * about a whole cluster or Backup Server lacks them.
  */
 function buildSummaryTemplate(alert: DeclaredAlert): string {
   const source = SOURCE_LABELS[alert.source]

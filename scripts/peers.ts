@@ -9,10 +9,11 @@ const CACHE_DIR = fileURLToPath(new URL('../.cache/peers', import.meta.url))
 const INSTALL_TIMEOUT_MS = 1_200_000
 
 /**
- * Provides the third-party programs that tests use, such as fping, a BMC simulator, fence agents and promtool.
- * Installed programs are preferred unless `PEERS_UNPACK=1` is set, and the others are unpacked into `.cache/peers/`.
- * The result is written to `.cache/peers/peers.json`, which maps each name to an absolute path or null and lists
- * `reasons` for missing programs. If a program is unavailable, its tests are skipped with that reason.
+ * Finds or downloads the third-party programs that tests use, such as fping, a BMC simulator, fence agents and
+ * promtool. Installed programs are preferred unless `PEERS_UNPACK=1` is set. The others are unpacked into
+ * `.cache/peers/`. The file `.cache/peers/peers.json` then maps each program to its absolute path, or to null if it is
+ * unavailable. Tests that need an unavailable program are skipped, with the explanation from the file's `reasons`
+ * field.
  */
 export async function installPeers(report: (line: string) => void): Promise<void> {
   mkdirSync(CACHE_DIR, { recursive: true })

@@ -30,9 +30,9 @@ async function prepare() {
 }
 
 /**
- * Works around an npm bug by replacing a symlink with a directory. When `npm install -g` installs from a Git URL, it
- * also passes `-g` to the installation of the clone's dependencies. That creates a symlink to the temporary clone in
- * the global package directory (github.com/npm/cli/issues/6984).
+ * Works around an npm bug (github.com/npm/cli/issues/6984). During `npm install -g` from a Git URL, npm also uses `-g`
+ * to install the dependencies of its temporary clone. This leaves a symlink to the clone in the global package
+ * directory. This function replaces the symlink with an empty directory.
  */
 function unlinkFromGlobal() {
   const globalPath = join(
@@ -47,8 +47,7 @@ function unlinkFromGlobal() {
 }
 
 /**
- * Copies the Node binary into the package, because the dependencies that npm installed in its temporary clone are
- * deleted together with that clone.
+ * Copies the Node binary from node_modules into bin/, because npm deletes node_modules along with its temporary clone.
  */
 function bundleNodeBinary() {
   const modules = join(root, 'node_modules')

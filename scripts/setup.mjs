@@ -12,8 +12,8 @@ const lock = readFileSync(`${root}package-lock.json`, 'utf8')
 const lockHash = createHash('sha256').update(lock).update(process.arch).digest('hex')
 
 /**
- * These flags override the settings inherited from `npm install -g` of a git URL, which would install elsewhere or omit
- * packages.
+ * During `npm install -g` from a Git URL, this script inherits npm's settings. These flags override them, so that all
+ * dependencies are installed into the checkout.
  */
 const LOCAL_INSTALL_FLAGS = [
   '--no-global',

@@ -100,8 +100,8 @@ const checkResults = checks.map(async ([name, [program, ...programArgs]]) => ({
 }))
 if (!isQuickSuite && files.some(needsPeers)) await installPeers((line) => console.error(line))
 const failedChecks: TestWithReason[] = (await Promise.all(checkResults)).filter(({ exitCode }) => exitCode !== 0)
-// The program is built only if a whole suite is being run and the static checks have passed. Running from source is
-// faster for a few files, and code that fails the checks may not build.
+// Build the program only when running a whole suite, because a few test files run faster from source. Skip the build if
+// a static check failed, because the code may not compile.
 const BUILT_PROGRAM = runsWholeSuite && failedChecks.length === 0 && !receivedSignal ? buildProgram() : ''
 const deepSuiteEnv = suite === 'deep' ? Object.assign({}, ...Object.values(DEEP_TEST_FILES), process.env) : {}
 const testResults = await runVitest(args, {

@@ -8,13 +8,13 @@ const SCALE_FACTOR = 10
 /** The time to spend on measuring one benchmark, including its setup. */
 const BUDGET_MS = 1_500
 /**
- * The minimum number of measurement pairs to take before reporting a failure, because noise alone can push a single
- * pair over the limit.
+ * A benchmark must be measured at least this many times before it can fail. Noise alone can push a single result over
+ * the limit.
  */
 const PAIRS_BEFORE_FAILURE = 5
 /**
- * If a measurement would be shorter than this duration, the work is repeated several times within it, so that a single
- * garbage collection does not dominate the result.
+ * Workloads that finish faster than this are run several times per measurement. Otherwise a single garbage collection
+ * could dominate the result.
  */
 const MIN_MEASUREMENT_MS = 40
 const REPEATS = 4
@@ -32,10 +32,10 @@ export type ScalingBenchmark = {
 export type PreparedRun = { readonly run: () => unknown; readonly close?: () => unknown }
 
 /**
- * Compares the cost at ten times `typicalCount` with the cost at `typicalCount`, in CPU time of this thread. It
- * alternates one large run with ten runs of typical size, each with its own data, so that both measurements allocate
- * the same amount of memory. The pair of measurements with the median ratio is reported, because the speed of a shared
- * machine varies by a third within seconds and only consecutive runs are comparable.
+ * Measures how much more CPU time this thread needs when the input grows from `typicalCount` to ten times that size.
+ * One large run is paired with ten typical runs, each with its own data, so both sides allocate the same amount of
+ * memory. Only consecutive runs are comparable, because a shared machine's speed can vary by a third within seconds.
+ * The result is the pair with the median ratio.
  */
 export async function measureGrowth({ name, itemName, typicalCount, prepare }: ScalingBenchmark): Promise<BenchRow> {
   // The first run is a warm-up, so that JIT compilation is not measured.

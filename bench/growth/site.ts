@@ -105,7 +105,7 @@ class InstantProber {
 }
 
 /**
- * Simulates a large site by passing probe results and device readings to the decision logic and keeping the resulting
+ * Simulates a large site. It feeds probe results and device readings to the decision logic and keeps the resulting
  * state.
  */
 export class LargeSite {
@@ -161,8 +161,8 @@ export class LargeSite {
   }
 
   /**
-   * Passes the readings of all power devices to the decision logic in one batch. The daemon does the same in its first
-   * minute if processing is slow.
+   * Passes the readings of all power devices to the decision logic in one batch. A busy daemon can get such a batch in
+   * the first minute after startup.
    */
   pollDevices(): void {
     const polls = this.policy.devices.map(({ name: device, outlets }): DevicePoll => {

@@ -204,8 +204,8 @@ export const alertsDashboard = buildDashboard({
 
 function firingAlertsTable(size: PanelSize) {
   const namePrefixes = [...new Set(ALERT_NAMES.map((name) => /^[A-Z][a-z]+/.exec(name)?.[0]))].join('|')
-  // The pattern requires a second word after the prefix. This excludes the always-firing alert named `Watchdog` that
-  // many Prometheus setups define.
+  // Match only alert names of at least two words. This excludes `Watchdog`, the always-firing alert that many
+  // Prometheus setups define.
   const alerts = `ALERTS{alertstate="firing",alertname=~"(${namePrefixes})[A-Z].*"}`
   const subjectExpr = `label_join(${alerts}, "about", " ", ${SUBJECT_LABELS.map((label) => `"${label}"`).join(', ')})`
   // The anchors in the runbook are the alert names in lower case. PromQL cannot change case, so a Grafana value mapping

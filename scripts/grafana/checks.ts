@@ -41,8 +41,8 @@ function getMetricUnit(metric: string): string | undefined {
 }
 
 /**
- * Returns whether a timestamp metric is shown as the time since or until that moment, or undefined for other metrics. A
- * timestamp of zero means "never" and is not shown.
+ * Returns `until` for a deadline, such as an expiry date, and `since` for any other timestamp metric. Returns undefined
+ * if the metric is not a timestamp. Panels hide a timestamp of zero, which means "never".
  */
 function getTimeDirection(metric: string): 'since' | 'until' | undefined {
   if (!metric.endsWith('_timestamp_seconds')) return undefined
@@ -68,8 +68,8 @@ const findingsPanel = timelinePanel('Findings', FULL_WIDTH, {
 })
 
 /**
- * Returns a section for the findings of all checks, followed by sections with a panel for each check metric whose name
- * does not appear in `existingPanelsJson`.
+ * Builds the dashboard sections for the health checks. The first section shows the findings of all checks. The others
+ * have one panel per metric, skipping metrics that already appear in `existingPanelsJson`.
  */
 export function buildCheckSections(
   existingPanelsJson: string,

@@ -21,7 +21,7 @@ const NODE_CPU_USAGE = nodeMetric('cpu_usage_ratio')
 const MEMORY_USED = nodeMetric('memory_usage_bytes')
 const MEMORY_TOTAL = nodeMetric('memory_size_bytes')
 
-/** Adds the guest's name to each series, and keeps only the guests on the chosen nodes. */
+/** Adds the guest's name to each series, and filters the guests by the dashboard's `$node` variable. */
 const guestMetric = (value: string) =>
   `max by (id, name) (${value} * on (instance, id) group_left (name) ${pveMetric('guest_info', 'node=~"$node"')})`
 

@@ -108,8 +108,8 @@ type LabelVariableSpec = {
   /** The argument of `label_values`, in the form `metric{...}, label`. */
   readonly labelValuesQuery: string
   /**
-   * Lets the user select several values. With `each`, the "All" option expands to the list of values. With
-   * `matches all`, it matches every series, including those without the label.
+   * If set, the user can select several values. With `each`, the "All" option expands to the list of values. With
+   * `matches all`, it expands to `.*`, which also matches series without the label.
    */
   readonly multiSelect?: 'each' | 'matches all'
 }
@@ -134,8 +134,8 @@ export function labelVariable({ name, label, labelValuesQuery, multiSelect }: La
 }
 
 /**
- * The events that are marked on the graphs. Their queries use a step of at least one minute. For long time ranges,
- * Grafana increases both the step and the rate window.
+ * The events to mark on the graphs. The query step is at least one minute. For long time ranges, Grafana increases both
+ * the step and `$__rate_interval`.
  */
 const ANNOTATIONS = [
   {

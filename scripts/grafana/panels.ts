@@ -1,6 +1,6 @@
 import type { FieldConfig, Link, Panel, PanelTypes, Transformation } from './schema.ts'
 
-/** A PromQL query. Its legend names each series by its labels, such as `{{host}}`. */
+/** A PromQL query. `legend` is a template for the series names, such as `{{host}}`. */
 export type Query = { readonly expr: string; readonly legend?: string }
 
 /** Colour thresholds: the base colour, followed by pairs of a lower bound and a colour. */
@@ -121,8 +121,8 @@ export type TableColumn = FieldOptions & {
 }
 
 /**
- * Builds a table. `columns` is keyed by field name, which is a label or `Value #A` for the first query and so on.
- * Columns appear in that order, and all other fields are hidden.
+ * Builds a table that shows only the given `columns`, in order. Each key is a Grafana field name: either a label name
+ * or a query result such as `Value #A`.
  */
 export function tablePanel(
   title: string,

@@ -5,7 +5,7 @@ import { countOrZero, enumStateQuery, increaseInRange, orPlaceholderSeries } fro
 
 const HOST_MATCHERS = 'cluster=~"$cluster",host=~"$host"'
 const OUTLET_LABELS = 'device, outlet, label, host'
-/** The legend names an outlet after the host that it powers, or uses the outlet's label if it does not power a host. */
+/** The legend shows the name of the outlet's host. If the outlet has no host, it shows the outlet's label. */
 const OUTLET_LEGEND = '{{host}}{{label}} ({{device}}/{{outlet}})'
 
 const POWER_CYCLES_EXPR = `round(increase(proxmox_watchdog_host_power_cycles_total{${HOST_MATCHERS}}[$__range]))`

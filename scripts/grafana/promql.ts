@@ -1,9 +1,9 @@
 import type { StateMappings } from './panels.ts'
 
 /**
- * Builds a query for a metric that has one series per state, with the value 1 for the current state and 0 for the
- * others. The query yields the index of the current state for each value of the `groupBy` label. Returns the expression
- * and the mapping from indexes to states.
+ * Builds a query for an enum metric. Such a metric has one series per state, and only the current state has the value
+ * 1. The query yields the index of the current state, grouped by the `groupBy` label. Returns the expression and a
+ * mapping from each index to its text and colour.
  */
 export function enumStateQuery<Name extends string>(
   metric: { readonly name: string; readonly label: string; readonly where?: string; readonly groupBy: string },
@@ -21,9 +21,9 @@ export function enumStateQuery<Name extends string>(
 }
 
 /**
- * Returns an expression for a counter's increase over the dashboard's time range. PromQL's `increase` misses the
- * increment that creates a series, such as one with a new error label. For a series that did not exist at the start of
- * the range, the expression therefore uses the counter's full value.
+ * Returns an expression for a counter's increase over the dashboard's time range. PromQL's `increase` misses the first
+ * increment of a new series, such as the first error of a new kind. The expression therefore uses the counter's full
+ * value for any series created within the range.
  */
 export const increaseInRange = (counter: string) =>
   `((${counter} unless ${counter} offset $__range) or round(increase(${counter}[$__range])))`

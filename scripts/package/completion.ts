@@ -1,6 +1,9 @@
 import type { Command } from 'commander'
 
-/** Returns a shell function that sets `commands` and `options` to the words that may follow the given subcommands. */
+/**
+ * Returns a shell function that looks up completions. Given the subcommands typed so far, it stores the candidates in
+ * the variables `commands` and `options`.
+ */
 function renderLookupFunction(program: Command): string {
   const renderCaseArms = (command: Command, path: string): string[] => {
     const commands = command.commands.map((sub) => sub.name())

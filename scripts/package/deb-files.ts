@@ -103,8 +103,8 @@ ${'='.repeat(80)}
 const gzipBest = (text: string | Buffer) => gzipSync(text, { level: 9 })
 
 /**
- * Converts the systemd unit that is written for a Git checkout into one that uses the package's paths. The resulting
- * unit does not start without a configuration file.
+ * Adapts the repository's systemd unit to the paths of the Debian package. The resulting unit does not start without a
+ * configuration file.
  */
 function toPackagedSystemdUnit(checkoutUnit: Buffer): string {
   return checkoutUnit

@@ -11,8 +11,8 @@ import { renderRunbook } from './runbook.ts'
 const WEB_SOURCE_DIR = join(import.meta.dirname, '../../src/web')
 const RUNBOOK_FILE = join(import.meta.dirname, '../../docs/runbook.md')
 /**
- * This Brotli level is ten times as fast as the maximum, and its output is 10% larger. Speed matters in a git checkout,
- * where the user waits for the bundler.
+ * This Brotli level compresses ten times as fast as the maximum level, with 10% larger output. Speed matters in a Git
+ * checkout, because the page is bundled there on the first request.
  */
 const FAST_BROTLI_QUALITY = 9
 

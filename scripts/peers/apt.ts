@@ -41,7 +41,10 @@ export class Apt {
     return hasPackageLists('/var/lib/apt/lists')
   }
 
-  /** Fetches private package lists, once per run. It succeeds if at least one source responds. */
+  /**
+   * Runs `apt-get update` into a private directory, at most once. Returns true if any package list is available
+   * afterwards.
+   */
   updatePrivateLists(): Promise<boolean> {
     this.#listsUpdate ??= this.#runAptGet('own', ['update', '-qq']).then(() =>
       hasPackageLists(join(this.#dir, 'lists')),
@@ -50,8 +53,8 @@ export class Apt {
   }
 
   /**
-   * Returns the packages and dependencies that are not installed yet, according to the system or the given dpkg
-   * `status` file.
+   * Returns the packages that apt would have to install for `packages`, including dependencies. If `status` is given,
+   * that dpkg status file is used instead of the system's.
    */
   async listMissingPackages(
     lists: 'system' | 'own',
@@ -78,8 +81,7 @@ export class Apt {
 
   #runAptGet(lists: 'system' | 'own', args: readonly string[], cwd?: string): Promise<RunResult> {
     const options = ['Acquire::http::Timeout=15', 'Acquire::https::Timeout=15', 'Acquire::Retries=1']
-    // When run as root, apt normally downloads as an unprivileged user that cannot write to the download directory, so
-    // make it stay root.
+    // Stop apt from dropping root privileges, because its sandbox user cannot write to the download directory.
     options.push('APT::Sandbox::User=root', `Dir::Cache=${this.#dir}/cache`)
     // Enable apt's package caches. Container images disable them, which makes each apt call spend seconds rereading the
     // package lists.

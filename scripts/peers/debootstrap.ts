@@ -13,9 +13,9 @@ path-exclude /usr/share/man/*
 const UNSHARE_FLAGS = ['--mount', '--pid', '--fork', '--kill-child', '--net', '--uts', '--ipc']
 
 /**
- * Installs Debian with its dpkg database into `root`, using the packages in `workDir`, which include debootstrap
- * itself. The packages are passed as a tarball so that debootstrap does not resolve and verify them, which would take
- * longer than the installation.
+ * Installs a Debian system, including its dpkg database, into `root`. `workDir` must contain all packages, including
+ * debootstrap itself. Passing the packages as a tarball skips debootstrap's dependency resolution and verification,
+ * which take longer than the installation.
  */
 export async function debootstrap(
   workDir: string,

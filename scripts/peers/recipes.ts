@@ -9,7 +9,7 @@ export type Recipe = {
    * the system lacks.
    */
   readonly packages: readonly (readonly string[])[]
-  /** The packages to unpack without their dependencies, most of which the program does not need. */
+  /** Packages to unpack without their dependencies. Use this if the program does not need most of the dependencies. */
   readonly packagesWithoutDeps?: readonly string[]
   /**
    * If set, only the packages and dependencies whose names start with this prefix are used. A prefix is needed because
@@ -26,7 +26,8 @@ export type Recipe = {
    */
   readonly basedOn?: string
   /**
-   * Unpacks the program even if it is installed, to get the oldest version in common use or a set of matching versions.
+   * Unpacks the program even if it is already installed. Use this to test against the oldest version in common use, or
+   * if several programs need matching versions.
    */
   readonly alwaysUnpacked?: true
   /** Runs the program with the distribution's Python interpreter, for which its packages are built. */
@@ -179,8 +180,8 @@ export const RECIPES: readonly Recipe[] = [
     alwaysUnpacked: true,
     check: { args: ['--help'], expectedOutput: /BusyBox v/ },
   },
-  // These packages are involved in booting a host. Tests overlay them on the root file system of the `apt-get` recipe,
-  // which provides the remaining libraries that they need.
+  // This recipe provides boot loaders and related tools. Tests overlay them on the root file system of the `apt-get`
+  // recipe, which supplies their remaining libraries.
   {
     name: 'grub-editenv',
     packages: [['libdevmapper1.02.1']],

@@ -75,7 +75,10 @@ export async function unpackRecipe(
   }
 }
 
-/** Downloads the packages using the system's package lists, or private lists if those are missing or stale. */
+/**
+ * Downloads the recipe's packages. It tries the system's apt package lists first. If they are missing or stale, it
+ * fetches its own copy.
+ */
 async function fetchDebs(recipe: Recipe, apt: Apt, targetDir: string): Promise<{ reason: string } | null> {
   let reason = 'apt has no package lists'
   const base = baseRootPath(recipe, targetDir)
@@ -90,7 +93,7 @@ async function fetchDebs(recipe: Recipe, apt: Apt, targetDir: string): Promise<{
         reason = missingPackages.reason
         continue
       }
-      // The first package of the group is downloaded even if it is installed, as `PEERS_UNPACK=1` requires.
+      // Download the group's first package even if it is installed, because `PEERS_UNPACK=1` needs an unpacked copy.
       const mainPackage = group
         .slice(0, 1)
         .filter((name) => !missingPackages.some((packageSpec) => packageSpec.startsWith(`${name}=`)))

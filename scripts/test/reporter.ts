@@ -48,8 +48,8 @@ export default class SummaryReporter implements Reporter {
     const skipped: TestWithReason[] = []
     let passed = 0
     for (const module of modules) {
-      // If a test file cannot be loaded or a setup hook fails, the affected tests are not counted as failed, so report
-      // the error itself as a failure.
+      // Report errors from loading a test file or running a setup hook as failures. Vitest does not mark the affected
+      // tests as failed.
       const hookFailures = [...module.children.allSuites()].flatMap((suite) => {
         return suite
           .errors()

@@ -43,8 +43,8 @@ const SLOW_TEST_PATTERNS = [
 ]
 
 /**
- * This file is in both suites: `system` runs it for the drivers that need a third-party program, and `quick` for the
- * others.
+ * This file belongs to two test suites. The `system` suite tests the drivers that need a third-party program, and the
+ * `quick` suite tests the rest.
  */
 export const CONTRACT_TEST_FILE = 'test/power-devices/contract.test.ts'
 

@@ -30,8 +30,8 @@ const WARNING_INTERVAL_MS = 10_000
 const NO_PROVIDER_FAILURE = failure('not-configured', 'No identity provider is configured.')
 
 /**
- * Implements all login methods, which are independent of each other. Nothing is cached, so a revoked credential fails
- * on its next request.
+ * Implements all login methods. Each method works independently of the others. Credentials are not cached, so revoking
+ * one takes effect on the next request.
  */
 export class LoginService implements LoginManager {
   readonly #deps: LoginServiceDeps

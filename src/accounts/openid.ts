@@ -100,9 +100,9 @@ export class OpenId {
 }
 
 /**
- * Authenticates the client at the token endpoint. RFC 6749, 2.3.1 requires the ID and secret to be form-encoded inside
- * basic authentication, but some providers do not decode them. Unlike openid-client, this class leaves dashes, dots and
- * underscores unencoded, which works with both kinds of provider.
+ * Authenticates the client at the token endpoint. RFC 6749, section 2.3.1 requires form-encoding the client ID and
+ * secret for HTTP Basic authentication. Some providers do not decode them, though. Unlike openid-client, this class
+ * leaves dashes, dots and underscores unencoded, so typical credentials work either way.
  */
 class ClientAuthenticator {
   readonly #secret: string
@@ -122,8 +122,8 @@ class ClientAuthenticator {
   }
 
   /**
-   * Runs the token request. If the provider rejects the client credentials and they contain characters that had to be
-   * URL-encoded, the request is repeated with the credentials in the form body, which all providers decode.
+   * Sends the token request. Some providers reject credentials that contain URL-encoded characters. In that case, the
+   * request is retried with the credentials in the form body, which all providers decode.
    */
   async send<Value>(request: () => Promise<Value>): Promise<Value> {
     try {

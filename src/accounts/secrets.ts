@@ -8,7 +8,7 @@ export const randomSecret = (bytes = 32): string => randomBytes(bytes).toString(
 /** Hashes a random secret. A fast hash is sufficient because such a secret cannot be guessed. */
 export const digest = (secret: string): string => hash('sha256', secret, 'base64url')
 
-/** Derives a purpose-specific value that does not reveal `secret`. */
+/** Derives a separate secret for each `purpose`, using an HMAC. The result does not reveal `secret`. */
 export function deriveSecret(secret: string, purpose: string): string {
   return createHmac('sha256', secret).update(purpose).digest('base64url')
 }
@@ -18,8 +18,8 @@ export function constantTimeEquals(actual: string, expected: string): boolean {
 }
 
 /**
- * With these parameters scrypt uses 32 MiB of memory. glibc returns a freed block of that size to the operating system,
- * whereas a smaller block would stay allocated to the process.
+ * These parameters make scrypt use 32 MiB. That is large enough for glibc to return the memory to the operating system
+ * afterwards. A smaller block would stay allocated to the process.
  */
 const SCRYPT_COST = { N: 2 ** 15, r: 8, p: 3 }
 const HASH_SCHEME_PREFIX = `scrypt:${SCRYPT_COST.N}:${SCRYPT_COST.r}:${SCRYPT_COST.p}`

@@ -14,12 +14,13 @@ export const FAILURE_RETENTION_MS = 15 * 60_000
 export const PAUSE_AFTER_FAILURE_MS = 500
 
 /**
- * Checks passwords one at a time, because scrypt shares Node's four worker threads with the probes' DNS lookups.
- * Failures count against the client's address rather than the account, so that an attacker cannot lock a user out.
+ * Rate-limits password logins. Passwords are checked one at a time, because scrypt shares Node's four worker threads
+ * with the DNS lookups of probes. Failures are counted per client address rather than per account, so that an attacker
+ * cannot lock a user out.
  */
 export class LoginThrottle {
   readonly #clock: Clock
-  /** The failures per client address, ordered from the least to the most recent attempt. */
+  /** The failed logins per client address. The address with the most recent attempt comes last. */
   readonly #failuresByAddress = new Map<string, { failures: number; lastAttemptMs: number }>()
   #queue: Promise<unknown> = Promise.resolve()
   #queuedCount = 0

@@ -11,16 +11,13 @@ export type HttpAccessRule = {
    */
   readonly requiredAccess: 'viewer' | 'operator' | 'socket'
   /**
-   * A description of the request, such as `a configuration reload`. If it is set, the server records an audit event
-   * that names the caller. It is needed for routes whose body has no `by` field to identify the caller.
+   * The text for the audit event, such as `a configuration reload`. If set, the server records who made the request.
+   * Routes need this if their body has no `by` field to identify the caller.
    */
   readonly auditDescription?: string
 }
 
-/**
- * The role required to call each Unix socket route over the HTTP port. Adding a socket route without listing it here is
- * a compile error.
- */
+/** The role required to call each Unix socket route over HTTP. The type forces every socket route to be listed here. */
 export const HTTP_ACCESS_RULES: Readonly<Record<SocketRoute, HttpAccessRule>> = {
   // These routes are socket-only, because a backup writes a file to any path that the caller chooses.
   backup: { requiredAccess: 'socket' },

@@ -8,8 +8,8 @@ const POWER_FIELDS = { operations: 'plans', requests: 'claims' }
 const EVENT_LIST_FIELDS = { 'events[].operation': 'intent' }
 
 /**
- * The JSON fields that had a different name in an earlier release, keyed by the API route that returns them or the
- * offline command that prints them. All other code uses only the current names.
+ * The JSON fields that were renamed after a release. Each key is the API route or offline CLI command that outputs the
+ * fields. All other code uses only the current names.
  */
 export const FORMER_FIELDS: Readonly<Record<string, FormerNames>> = {
   status: {

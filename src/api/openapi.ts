@@ -167,7 +167,9 @@ function buildHealthOperation(operationId: string, successDescription: string): 
   }
 }
 
-/** The GET routes that are not in a route table, because other programs define their format. */
+/**
+ * The GET routes whose format is defined by other software, such as Prometheus. They are not in the API's route tables.
+ */
 const OTHER_ROUTES: Readonly<Record<string, OpenApiOperation>> = {
   '/metrics': {
     operationId: 'metrics',
@@ -292,8 +294,8 @@ function buildResponseSchemas(responses: readonly z.ZodType[]) {
     components: Object.fromEntries(
       Object.keys(COMPONENT_SCHEMAS).map((name) => [name, withoutSchemaId(schemas[name] as Schema)]),
     ),
-    // Each response schema was wrapped in an array above, so that zod emits a `$ref` if the response itself is a
-    // component schema. `items` removes the wrapper again.
+    // Unwrap the array that was added above. The array makes zod emit a `$ref` even if the whole response is a
+    // component schema.
     ofAnswer: (response: z.ZodType) => schemas[responses.indexOf(response)]?.items as Schema,
   }
 }

@@ -10,7 +10,7 @@ import type { UpsUnit } from './ups.ts'
 
 /**
  * The internal API routes of the web page. The page and the server are released together, so these routes may change in
- * any version. This file is also loaded by the browser, so it imports only the types of schemas.
+ * any version. The browser also loads this file, so schemas must be imported as types only.
  */
 export const PAGE_PATHS = {
   /**
@@ -19,8 +19,8 @@ export const PAGE_PATHS = {
    */
   overview: '/api/v1/page/overview',
   /**
-   * Streams server-sent events whose `data` is an `OverviewUpdate`. The first is sent immediately. The route also
-   * accepts `?after=VERSION`.
+   * Streams `OverviewUpdate` objects as server-sent events. The first event is sent immediately. The route also accepts
+   * `?after=VERSION`.
    */
   stream: '/api/v1/page/stream',
   /** Returns the measurements of a host as a `HostHistory`. The `range` query parameter is a key of `GRAPH_RANGES`. */
@@ -36,8 +36,8 @@ export const PAGE_PATHS = {
 } as const
 
 /**
- * The server sends an update on each stream at least this often, so a longer gap means that the connection was lost or
- * that a proxy is buffering it.
+ * The maximum interval between updates on an event stream. A longer gap means that the connection was lost or that a
+ * proxy is buffering the stream.
  */
 export const STREAM_HEARTBEAT_MS = 2_000
 
@@ -104,8 +104,8 @@ export type OverviewSections = {
     readonly run?: UpdateRunRow
   } | null
   /**
-   * The pending package updates of each node. `packages` is undefined if the list of updates could not be read, which
-   * requires the Sys.Modify privilege.
+   * The pending package updates of each node. `packages` is undefined if the list of updates could not be read. Reading
+   * it requires the Sys.Modify privilege.
    */
   readonly pendingUpdates: readonly {
     readonly node: string
@@ -119,14 +119,14 @@ export type OverviewSections = {
     readonly sentences: readonly string[]
   } | null
   /**
-   * The active operator requests (such as pauses) that are not already listed as problems, and the disarmed node
-   * watchdogs. `end` is the action that cancels the request or re-arms the node watchdog.
+   * Lists disarmed node watchdogs and active operator requests, such as pauses. Requests that already appear as
+   * problems are omitted. `end` is the action that cancels the request or re-arms the node watchdog.
    */
   readonly requests: readonly { readonly id: string; readonly sentence: string; readonly end?: Action }[]
   readonly silences: readonly SilenceRow[]
   /** The total number of firing alerts, which may exceed the number of rows in the `alerts` table. */
   readonly firing: number
-  /** The most recent events, newest first. When they change, the page refetches the details that it is showing. */
+  /** The most recent events, newest first. A change in this list makes the page reload any open detail view. */
   readonly events: readonly Event[]
 }
 
@@ -154,7 +154,7 @@ export type ProblemRow = Pick<
   readonly consequences: readonly (StatusMessage & { readonly alert?: number })[]
   /** The screen that shows the details of the problem. */
   readonly link?: { readonly screen: string; readonly id?: string }
-  /** The alert to acknowledge or silence when the user acknowledges or silences the problem. */
+  /** The alert that represents this problem. Acknowledging or silencing the problem acts on this alert. */
   readonly alert?: Pick<AlertRow, 'id' | 'matchers'>
   /** The action that may resolve the problem. */
   readonly remedy?: Action
@@ -180,7 +180,9 @@ export type HostRow = Pick<Host, 'address' | 'cluster' | 'verdict' | 'watchedOnl
    */
   readonly state: string
   readonly tone: Tone
-  /** The start of the host's uptime if the host is up. Otherwise, the time at which it entered its current state. */
+  /**
+   * If the host is up, the time at which its uptime began. Otherwise, the time at which it entered its current state.
+   */
   readonly since?: ServerTimeMs
   /**
    * The results of the most recent probe rounds (at most `HISTORY_BAR_ROUNDS`), oldest first. Each round is encoded as
@@ -251,7 +253,10 @@ export type ClusterRow = Pick<Cluster, 'trusted'> & {
    * The quorum status, including how many node failures the cluster can tolerate, such as `survives 1 more failure`.
    */
   readonly quorum: StatusMessage
-  /** The name of a host that runs a guest which HA could not restart on another node if the host failed. */
+  /**
+   * The name of a host that is a single point of failure. If it fails, HA cannot restart one of its guests on another
+   * node.
+   */
   readonly weakHost?: string
   readonly qdevice?: StatusMessage
   readonly ha?: StatusMessage
@@ -307,7 +312,7 @@ export type UpdateRunRow = {
    */
   readonly isTest: boolean
   readonly state: UpdateRunResponse['state']
-  /** The time at which the rolling update started or, if it is over, the time at which it ended. */
+  /** The start time of the rolling update, or its end time once it has ended. */
   readonly since: ServerTimeMs
   readonly progress: string
   readonly doneRatio: number
@@ -359,11 +364,14 @@ export type SilenceRow = {
   readonly comment: string
 }
 
-/** The changes to the overview, which `applyUpdate` merges. A heartbeat has neither `sections` nor `tables`. */
+/**
+ * An incremental update of the overview, to be merged with `applyUpdate`. A heartbeat is an update without `sections`
+ * and `tables`.
+ */
 export type OverviewUpdate = {
   /**
-   * An opaque version of the overview, which the page sends back as `?after=` to receive only later changes. If the
-   * server has restarted since it issued the version, it responds with the full overview.
+   * An opaque version identifier. The page sends it back as `?after=` to receive only later changes. If the server has
+   * restarted in the meantime, it responds with the full overview.
    */
   readonly version: string
   readonly now: ServerTimeMs
@@ -394,8 +402,8 @@ export function applyUpdate(previous: Overview | undefined, { sections, tables }
 }
 
 /**
- * The recent measurements of a host as columns of equal length, oldest first, in the format of uPlot. Null marks a
- * missing measurement.
+ * A host's recent measurements in uPlot's format: arrays of equal length, oldest sample first. Null marks a missing
+ * measurement.
  */
 export type HostHistory = {
   /** The sample times in Unix seconds. */
@@ -443,8 +451,8 @@ export type UpdateAction =
   | { readonly order: 'abort-update'; readonly force?: boolean }
 
 /**
- * An action that a user can take on the page. Its fields are the path parameters and the body of the API route that
- * carries it out.
+ * An action that a user can take on the page. Each action maps to an API route, and its fields supply the route's path
+ * parameters and request body.
  */
 export type Action =
   | WithoutCaller<OrderRequest>
