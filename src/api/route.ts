@@ -4,9 +4,11 @@ export type Route = {
   readonly method: 'GET' | 'POST'
   readonly path: string
   /**
-   * Where the route is served. `both` means the Unix socket and the HTTP port, and is used for the read-only API.
-   * `socket` means the Unix socket; `HTTP_ACCESS_RULES` may also allow the route over HTTP for callers with a given
-   * role. `port` means only the HTTP port.
+   * Where the route is served:
+   * - `both`: on the Unix socket and the HTTP port. The read-only API uses this value.
+   * - `socket`: on the Unix socket. `HTTP_ACCESS_RULES` can also allow the route over HTTP for callers with a given
+   * role.
+   * - `port`: on the HTTP port only.
    */
   readonly on: 'both' | 'socket' | 'port'
   readonly description: string

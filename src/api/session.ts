@@ -58,7 +58,8 @@ export const SESSION_ROUTES = {
 } as const satisfies Record<string, Route>
 
 /**
- * The path that starts an OpenID Connect login. `?to=` gives the part of the page to return to, such as `#/alerts/7`.
+ * The path that starts an OpenID Connect login. The `to` query parameter selects the view to open after the login, such
+ * as `#/alerts/7`.
  */
 export const OPENID_START_PATH = '/api/v1/session/openid'
 export const OPENID_CALLBACK_PATH = '/api/v1/session/openid/callback'

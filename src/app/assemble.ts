@@ -56,9 +56,7 @@ async function createProbes(targets: readonly RoundTarget[]): Promise<Record<str
   return Object.fromEntries(probes.map((probe) => [probe.kind, probe]))
 }
 
-/**
- * Converts the device timeouts from real time, in which the drivers work, to the time of `clock`, which may run faster.
- */
+/** Converts the device timeouts to the time scale of `clock`. Drivers use real time, but `clock` may run faster. */
 function scaleTimeouts(policy: Policy, clock: Clock): Policy {
   const devices = policy.devices.map((device) => ({
     ...device,
@@ -84,10 +82,9 @@ function toProbeTarget(owner: string, address: string, probe: ProbeConfiguration
 const markAsFallbackReference = (reference: ReferencePolicy): ReferencePolicy => ({ ...reference, standsIn: true })
 
 /**
- * Adds the default gateway as a reference target (an address that is pinged to verify the watchdog's own network) if
- * none is configured. Without a reference target, a watchdog that monitors only one running host could not distinguish
- * a fault in its own network from a dead host. A gateway that ignores pings can prevent a power cycle but never cause
- * one.
+ * Adds the default gateway as a reference target if the configuration has none. The watchdog pings reference targets to
+ * verify its own network connection. Without one, it could not tell a local network fault from a dead host when only
+ * one host is running. If the gateway ignores pings, this can block a power cycle but never cause one.
  */
 export function withGatewayReference(configuration: Configuration, gateway = defaultGateway()): Configuration {
   const icmp = defaultGatewayProbe(configuration, gateway)

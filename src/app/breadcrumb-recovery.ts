@@ -20,7 +20,8 @@ const RESTORE_BATCH_SIZE = 20
 const MAX_IN_FLIGHT = 100
 const BATCH_PAUSE_MS = 250
 /**
- * The maximum time that `MAX_IN_FLIGHT` may delay a batch, so that unresponsive outlets do not keep other outlets off.
+ * The maximum time that a batch waits for other outlets to finish turning on. Without this limit, unresponsive outlets
+ * could keep the remaining outlets off.
  */
 const MAX_BATCH_WAIT_MS = 30_000
 const MAX_LISTED_NAMES = 8
@@ -53,8 +54,8 @@ export class BreadcrumbRecovery {
   readonly #deps: BreadcrumbRecoveryDeps
   readonly #closing = new AbortController()
   /**
-   * The breadcrumb files (records of outlets left off) that are still to be processed, with the next one at the end of
-   * the list.
+   * The breadcrumb files (records of outlets left off) that have not been processed yet. The last entry is processed
+   * first.
    */
   #pendingBreadcrumbs: PendingBreadcrumb[] = []
   /** The number of pending breadcrumbs per device, or undefined until all breadcrumbs have been read. */
@@ -67,8 +68,8 @@ export class BreadcrumbRecovery {
   }
 
   /**
-   * Returns the breadcrumbs (records of outlets left off) to process during startup. If there are too many, it returns
-   * none, and `run` processes them later.
+   * Returns the breadcrumbs (records of outlets left off) to process during startup. If there are more than
+   * `MAX_STARTUP_BREADCRUMBS`, the list is empty and `run` processes all of them later.
    */
   begin(): StartupBreadcrumbs {
     const { breadcrumbs } = this.#deps
@@ -83,7 +84,10 @@ export class BreadcrumbRecovery {
     return { breadcrumbs: found.toSorted((a, b) => a.offAtWallMs - b.offAtWallMs).map(toFoundBreadcrumb) }
   }
 
-  /** Reports whether this device may have an outlet that the watchdog left off and has not started to turn back on. */
+  /**
+   * Reports whether any outlet of the device is still queued to be turned back on. Returns true for every device until
+   * all breadcrumb files have been read.
+   */
   hasPendingOutlets(device: string): boolean {
     return this.#pendingCountByDevice === undefined || (this.#pendingCountByDevice.get(device) ?? 0) > 0
   }

@@ -77,8 +77,8 @@ type PreparedReload = Result<{
 }>
 
 /**
- * The maximum time to wait at startup for pending power commands to be sent before the alerting and optional services
- * are loaded.
+ * At startup, the daemon waits for pending power commands to be sent before it loads the alerting and optional
+ * services. This is the timeout for that wait.
  */
 const STARTUP_COMMAND_WAIT_MS = 1_000
 const PRUNE_INTERVAL_MS = 60_000
@@ -108,8 +108,8 @@ export class RunningDaemon implements Daemon {
   #configuration: Configuration
   #needsRestart: readonly string[] = []
   /**
-   * The power devices from a reloaded configuration that are not active yet. Each one replaces the old device of the
-   * same name once no power operation is using that device.
+   * The power devices that a reload created but has not activated yet. Each one replaces the old device of the same
+   * name as soon as the old device is idle.
    */
   #pendingDevices: PowerDevice[] = []
   #pruneTimer: NodeJS.Timeout | undefined
@@ -212,8 +212,8 @@ export class RunningDaemon implements Daemon {
   }
 
   start(storeLost: string | undefined): void {
-    // If several instances run, the local records of outlets left off are ignored until the shared state in etcd has
-    // been checked.
+    // With several instances, the shared state in etcd must be checked first. Until then, the local breadcrumb files
+    // (records of outlets left off) are ignored.
     const { breadcrumbs, unreadBreadcrumbs } =
       this.pair === undefined ? this.#breadcrumbRecovery.begin() : { breadcrumbs: [] }
     this.#engine.start(breadcrumbs, storeLost, unreadBreadcrumbs)
@@ -529,8 +529,8 @@ export class RunningDaemon implements Daemon {
   }
 
   /**
-   * Replaces each power device that is not in use with its reloaded version. A running power operation keeps its
-   * original device, so that a reload cannot redirect the operation's power-on command to a different device.
+   * Replaces each idle power device with its reloaded version. A running power operation keeps its original device.
+   * Otherwise a reload could send the operation's power-on command to a different device.
    */
   async #replaceIdleDevices(): Promise<void> {
     const busyDevices = new Set(

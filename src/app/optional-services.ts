@@ -117,8 +117,8 @@ export class OptionalServices {
   }
 
   /**
-   * Returns the patching service. It has no configuration section, and is loaded on the first request from Ansible or
-   * if the store contains earlier patch runs.
+   * Returns the patching service, which has no configuration section. The service is loaded when Ansible sends its
+   * first request. It is also loaded if the store contains earlier patch runs.
    */
   async patching(): Promise<Patching> {
     const { PatchingService } = await import('../engine/patching/patching-service.ts')
@@ -137,7 +137,10 @@ export class OptionalServices {
     return this.#patching?.log.runs ?? []
   }
 
-  /** Called when this instance gains or loses leadership, or starts or stops sending notifications without a leader. */
+  /**
+   * Called when this instance gains or loses leadership. Also called when it starts or stops sending notifications on
+   * its own because there is no leader.
+   */
   handleRoleChange(): void {
     this.#proxmox?.handleRoleChange()
   }
@@ -161,8 +164,8 @@ export class OptionalServices {
   }
 
   /**
-   * Reports whether the Proxmox service is needed. Even after a cluster is removed, its alerts may need to be resolved
-   * or a node's watchdog re-armed.
+   * Reports whether the Proxmox service is needed. It can still be needed after all clusters are removed from the
+   * configuration, to resolve their alerts or to re-arm a node's watchdog.
    */
   #needsProxmox({ proxmox, pbs, netconsole }: Configuration): boolean {
     if (proxmox.length > 0 || pbs.length > 0 || netconsole !== undefined) return true

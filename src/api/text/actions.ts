@@ -24,7 +24,7 @@ export function describeSwitchedOutlets(
   return [...lines, ...describePoweredHost(host, goal)]
 }
 
-/** Describes one host that is powered by the outlets that will be switched. */
+/** Describes a host that a power action will affect. Adds a warning if the action cuts power to a responding host. */
 export function describePoweredHost({ name, address, verdict }: Host, goal: SwitchGoal): string[] {
   const hostLine = `Affected host: ${name} (${address}), currently ${verdict}.`
   if (goal === 'on' || verdict !== 'up') return [hostLine]

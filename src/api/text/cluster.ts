@@ -52,8 +52,8 @@ export function isHaUnused({ armed, services }: HaStatusResponse): boolean {
 }
 
 /**
- * Describes the HA state of a cluster. If `problemsListed` is true, failed services are omitted, because the caller
- * already shows them in the cluster's list of problems. Older watchdog versions do not send that list.
+ * Describes the HA state of a cluster. Set `problemsListed` if the caller also shows the cluster's list of problems.
+ * Failed services are then omitted to avoid showing them twice. Older watchdog versions do not send a list of problems.
  */
 export function describeHa(
   { armed, master, services }: HaStatusResponse,

@@ -6,8 +6,8 @@ import { describeRecoveryProof } from './recovery-proof.ts'
 export const PROBE_RESULT_LABELS = { life: 'ok', silence: 'no reply', 'probe-broken': 'probe broken' } as const
 
 /**
- * The guards (safety checks) that always block a power cycle of a host that is responding. They are not shown for a
- * healthy host, because they add no information.
+ * These safety guards always block a power cycle while the host is responding. They are hidden for a healthy host,
+ * because they add no information.
  */
 const HEALTHY_HOST_GUARDS = new Set(['host-alive', 'peers-see-it', 'evidence-missing'])
 

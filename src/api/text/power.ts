@@ -86,14 +86,13 @@ export const DEFAULT_REASON = 'by hand'
 
 function describePowerRequest({ goal, purpose, by, ends, reason }: PowerRequest): string {
   const reasonSuffix = reason === '' || reason === DEFAULT_REASON ? '' : `: ${reason}`
-  // The end time is omitted, because the power failure plan keeps renewing its requests.
+  // The expiry time is omitted, because the watchdog keeps renewing these requests during a power failure.
   if (purpose === 'ups')
     return `${goal === 'hands-off' ? 'controlled' : `power ${goal} requested`} by the power failure plan${reasonSuffix}`
   if (purpose === 'update' && goal === 'hands-off' && reason.endsWith(' test'))
     return `out of service for ${reason} (requested by ${by})`
   const label = goal === 'hands-off' ? (PAUSE_LABELS_BY_PURPOSE[purpose] ?? purpose) : goal
-  // A rolling update keeps renewing its request, so the expiry time is omitted: it does not indicate when the update
-  // will finish.
+  // The expiry time is omitted, because a rolling update keeps renewing its request until the update finishes.
   if (purpose === 'update') return `${label} (requested by ${by}${reasonSuffix})`
   const duration = ends === undefined ? 'until further notice' : `for another ${formatDurationText(ends.inMs)}`
   return `${label} ${duration} (requested by ${by}${reasonSuffix})`

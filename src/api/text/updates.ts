@@ -152,8 +152,8 @@ export function describePlannedHost({
 }
 
 /**
- * Describes what the update will do with each guest of a host. A description is omitted if it already appears in one of
- * the problems that block the update (`objections`).
+ * Describes what the update will do with each guest of a host. Skips descriptions that already appear in `objections`,
+ * the list of problems that block the update.
  */
 export function describePlannedGuests({ guests, objections }: PlannedHost): string[] {
   return guests

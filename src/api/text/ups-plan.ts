@@ -39,8 +39,8 @@ const HA_DESCRIPTIONS: Record<Exclude<ForecastCluster['ha'], 'nothing-managed'>,
 }
 
 /**
- * Describes the shutdown stage after which the cluster loses quorum, and how HA is handled. Returns an empty list if no
- * stage leaves the running nodes without quorum and HA manages no guests.
+ * Describes how a power failure would affect a cluster. One line names the shutdown stage after which the remaining
+ * nodes lose quorum, if there is one. Another line explains how HA is handled, if HA manages any guests.
  */
 export function describeClusterForecast({ ha, why, stages }: ForecastCluster): string[] {
   const quorumLossStage = stages.find(({ leftVotes, neededVotes }) => leftVotes > 0 && leftVotes < neededVotes)
@@ -55,8 +55,8 @@ export function describeClusterForecast({ ha, why, stages }: ForecastCluster): s
 }
 
 /**
- * The events that the forecast's timeline omits, because a table or a neighbouring line already covers them. `--json`
- * includes them.
+ * These events are hidden in the timeline of a power failure forecast, because a table or a neighbouring line shows the
+ * same information. The `--json` output includes them.
  */
 export const ROUTINE_EVENT_CODES: ReadonlySet<ForecastTimelineEntry['code']> = new Set([
   'power-outage-begun',

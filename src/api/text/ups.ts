@@ -5,7 +5,10 @@ type UpsUnitReading = Omit<UpsUnit, 'since'>
 
 export const NO_UPS_MESSAGE = 'No UPS is configured. See docs/power-management-setup.md.'
 
-/** Returns the NUT status flags. A lone `OL` is omitted, because the supply is already shown as `mains`. */
+/**
+ * Formats the UPS status flags that NUT reports. Returns an empty string if the only flag is `OL` (on line), because
+ * the power source is already shown as `mains`.
+ */
 export function formatUpsFlags({ heard, status }: UpsUnitReading): string {
   if (!heard) return 'no data'
   const flags = status.join(' ')

@@ -2,8 +2,8 @@ import { sanitizeLine } from '../../core/escape.ts'
 import type { Quorum } from '../cluster.ts'
 
 /**
- * Returns a warning if there are guests that HA would be unable to restart after a node failure. It is shown next to the number
- * of failures that the cluster can survive, because that number is based only on quorum votes.
+ * Returns a warning if HA would be unable to restart some guests after a node failure. The warning is shown next to
+ * "survives N more failures", because that number considers only quorum votes.
  */
 export function describeUnrecoverableGuests({ unrecoverableGuests: names = [] }: Quorum): string | undefined {
   const [first] = names

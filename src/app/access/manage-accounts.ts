@@ -9,8 +9,8 @@ import { type StoreResult, toStoreFailure } from '../../store/failure.ts'
 export const MIN_PASSWORD_LENGTH = 8
 export const MAX_PASSWORD_LENGTH = 1024
 /**
- * The pattern for account names. The length is limited so that a name with a prefix such as `web:` fits into the `by`
- * field, which records who issued a command.
+ * The pattern for account names. The `by` field of a command stores the name with a prefix, such as `web:anna`. The
+ * length limit ensures that the prefixed name fits.
  */
 const ACCOUNT_NAME_PATTERN = /^[A-Za-z0-9][\w.@-]{0,47}$/
 const STORE_LOCK_TIMEOUT_MS = 5_000
@@ -91,7 +91,7 @@ function checkPassword(password: string) {
 
 /**
  * Calls `use` with the account store. If the process runs as root, it first switches to the user that owns the
- * directory. This ensures that the service can open any files that are created, and prevents the service user from
+ * directory, so that the service can open newly created files. Switching also prevents the service user from
  * redirecting root's writes with a symlink.
  */
 function withAccountStore<Value>(

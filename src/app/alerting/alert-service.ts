@@ -54,8 +54,8 @@ export async function loadSenders(configuration: AlertingConfiguration, pace: nu
 }
 
 /**
- * How often to check for undeliverable notifications (dead letters), so that the WatchdogDeadLetters alert is resolved
- * once a channel has none left.
+ * How often to check for undeliverable notifications (dead letters). The check resolves the WatchdogDeadLetters alert
+ * for channels that no longer have any.
  */
 const DEAD_LETTER_CHECK_MS = 60_000
 
@@ -172,8 +172,8 @@ export class AlertService {
   }
 
   /**
-   * Resolves the WatchdogDeadLetters alert for each channel that no longer has undeliverable notifications. Channels
-   * with such notifications from before a restart are tracked too, but the alert is not raised again for them.
+   * Resolves the WatchdogDeadLetters alert for each channel that no longer has undeliverable notifications (dead
+   * letters). This method also tracks dead letters from before a restart, but it never raises the alert.
    */
   #checkDeadLetters(): void {
     for (const { channel, dead } of this.path.status().channels) {

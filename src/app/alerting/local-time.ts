@@ -2,7 +2,8 @@ import { parseWeekday } from '../../core/updates/windows.ts'
 
 /** Returns the time zone of this machine, or undefined if it is UTC. */
 export function localTimeZone(): string | undefined {
-  // The first use of Intl loads 8 MB of ICU data, so skip it if the UTC offset is zero in both January and July.
+  // Avoid Intl on machines that use UTC, because its first use loads 8 MB of ICU data. Checking both January and July
+  // rules out zones with daylight saving time.
   const year = new Date().getUTCFullYear()
   if ([0, 6].every((month) => new Date(year, month).getTimezoneOffset() === 0)) return undefined
   return new Intl.DateTimeFormat().resolvedOptions().timeZone

@@ -20,8 +20,8 @@ export class ConfigurationChanges {
   }
 
   /**
-   * Returns the configuration that is in effect after a reload. Changes to the HTTP listener and to `pair` require a
-   * restart, so their startup values are kept. This way, the audit checks the settings that are actually in use.
+   * Returns the configuration that is in effect after a reload, so that the audit checks the settings actually in use.
+   * The HTTP listener and `pair` keep their startup values, because changing them requires a restart.
    */
   effectiveConfiguration(newConfiguration: Configuration): Configuration {
     const { listen, port, tls } = this.#startupConfiguration.http
@@ -72,10 +72,7 @@ function hashReloadableSettings(configuration: Configuration): Digests {
   return hashSections({ ...sections, ...notifications, deadman: expectations, http: access })
 }
 
-/**
- * Lists the secrets that were added since startup and that refer to environment variables which are not set in this
- * process.
- */
+/** Lists the secrets added since startup whose environment variable is unset or empty. */
 function listMissingVariables(newConfiguration: Configuration, startupConfiguration: Configuration): string[] {
   const getVariableNames = ({ hosts, ...sections }: Configuration) =>
     new Set(collectSecrets(sections).flatMap(({ secret: { source } }) => ('env' in source ? [source.env] : [])))

@@ -72,8 +72,8 @@ export function readInChildProcess(
 }
 
 /**
- * Builds the reply that the child process sends to the daemon. Only plain data can cross the IPC channel, so the reply
- * lists the path of each `Secret` in the configuration, from which the daemon recreates the objects.
+ * Builds the reply that the child process sends to the daemon. IPC turns `Secret` instances into plain objects. The
+ * reply therefore lists their paths in the configuration, so that the daemon can recreate them.
  */
 export function encodeReply(
   loaded: LoadResult,

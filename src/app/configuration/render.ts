@@ -10,7 +10,10 @@ export function renderJsonSchema(): string {
   return `${JSON.stringify(configurationJsonSchema(REGISTRIES), null, 2)}\n`
 }
 
-/** Returns the effective configuration as YAML for `config show`. Secrets appear as references. */
+/**
+ * Returns the effective configuration as YAML for `config show`. For each secret, it shows the source (such as a file
+ * path) instead of the value.
+ */
 export function showConfiguration(loaded: {
   readonly configuration: Configuration
   readonly rawConfiguration: RawConfiguration

@@ -9,8 +9,9 @@ const SERVICE_USER = 'proxmox-watchdog'
 const SERVICE_ENVIRONMENT_FILE = '/etc/proxmox-watchdog/environment'
 
 /**
- * If `file` is the service's configuration, adds the variables of the service's environment file to `env`, so that
- * commands see the same settings as the service. Existing variables take precedence, and an unreadable file is ignored.
+ * Adds the variables from the systemd service's environment file to `env`, so that CLI commands see the same settings
+ * as the service. Existing variables take precedence. Does nothing if `file` is not the service's configuration file,
+ * or if the environment file is unreadable.
  */
 export function addServiceEnvironment(file: string, env: NodeJS.ProcessEnv): void {
   if (resolve(file) !== SERVICE_CONFIG_FILE) return
@@ -25,8 +26,8 @@ export function addServiceEnvironment(file: string, env: NodeJS.ProcessEnv): voi
 
 /**
  * Returns the modification time of the service's environment file, or undefined if `file` is not the service's
- * configuration. The time is used to detect changes, because the service may not have permission to read the
- * environment file.
+ * configuration. Changes are detected by modification time, because the service may lack permission to read the
+ * contents.
  */
 export function environmentFileVersion(file: string | undefined): number | undefined {
   if (file === undefined || resolve(file) !== SERVICE_CONFIG_FILE) return undefined

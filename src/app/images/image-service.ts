@@ -11,8 +11,8 @@ type ImageServiceDeps = {
   readonly clock: Clock
   readonly store: Pick<AlertStore, 'transact'>
   /**
-   * The leadership check. If several instances run, only the leader checks images, because a follower would mark
-   * findings as reported without sending them.
+   * Checks whether this instance is the leader. Followers skip image checks, because they would mark findings as
+   * reported without sending them.
    */
   readonly gate?: LeaderGate
   readonly dispatch: (input: Input) => void
@@ -75,8 +75,8 @@ export class ImageService {
     const { notices, history } = collectNewImageNotices(report, this.#lastCheck?.memory ?? EMPTY_IMAGE_CHECK_HISTORY)
     for (const notice of notices) {
       dispatch({ kind: 'noted', ...notice })
-      // The delay gives each notification its own timestamp, because notifications with the same name are distinguished
-      // only by their timestamps.
+      // Sleep so that each notification gets a unique timestamp. Two notifications with the same name and timestamp
+      // would be indistinguishable.
       await clock.sleep(5)
     }
     // The result is stored last, so that a crash causes a duplicate notification rather than a lost one.

@@ -3,8 +3,8 @@ import { ChannelServer } from '../../lab/servers/channels/channel-server.ts'
 import { DiscordEmulator } from '../../lab/servers/channels/discord.ts'
 
 /**
- * The commands that control the lab's Discord emulator, each with the server mode that it sets and a confirmation
- * message.
+ * The commands that control the lab's Discord emulator. Each value is a pair of the emulator mode to set and the
+ * confirmation message.
  */
 export const CHANNEL_COMMANDS = {
   'discord-down': ['reset', 'Discord is down: it resets every connection.'],

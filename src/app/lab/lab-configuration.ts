@@ -127,7 +127,7 @@ function proxmoxSection(lab: Lab, tokenFile: string): string[] {
             // The timeout is in simulated time. It equals one real second when the lab runs at full speed, and more
             // when it runs slower.
             '    timeout: 30s',
-            // The watchdog never runs ssh in the lab. If a CLI command runs ssh with these settings, ssh has no key and
+            // The watchdog never runs ssh in the lab, but a CLI command might. With these settings, ssh has no key and
             // can reach only the lab's addresses.
             `    ssh: { keyFile: /dev/null, port: ${nodeHosts[0]?.bannerPort} }`,
             '    endpoints:',

@@ -54,8 +54,8 @@ const RESULT_SCHEMA = z.strictObject({ ok: z.boolean(), sentence: z.string() })
 const MAX_COMMAND_BYTES = 4096
 
 /**
- * A command that changes the lab's simulated environment or notification channel, publishes new package updates, or
- * injects a Backup Server fault.
+ * A command for a running lab. It can change the simulated environment, control the notification channel, publish
+ * package updates or inject a Backup Server fault.
  */
 export type LabControlCommand =
   | Action

@@ -42,8 +42,8 @@ const SUCCESS_EVENTS = new Set([
 ])
 
 /**
- * Reports whether the event records that a power cycle was refused because the host is still booting or is already
- * being power-cycled. Such refusals are expected.
+ * Reports whether the event is an expected refusal of a power cycle. A refusal is expected while the host is booting or
+ * is already being power-cycled.
  */
 function isExpectedRefusal({ code, guards }: Event): boolean {
   return code === 'refused' && guards?.some((guard) => guard === 'boot-grace' || guard === 'cycle-in-flight') === true

@@ -15,14 +15,17 @@ export async function measureLabSpeed(): Promise<number> {
   return Math.round(FULL_SPEED_FACTOR / (await measureSlowdown(BASELINE_NODE_STARTUP_MS)))
 }
 
-/** Scales up a real-time timeout when the lab runs below full speed, so that it stays the same in simulated time. */
+/**
+ * Scales a real-time timeout to the lab's speed. At half speed, for example, the timeout doubles, so its length in
+ * simulated time stays the same.
+ */
 export function scaleTimeout(pace: number, baseTimeoutMs: number): number {
   return Math.round(baseTimeoutMs * clampSlowdown(FULL_SPEED_FACTOR / pace))
 }
 
 /**
- * Measures how many times longer than `baselineMs` an empty Node process takes to run. The result is at least 1. This
- * detects both a slow processor and a busy one.
+ * Measures how slow or busy this machine is by timing a Node process with an empty script. Returns the run time divided
+ * by `baselineMs`, clamped between 1 and `MAX_SLOWDOWN`.
  */
 export async function measureSlowdown(baselineMs: number): Promise<number> {
   let slowestMs = 0

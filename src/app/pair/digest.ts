@@ -3,14 +3,17 @@ import type { Configuration } from '../../config/configuration.ts'
 import { Secret } from '../../config/secret.ts'
 import { isRecord } from '../../core/json.ts'
 
-/** A list with more entries than this is compared as a whole instead of entry by entry. */
+/**
+ * Configuration lists up to this length are compared between instances entry by entry. Longer lists are compared as a
+ * whole.
+ */
 const MAX_ENTRIES_COMPARED_SEPARATELY = 100
 /** Matches the keys, at any depth, that are allowed to differ between instances. */
 const MACHINE_SPECIFIC_KEYS = /^(?:runsHere|sender)$|File$/
 
 /**
- * Returns a digest of each part of the configuration that should be identical on all instances, keyed by that part's
- * path in the configuration file. Secrets and their locations are excluded.
+ * Returns digests of the settings that should be identical on all instances. The keys are paths in the configuration
+ * file. Secrets and their locations are excluded.
  */
 export function computeConfigDigests(configuration: Configuration): Record<string, string> {
   const { file, stateDirectory, http, log, history, netconsole, references, alerting, pair, ...shared } = configuration

@@ -68,7 +68,10 @@ export class PairService {
     this.#instanceInfo = this.#buildInstanceInfo(configuration)
   }
 
-  /** Reports whether this watchdog instance is responsible for sending reminders about an incident that it raised. */
+  /**
+   * Reports whether this instance should send reminders for an incident. Followers send none for replicated alerts,
+   * because the leader owns those incidents.
+   */
   shouldRemind(incident: Incident): boolean {
     return getRoundState(this.#deps.state()).pair?.role !== 'follower' || !isIncidentOwnedByLeader(incident)
   }

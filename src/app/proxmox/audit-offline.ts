@@ -39,7 +39,10 @@ export async function auditOffline(configuration: Configuration): Promise<readon
   }
 }
 
-/** Reports whether each endpoint has either returned the sections that the audit needs or failed. */
+/**
+ * Reports whether the first poll has finished. Every endpoint must have returned either the data that the audit needs
+ * or an error.
+ */
 function hasInitialData(watch: ClusterWatch): boolean {
   const { views } = watch.views()
   return watch.endpoints().every(({ node, ok, lastError }) => {

@@ -3,8 +3,8 @@ import type { BackupServerIdentity } from '../../core/cluster/server-storages.ts
 import type { BackupServer } from '../../ports/check-source.ts'
 
 /**
- * Keeps the Backup Server clients across reloads, so that the data read from a server is retained if its settings have
- * not changed.
+ * Holds the Backup Server clients. A reload reuses each client whose settings are unchanged, which preserves the data
+ * that the client has already read.
  */
 export class BackupServerClients {
   #clients = new Map<string, BackupServer>()

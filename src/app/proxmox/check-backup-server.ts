@@ -15,7 +15,7 @@ export type BackupServerCheckResult = {
   readonly mend?: string
 }
 
-/** The failures after which every further request would fail in the same way. */
+/** These errors end the check early, because all remaining requests would fail in the same way. */
 const FATAL_FAILURE_CODES: ReadonlySet<ApiFailure> = new Set([
   'unauthorized',
   'tls',

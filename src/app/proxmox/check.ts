@@ -70,7 +70,7 @@ function checkFeaturePrivileges(
   }))
 }
 
-/** Lists the online members that have no endpoint of their own and are known only through other nodes. */
+/** Lists the online cluster members that have no configured endpoint. Their status comes from the other nodes. */
 function membersWithoutEndpoint(statuses: readonly ClusterStatus[]): EndpointCheck[] {
   const local = new Set(
     statuses.flatMap(({ members }) => members.filter((member) => member.local).map(({ name }) => name)),

@@ -14,7 +14,10 @@ export type ClusterClientsDeps = Pick<ActionRunnerDeps, 'clock' | 'state' | 'gat
   readonly nodeAccess?: NodeAccess
 }
 
-/** Owns the daemon's Proxmox and SSH clients. Only the action runner gets write access to them. */
+/**
+ * Owns the daemon's Proxmox and SSH clients. Only `ActionRunner` may use them to make changes. All other callers get
+ * read-only interfaces.
+ */
 export class ClusterClients {
   readonly actions: Actions
   readonly #deps: ClusterClientsDeps
@@ -57,8 +60,8 @@ export class ClusterClients {
     this.#clusters = clusters
     this.#watches = new Map(
       clusters.map(({ settings }) => {
-        // The key contains references to secrets rather than their values, so rotating a secret does not recreate the
-        // client.
+        // Secrets are serialized as their source (such as a file path), not their value. Rotating a secret therefore
+        // does not recreate the client.
         const key = JSON.stringify(settings)
         return [
           key,

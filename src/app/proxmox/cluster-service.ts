@@ -113,8 +113,8 @@ export class ClusterService {
   }
 
   /**
-   * Reports all cluster observations again after a leadership change, because the core state machine discarded the ones
-   * that this instance made in its previous role.
+   * Sends all cluster observations to the core state machine again. This is needed after a leadership change, because
+   * the state machine discards observations from the instance's previous role.
    */
   handleRoleChange(): void {
     this.#guests.handleRoleChange()

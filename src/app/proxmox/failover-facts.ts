@@ -12,8 +12,8 @@ import type { CheckSource } from '../../ports/check-source.ts'
 type Readings = ReadonlyMap<string, ReadingRecord>
 
 /**
- * The maximum number of guest configurations to refresh per request. The other guests keep their polled configurations,
- * which are at most an hour old.
+ * The maximum number of guest configurations to refresh per request. For the remaining guests, the result of background
+ * polling is used, which is at most an hour old.
  */
 const MAX_REFRESHED_GUESTS = 50
 const TIMEOUT_MS = 20_000
@@ -23,9 +23,8 @@ export function buildPolledFailoverFacts(model: ClusterModel, readings: Readings
 }
 
 /**
- * Rereads the data that HA failover predictions are based on, so that an operator who has just fixed a problem sees the
- * effect. If `node` is set, only the configurations of that node's guests are read. Data that cannot be read in time
- * keeps its last polled value.
+ * Rereads the input data for HA failover predictions, so that an operator's fix shows up immediately. If `node` is set,
+ * the configurations of guests on other nodes are not reread. If a read times out, the last polled value is used.
  */
 export async function readFailoverFacts(
   source: CheckSource | undefined,
@@ -41,8 +40,8 @@ export async function readFailoverFacts(
   for (const reading of FAILOVER_READINGS) {
     for (const target of reading.scope === 'node' ? onlineNodes : ['']) {
       const key = readingKey(reading, target)
-      // A slow request may tie up one of pvedaemon's few workers, so skip it if background polling has already produced
-      // a result or an error.
+      // Skip a slow request if background polling already has a result or an error for it. Slow requests can tie up one
+      // of pvedaemon's few workers.
       const { last, error } = polledReadings?.get(key) ?? {}
       if (reading.isSlow === true && (error !== undefined || typeof last?.value === 'object')) continue
       const outcome = await fetchReading(source, reading, model, target, signal)
@@ -66,10 +65,7 @@ async function fetchReading(
   return step.value
 }
 
-/**
- * Rereads the configurations of HA guests, beginning with the guests that are not predicted to restart after a
- * failover.
- */
+/** Rereads the configurations of HA guests. Guests that might not restart after a failover are read first. */
 async function refreshStartRequirements(
   source: CheckSource,
   facts: FailoverFacts,
