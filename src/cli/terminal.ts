@@ -44,7 +44,7 @@ export function createProcessTerminal(env: NodeJS.ProcessEnv = process.env): Ter
       ),
     drawScreen: (text) => {
       if (text === undefined) return void stdout.write('\u001b[2J')
-      // Overwriting each line and then clearing the rest avoids the flicker of clearing the screen first.
+      // Overwrite the screen line by line, then erase what is left. Clearing the screen first would cause flicker.
       const visibleText = isJson(text) ? text : truncateLines(wrapLines(text, columns()), rows() - 1)
       stdout.write(`\u001b[H${sanitizeForTerminal(visibleText).replaceAll('\n', '\u001b[K\n')}\u001b[K\n\u001b[J`)
     },
@@ -64,7 +64,10 @@ function parseTerminalSize(text = ''): number {
   return /^[1-9]\d{0,3}$/.test(text) ? Number(text) : 0
 }
 
-/** Detects JSON by its opening bracket, which no message starts with. */
+/**
+ * Reports whether the text is JSON. Checking the first character is enough, because other output never starts with `{`
+ * or `[`.
+ */
 function isJson(text: string): boolean {
   return /^[{[]/.test(text)
 }

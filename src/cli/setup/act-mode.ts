@@ -3,8 +3,8 @@ import { createSessionClient } from './running-watchdog.ts'
 import type { SetupSession } from './session.ts'
 
 /**
- * Lists what the running watchdog has not verified yet, and turns off dry-run mode in the draft configuration. The user
- * is asked for confirmation later, before the configuration is saved.
+ * Lists the gaps in protection that the running watchdog reports, then turns off dry-run mode in the draft
+ * configuration. The user confirms the change later, before it is saved.
  */
 export async function setUpActMode(session: SetupSession): Promise<{ readonly isProven: boolean }> {
   const { dialogue, draft } = session

@@ -33,7 +33,10 @@ export type ConnectedCluster = {
   readonly token?: object
 }
 
-/** `isOutdated` is true if the node still exists, but its certificate or its address has changed. */
+/**
+ * An API endpoint from the configuration. `isOutdated` is true if its node still exists but has a new certificate or
+ * address.
+ */
 type ConfiguredEndpoint = { readonly url: string; readonly node?: string; readonly isOutdated: boolean }
 
 /**
@@ -65,7 +68,8 @@ export async function synchronizeNodes(session: SetupSession, cluster: Connected
     if (index >= 0 && before.hosts[index]?.cluster !== name) draft.set(['hosts', index, 'cluster'], name)
     const previousUrl = configuredEndpoints.find((entry) => entry.node === node.name)?.url
     const url = endpoint?.url ?? previousUrl
-    // If a host had the same address as its endpoint and the endpoint has a new IP address, update the host as well.
+    // Keep the host's address in sync with its endpoint. If both had the same address and the endpoint has moved to a
+    // new IP address, update the host too.
     const [from, to = ''] = [previousUrl, endpoint?.connectionError === undefined ? url : previousUrl].map(
       (entry) => entry && parseHostAndPort(entry).host,
     )
@@ -135,8 +139,8 @@ async function findEndpoints({ call, endpoint, survey }: ConnectedCluster, nodes
 }
 
 /**
- * Returns a map from node name to the name of the matching configured host. A host that does not belong to any
- * configured cluster can match too, so that its entry and outlets are reused for the node.
+ * Matches the cluster's nodes to configured hosts, and returns the host names keyed by node name. Hosts outside any
+ * configured cluster are considered too, so that a node can reuse an existing host entry and its outlets.
  */
 async function matchHosts(session: SetupSession, cluster: ConnectedCluster, found: ReadonlyMap<string, NodeEndpoint>) {
   const { hosts, proxmox } = session.configuration()
@@ -189,8 +193,8 @@ function writeEndpoints(session: SetupSession, path: readonly (string | number)[
   let clusterTls = draft.get([...path, 'tls']) as TlsSettings | undefined
   const caTls =
     ca !== undefined && trustModes.includes('ca') ? { ca: ensureCaFile(session, name, ca, clusterTls) } : undefined
-  // An endpoint without a `tls` setting inherits the cluster's, and trusts public CAs only if the cluster has none. So
-  // if an endpoint needs public CAs, move the cluster's setting to the existing endpoints.
+  // An endpoint without its own `tls` setting inherits the cluster's setting. It trusts public CAs only if neither is
+  // set. When a new endpoint needs public CAs, the cluster's setting must therefore move to the existing endpoints.
   if (trustModes.includes('public') && clusterTls !== undefined) {
     for (const index of configured.keys()) {
       if (draft.get([...path, 'endpoints', index, 'tls']) === undefined)
@@ -231,8 +235,8 @@ function ensureCaFile(
 }
 
 /**
- * Returns the configuration entry for a host. Loopback addresses, which the lab uses, get no ping probe because they
- * respond to pings even if the host is down.
+ * Returns the configuration entry for a host. A host with a loopback address, as in the simulated lab, gets no ping
+ * probe. Such an address responds to pings even if the host is down.
  */
 export function buildHostEntry(name: string, address: string, cluster?: string, port = PROXMOX_PORT) {
   const https = port === PROXMOX_PORT ? 'https' : { https: { port } }

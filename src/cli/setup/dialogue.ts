@@ -14,7 +14,10 @@ export type Choice<Value extends string = string> = {
   readonly hint?: string
 }
 
-/** `copy` is text that the user must be able to copy, so it is neither wrapped nor decorated. */
+/**
+ * The style of a printed message. The `copy` style is for text that the user will copy, so it is neither wrapped nor
+ * decorated.
+ */
 export type MessageStyle = 'title' | 'heading' | 'plain' | 'good' | 'warning' | 'error' | 'copy' | 'end'
 
 /** The interactive terminal prompts. Each method returns undefined if the user cancels. */
@@ -53,8 +56,8 @@ type Question<Option, Value> = {
 }
 
 /**
- * Takes each answer from its command-line flag, or else prompts for it. Each flag is used only once, so that the user
- * is prompted if the flag's value did not work.
+ * Gets the answers to setup questions from command-line flags, or prompts for them. Each flag is used only once. If its
+ * value fails, the user is prompted on the next attempt.
  */
 export class Dialogue {
   readonly #terminal: Terminal

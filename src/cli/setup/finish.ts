@@ -12,8 +12,8 @@ import type { SetupSession } from './session.ts'
 import { buildWebUiUrl } from './web-ui.ts'
 
 /**
- * The risks that are not listed at the end of setup, because an earlier step has already explained them or the `status`
- * checklist shows them.
+ * Risks to omit from the list at the end of setup. They are already explained by an earlier step or shown in the
+ * `status` checklist.
  */
 const EXPLAINED_RISKS: readonly RiskCode[] = [
   'nothing-to-cycle',

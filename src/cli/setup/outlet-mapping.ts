@@ -11,7 +11,8 @@ export type MappedOutlet = HubSwitch & { readonly host?: string }
 export type HostToMap = { readonly name: string; readonly outlet?: string }
 
 /**
- * Assigns hosts to the outlets of a device. It uses the user's assignments if given, and the outlet names otherwise.
+ * Assigns hosts to the outlets of a device. The user's assignments take precedence. Any other host is matched to the
+ * outlet that has the same name.
  */
 export function proposeOutlets({ identity, setup }: IdentifiedDevice, hosts: readonly HostToMap[]): MappedOutlet[] {
   // If there is one host and the device has one outlet, assume that this outlet powers the host. This does not apply to

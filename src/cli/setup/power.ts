@@ -120,8 +120,8 @@ async function readDevice(
     if (agent !== '') set.push(`agent=${agent}`)
   }
   const deviceOptions: DeviceOptions = { driver, port: port ?? options.port, legacyPort: options.legacyPort, set }
-  // Discovery must not prompt or read the environment. This step asks for the login itself and stores the secret in a
-  // file, because the service cannot see this shell's environment variables.
+  // Prevent `discoverDevice` from prompting or reading environment variables. Setup collects the credentials itself and
+  // stores the secret in a file, because the service cannot see this shell's environment.
   const nonInteractiveCli = { ...cli, env: {}, terminal: { ...cli.terminal, canPrompt: false } }
   const envSecret = cli.env[login.secretVariable] || undefined
   if (login.requirement !== 'always' && !dialogue.hasAny('username', 'devicePasswordFile') && envSecret === undefined) {

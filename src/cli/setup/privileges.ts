@@ -42,9 +42,9 @@ export async function grantAsAdministrator(
 }
 
 /**
- * Grants the token of each changed cluster the privileges that its features need. Returns the revocations that the user
- * has agreed to. The caller must not run them until the new configuration is in effect, because the old configuration
- * may still need the privileges.
+ * Grants the required privileges to the token of each changed cluster. Returns functions that revoke the privileges the
+ * user agreed to remove. Call them only after the new configuration is in effect, because the old one may still need
+ * those privileges.
  */
 export async function reconcilePrivileges(
   session: SetupSession,
@@ -61,7 +61,7 @@ export async function reconcilePrivileges(
   return revocations
 }
 
-/** The token or user of a cluster, with what is needed to check and change its privileges. */
+/** A cluster's API token or user, and the details needed to check and change its privileges. */
 type Principal = {
   readonly cluster: string
   readonly id: string
@@ -144,7 +144,7 @@ async function grantMissingPrivileges(
     if (!login.ok) return login
     admin = login.admin
   }
-  // If the user has given the token other roles than the watchdog's own, keep them as long as no privilege is missing.
+  // The user may have given the token custom roles. Leave them unchanged if they provide all required privileges.
   if (missing.length === 0 && !(await hasWatchdogRoles(admin, id, features, major))) return { ok: true }
   const grantResult = await grantAsAdministrator(session, admin, id, features, major)
   if (!grantResult.ok) {
@@ -184,9 +184,9 @@ async function grantManually({ dialogue }: SetupSession, principal: Principal): 
 }
 
 /**
- * Returns the shell commands that `proxmox role` prints, modified so that an existing role keeps its privileges. Shell
- * comments and the command that lists the permissions are omitted, because they would push the secret of a new token
- * off the screen.
+ * Returns the shell commands of `proxmox role`, with `--append` added so that an existing role keeps its privileges.
+ * Shell comments and the command that lists permissions are omitted. Otherwise a new token's secret would scroll off
+ * the screen.
  */
 export function buildAdditiveRoleCommands(id: string, features: readonly ProxmoxFeature[], major: number): string {
   const [user = '', token] = id.split('!')

@@ -52,8 +52,8 @@ export function findConfiguredCluster(
 }
 
 /**
- * Obtains a token that can read the cluster. The token may come from the configuration or from an interrupted run, or
- * it may be pasted by the user or newly created.
+ * Obtains an API token that can read the cluster. If possible, it reuses a token from the configuration or from an
+ * interrupted setup run. Otherwise it creates a token or asks the user to paste one.
  */
 export async function obtainAccess(session: SetupSession, node: ConfirmedNode): Promise<ClusterAccess> {
   const { dialogue, options } = session

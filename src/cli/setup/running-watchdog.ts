@@ -8,7 +8,7 @@ import { renderStatus } from '../render/status.ts'
 import { createCanvas } from '../text/canvas.ts'
 import type { SetupSession } from './session.ts'
 
-/** How long to wait for the state of every host to be known before printing the status at the end of setup. */
+/** The maximum time to wait for the first probe results before printing the status at the end of setup. */
 const FIRST_ROUND_TIMEOUT_MS = 10_000
 const POLL_INTERVAL_MS = 500
 
@@ -16,7 +16,10 @@ export function createSessionClient(session: SetupSession): Client {
   return new Client(join(session.configuration().stateDirectory, SOCKET_NAME))
 }
 
-/** Makes the watchdog use the written configuration. `isRunning` is false if the user has to start it. */
+/**
+ * Reloads or restarts the watchdog to apply the saved configuration. `isRunning` is false if the user must start the
+ * watchdog manually.
+ */
 export async function applyConfiguration(session: SetupSession): Promise<Result<{ isRunning: boolean }>> {
   const { dialogue, installation } = session
   const { kind } = installation
@@ -43,7 +46,7 @@ export async function applyConfiguration(session: SetupSession): Promise<Result<
   return { ok: true, isRunning: true }
 }
 
-/** Makes the watchdog use the restored configuration after the new one could not be applied. */
+/** Reloads or restarts the watchdog after the configuration was rolled back. */
 export async function reloadAfterRollback(session: SetupSession, wasRunning: boolean): Promise<void> {
   const isRunning = (await createSessionClient(session).call('reload')).ok
   if (wasRunning && !isRunning && session.installation.kind === 'service') await systemctl('restart')

@@ -7,8 +7,8 @@ import { quotePath, type SetupSession } from './session.ts'
 const SERVICE_INSTALL_DIRECTORY = '/opt/proxmox-watchdog'
 
 /**
- * Explains how to install the service if the program runs from a Git clone or an npm installation. This is shown before
- * any prompts, because the service keeps its configuration in a different location.
+ * Explains how to install the systemd service if the program runs from a Git clone or an npm installation. The hint
+ * comes before any prompts, because the service would not read the configuration that this run writes.
  */
 export function suggestServiceInstall({ cli, dialogue, installation }: SetupSession): void {
   if (installation.kind !== 'manual' || cli.globals().config !== undefined || !existsSync('/run/systemd/system')) return

@@ -59,7 +59,10 @@ export class SetupSession {
   readonly draft: ConfigurationDraft
   /** The logged-in administrator sessions, keyed by the cluster's name in the configuration. */
   readonly adminSessions = new Map<string, AdminSession>()
-  /** The clusters whose privileges are checked at the end, even if their features have not changed. */
+  /**
+   * The clusters that setup has connected to. Their privileges are always checked before saving, even if their features
+   * have not changed.
+   */
   readonly visitedClusters = new Set<string>()
   /** The commands to suggest at the end, each with its purpose. */
   readonly nextCommands = new Map<string, string>()
@@ -117,7 +120,7 @@ export class SetupSession {
     }
   }
 
-  /** Returns a function that undoes all later changes to the draft, and removes the secrets that they added. */
+  /** Returns a function that restores the draft to its current state and discards any secrets added in the meantime. */
   checkpoint(): () => void {
     const undos = [this.draft.checkpoint(), this.installation.checkpoint()]
     return () => {
@@ -125,12 +128,12 @@ export class SetupSession {
     }
   }
 
-  /** Stores a secret, and returns the reference to it for the configuration. */
+  /** Stores a secret and returns the `{ file }` reference to put in the configuration. */
   secretFile(name: string, secret: string): { readonly file: string } {
     return { file: this.installation.addFile(name, secret) }
   }
 
-  /** Returns the full command that runs proxmox-watchdog with `args` on this installation, for showing to the user. */
+  /** Returns the command line that the user must type to run proxmox-watchdog with `args` on this installation. */
   command(args: string): string {
     const { kind, file } = this.installation
     const configFlag = this.cli.globals().config === undefined ? '' : ` --config ${quotePath(file)}`

@@ -234,8 +234,8 @@ async function chooseStages(session: SetupSession): Promise<SetupResult> {
 }
 
 /**
- * Asks for the Wake-on-LAN MAC addresses of hosts that have no other way to be turned on. After a shutdown, these hosts
- * would stay off if mains power returned before the UPS battery ran out.
+ * Asks for the Wake-on-LAN MAC addresses of hosts that cannot be turned on any other way. If mains power returns before
+ * the UPS battery runs out, these hosts never lose power. They would then stay off after being shut down.
  */
 async function askForMacAddresses(session: SetupSession): Promise<SetupResult> {
   const { dialogue, draft, environment } = session

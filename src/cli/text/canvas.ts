@@ -8,7 +8,8 @@ export function createCanvas(terminal: { readonly colour: boolean; columns(): nu
 }
 
 /**
- * Reports whether the terminal can show block characters, which requires a UTF-8 locale (see locale(7) for precedence).
+ * Reports whether the terminal can show block characters, which require a UTF-8 locale. The locale variables are read
+ * in the order that locale(7) specifies.
  */
 export function supportsBlockCharacters(env: NodeJS.ProcessEnv): boolean {
   const locale = [env.LC_ALL, env.LC_CTYPE, env.LANG].find((value) => value !== undefined && value !== '')

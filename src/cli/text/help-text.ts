@@ -1,8 +1,8 @@
 import { displayWidth, wrap } from '../../core/layout.ts'
 
 /**
- * Help texts are wrapped at 120 columns in the source, so a line of at least this length is assumed to continue on the
- * next line.
+ * A line of help text that is at least this long is assumed to continue on the next line. Help texts are wrapped at 120
+ * columns in the source code.
  */
 const MIN_WRAPPED_LINE_LENGTH = 90
 
@@ -24,8 +24,8 @@ export function reflowHelpText(text: string, columns: number): string {
 }
 
 /**
- * Matches a line of help text that contains only an example command. An example that is followed by a description does
- * not match, because such a line is not meant to be copied.
+ * Matches a line of help text that is an example command and nothing else. Lines with a description after the command
+ * do not match, because they are not meant to be copied.
  */
 const EXAMPLE_COMMAND_PATTERN = /^ {2}\S+(?: \S+)+$/
 const QUOTED_STRING_PATTERN = /"[^"]*"|'[^']*'/g

@@ -12,15 +12,15 @@ export type Column = {
   /** Marks a column of free text, which is wrapped in place or moved below its row. */
   readonly isFreeText?: boolean
   /**
-   * Allows the column to be dropped if the table is too wide. Columns with higher values are dropped first, and their
-   * red or yellow cells are shown below the row instead.
+   * Allows the column to be dropped if the table is too wide. Columns with higher values are dropped first. Red or
+   * yellow cells of a dropped column are shown below their row.
    */
   readonly dropPriority?: number
 }
 
 const COLUMN_GAP = '  '
 const OVERFLOW_INDENT = '    '
-/** Free text is moved below its row if fewer than this many characters would fit in its column. */
+/** The minimum width of a free-text column. If there is less room, the text is moved below its row. */
 const MIN_PROSE_WIDTH = 28
 
 type VisibleColumn = { readonly index: number; readonly width: number }
@@ -133,7 +133,10 @@ function formatRowLine(
     .trimEnd()
 }
 
-/** Renders the cells that did not fit into the row: all free text, and other cells only if they are red or yellow. */
+/**
+ * Renders the cells that did not fit into a row as extra lines below it. Free text is always shown. Other cells are
+ * shown only if they are red or yellow.
+ */
 function overflowLines(
   columns: readonly Column[],
   overflowColumns: readonly VisibleColumn[],

@@ -87,8 +87,7 @@ export type PlanForecast = {
   readonly forecast: Forecast
   readonly risks: readonly PlanRisk[]
   /**
-   * The exit status, which is `no` (exit code 1) if the plan has a serious risk or a host would lose power while
-   * running.
+   * The exit status. It is `no` (exit code 1) if the plan has a serious risk, or if a running host would lose power.
    */
   readonly exit: 'ok' | 'no'
 }

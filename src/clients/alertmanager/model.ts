@@ -22,7 +22,7 @@ export type AlertmanagerModel = {
   readonly receivers: readonly Receiver[]
   readonly webhooks: readonly Webhook[]
   readonly inhibitions: readonly InhibitRule[]
-  /** The settings that require a newer Alertmanager. */
+  /** The settings that require a minimum Alertmanager version. */
   readonly versionRequirements: readonly VersionRequirement[]
 }
 
@@ -51,12 +51,15 @@ export function buildModel(
   }
 }
 
-/** Returns the labels that the always-firing alert has in commonly used Prometheus rule files. */
+/** Returns the labels of the always-firing alert, as commonly used Prometheus rule files define them. */
 export function deadManLabels({ deadMan }: CheckOptions): Labels {
   return { alertname: deadMan, severity: 'none' }
 }
 
-/** A sample critical alert with a name that no route matches specifically. */
+/**
+ * A sample critical alert for testing the routing. Its name is made up, so that routes for specific alerts do not match
+ * it.
+ */
 export const SAMPLE_CRITICAL_LABELS: Labels = { alertname: 'AnyCriticalAlert', severity: 'critical' }
 /** A sample non-critical alert. */
 export const SAMPLE_WARNING_LABELS: Labels = { alertname: 'AnyOtherAlert', severity: 'warning' }

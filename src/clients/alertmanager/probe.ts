@@ -63,8 +63,9 @@ function followsRedirects({ httpConfig }: Webhook): boolean {
 }
 
 /**
- * Describes the effect of a redirect on a notification. Go's client repeats the full POST after 307 and 308, sends an
- * empty GET after 301, 302 and 303, and follows no other status (`redirectBehavior` in net/http/client.go).
+ * Describes what happens to a notification that is redirected. Go's HTTP client resends the POST after a 307 or 308.
+ * After a 301, 302 or 303, it sends a GET without the body. It does not follow other statuses. See `redirectBehavior`
+ * in net/http/client.go.
  */
 function describeRedirectEffect(status: number, followed: boolean): Pick<AlertmanagerFinding, 'severity' | 'impact'> {
   if (followed && (status === 307 || status === 308)) {

@@ -59,8 +59,8 @@ export function buildRouteTree(
 }
 
 /**
- * Returns the routes that match an alert, like `dispatch.Route.Match`. The result is empty only if the root has
- * matchers.
+ * Returns the routes that match an alert, like `dispatch.Route.Match`. If no child route matches, `route` itself is
+ * returned. The result is empty if the alert does not match `route`.
  */
 export function matchRoutes(route: AlertmanagerRoute, labels: Labels): readonly AlertmanagerRoute[] {
   if (!allMatch(route.matchers, labels)) return []

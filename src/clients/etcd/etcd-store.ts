@@ -20,7 +20,7 @@ export class EtcdStore implements SharedStore {
   readonly #gateway: EtcdGateway
   readonly #prefix: string
   readonly #leaseSeconds: number
-  /** The last result for each set of key prefixes, which is cached so that only changed values have to be fetched. */
+  /** Caches the last read result for each set of key prefixes, so that the next read fetches only changed values. */
   readonly #cache = new Map<string, { readonly revision: number; readonly found: EntriesByKey }>()
 
   constructor(settings: EtcdSettings) {
@@ -51,7 +51,8 @@ export class EtcdStore implements SharedStore {
   async read(prefixes: readonly string[]): Promise<SharedStoreResult<{ entries: EtcdEntries }>> {
     const cacheKey = prefixes.join()
     const cached = this.#cache.get(cacheKey)
-    // To cover all keys under a prefix that ends in "/", the range ends at "0", which is the next ASCII character.
+    // Each prefix ends in "/", and "0" is the next ASCII character. So the range from "a/" to "a0" covers all keys that
+    // start with "a/".
     const ranges = prefixes.map((keyPrefix) => ({
       key: this.#encodeKey(keyPrefix),
       range_end: this.#encodeKey(`${keyPrefix.slice(0, -1)}0`),
@@ -111,8 +112,8 @@ export class EtcdStore implements SharedStore {
 
   async #call(path: string, body: object) {
     const response = await this.#gateway.call(path, body)
-    // The cache is cleared after a failure, because etcd may be restored from a backup and reuse revisions for
-    // different values.
+    // Clear the cache after a failure, because etcd may be restored from a backup during an outage. A restored etcd can
+    // reuse revision numbers for different values.
     if (!response.ok) this.#cache.clear()
     return response
   }

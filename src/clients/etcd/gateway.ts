@@ -142,8 +142,8 @@ async function post(
 ): Promise<GatewayResult> {
   const headers = {
     'content-type': 'application/json',
-    // With this header, an etcd member that has no leader, for example in a network partition, fails the request
-    // immediately instead of waiting for the other members.
+    // This header makes an etcd member fail the request immediately if it has no leader, for example in a network
+    // partition. Otherwise it would wait for the other members.
     'grpc-metadata-hasleader': 'true',
     ...(token === undefined ? {} : { authorization: token.replace(/[^\x21-\x7e]/g, '') }),
   }

@@ -30,12 +30,14 @@ type ImageUsage = {
   readonly image: string
   readonly places: string[]
   readonly parsed: ReturnType<typeof parseReference>
-  /** The reason why the image might never be pulled. It is set only if every use of the image has such a reason. */
+  /** Why the image might never be pulled. Undefined if at least one reference to the image is certain to be pulled. */
   uncertaintyReason?: string
 }
 type ImageVerdict = Omit<CheckedImage, 'image' | 'places'>
 
-/** Finds the image references in the files and looks up each one once in its registry. */
+/**
+ * Finds the image references in the files and checks them against their registries. Duplicates are checked only once.
+ */
 export async function checkImages(request: CheckRequest): Promise<ImageReport> {
   const { usages, skipped, readErrors } = collectImages(request)
   const images: CheckedImage[] = []

@@ -78,8 +78,8 @@ const NUMBER_OR_ARCHITECTURE =
 const PRERELEASE_PATTERN =
   /(?<![a-z])(?:rc|alpha|beta|dev|pre|preview|nightly|snapshot|test|unstable|canary)(?![a-z])|\d[ab]\d/i
 /**
- * The largest gap between consecutive major versions that is still treated as an update. Projects sometimes skip one or
- * two major versions, but a tag beyond a larger gap usually belongs to an older numbering scheme.
+ * The largest jump in the major version that is still treated as an update. Projects sometimes skip one or two major
+ * versions. A larger jump usually means that the tag belongs to an older numbering scheme.
  */
 const MAX_MAJOR_STEP = 3
 
@@ -93,7 +93,10 @@ const compareVersionNumbers = (a: readonly number[], b: readonly number[]) =>
 
 export type TagUpdates = {
   readonly newerTag?: string
-  /** The newest tags within the current minor version and within the current major version, excluding `newerTag`. */
+  /**
+   * Smaller updates than `newerTag`: the newest tag with the same minor version, and the newest tag with the same major
+   * version.
+   */
   readonly closerTags?: readonly string[]
   /** A tag with a higher version that may or may not be an update. It is set only if there is no `newerTag`. */
   readonly possibleUpdateTag?: string
@@ -117,8 +120,8 @@ export function findTagUpdates(tag: string, tags: readonly string[]): TagUpdates
     (candidate, index) => getMajor(candidate) - getMajor(higherTags[index - 1]) > MAX_MAJOR_STEP,
   )
   const tagsBeforeJump = jumpIndex < 0 ? higherTags : higherTags.slice(0, jumpIndex)
-  // Allow at most one more digit than the current major version has. Many repositories also use dates as tags, and a
-  // tag such as 20250108 must not be reported as an update of version 3.
+  // Ignore major versions that are more than one digit longer than the current one. Many repositories also use dates as
+  // tags, and 20250108 is not an update of version 3.
   const hasSimilarLength = (number: number) => String(number).length <= String(major).length + 1
   // Build numbers and dates can increase by any amount, so the limit on major version jumps does not apply to them.
   const isCounter = parseTagVersion(tag).length === 1 || major > 9_999

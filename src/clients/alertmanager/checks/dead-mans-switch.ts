@@ -104,8 +104,8 @@ export const checkDeadManInhibition: AlertmanagerCheck = ({ inhibitions, options
   inhibitions
     .filter(({ target, source }) => {
       const labels = deadManLabels(options)
-      // If an alert matches both the source and the target of an inhibit rule, it cannot be inhibited by another alert
-      // that also matches both.
+      // Skip a rule if the always-firing alert matches both its source and its target. Alertmanager does not let two
+      // such alerts inhibit each other.
       return allMatch(target, labels) && !(source.length > 0 && allMatch(source, labels))
     })
     .map(({ entry, equal }) =>

@@ -11,8 +11,8 @@ import { type Webhook, webhookUrlEntry } from '../receivers.ts'
 import { matchRoutes } from '../routes.ts'
 
 /**
- * Reports whether a webhook posts to a relay, that is, whether its URL has the relay's hook path or the host of a known
- * relay.
+ * Reports whether a webhook posts to a relay. A relay URL is recognised by its hook path, or by a host that is listed
+ * in `options.relays`.
  */
 export function postsToRelay({ options }: Pick<AlertmanagerModel, 'options'>, { url }: Webhook): boolean {
   return (
@@ -56,8 +56,8 @@ export const checkRelayRedundancy: AlertmanagerCheck = (model) => {
 }
 
 /**
- * Reports whether the sample alerts that are routed to `hooks` also reach a second relay through another receiver. This
- * is possible if a route sets `continue: true`.
+ * Reports whether the alerts sent to `hooks` also reach a second relay through another receiver. This can happen if a
+ * route sets `continue: true`. The routing is tested with sample alerts.
  */
 function reachesSecondRelay(model: AlertmanagerModel, hooks: readonly Webhook[]): boolean {
   const receiverLists = [deadManLabels(model.options), SAMPLE_CRITICAL_LABELS, SAMPLE_WARNING_LABELS]

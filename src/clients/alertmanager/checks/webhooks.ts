@@ -100,8 +100,9 @@ function incompatibleServiceFinding(
 }
 
 /**
- * Finds webhooks that follow redirects, which can lose a notification without any error. Alertmanager follows redirects
- * by default, but a webhook that relies on the default is reported only if it posts to a relay.
+ * Finds webhooks that follow redirects, because a redirect can silently lose a notification. An explicit
+ * `follow_redirects: true` is always reported. The setting also defaults to true, but the default is reported only for
+ * webhooks that post to a relay.
  */
 export const checkFollowRedirects: AlertmanagerCheck = (model) =>
   model.webhooks.flatMap((hook) => {

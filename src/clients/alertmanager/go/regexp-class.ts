@@ -1,7 +1,9 @@
 /** Thrown for a regular expression that is not valid in Go. The message gives the reason. */
 export class InvalidRegExpError extends Error {}
 
-/** A fragment of JavaScript regular expression, and the length of the Go source that it was translated from. */
+/**
+ * A fragment of a JavaScript regular expression. `length` is the length of the Go source that it was translated from.
+ */
 export type RegExpFragment = { readonly text: string; readonly length: number }
 
 /** In Go, `\s` excludes the vertical tab, and `\w` and `\d` match only ASCII. */

@@ -21,9 +21,10 @@ const TEXT_END = '(?![\\s\\S])'
 
 /**
  * Compiles a Go regular expression. Like Alertmanager (`labels.NewMatcher`), it anchors the expression by enclosing the
- * source in `^(?:` and `)$`, so even `a)|(?:b` is valid. The source is parsed with Go's grammar (regexp/syntax/parse.go
- * in Go 1.22, flags `syntax.Perl`) and translated term by term, because JavaScript accepts syntax that Go rejects, such
- * as look-ahead.
+ * source in `^(?:` and `)$`, so even `a)|(?:b` is valid.
+ *
+ * JavaScript accepts syntax that Go rejects, such as look-ahead. The source is therefore parsed with Go's grammar and
+ * translated term by term. See regexp/syntax/parse.go in Go 1.22, with the flags `syntax.Perl`.
  */
 export function compileGoRegExp(source: string): GoRegExp {
   const parser = new GoRegExpParser(`^(?:${source})$`)
@@ -47,7 +48,10 @@ function tryCompile(body: string): RegExp | undefined {
 }
 
 type Flags = { readonly i: boolean; readonly m: boolean; readonly s: boolean }
-/** An expression that can be repeated. `repeatCount` is the product of the repetition counts nested in it. */
+/**
+ * A translated subexpression. `repeatCount` is the product of its nested repetition counts, for example 6 for
+ * `(a{2}){3}`.
+ */
 type RegExpTerm = { readonly text: string; readonly repeatCount: number }
 
 class GoRegExpParser {
@@ -156,8 +160,8 @@ class GoRegExpParser {
   #parseEscape(toTerms: (text: string) => RegExpTerm[]): RegExpTerm[] {
     if (this.#consume('A')) return toTerms(TEXT_START)
     if (this.#consume('z')) return toTerms(TEXT_END)
-    // Word boundaries bypass `toTerms`, which may apply the `i` flag. With that flag, JavaScript treats some non-ASCII
-    // letters as word characters, whereas Go never does.
+    // Do not pass word boundaries to `toTerms`, which may make them case-insensitive. JavaScript would then treat some
+    // non-ASCII letters as word characters, which Go never does.
     if (this.#consume('b')) return [{ text: '\\b', repeatCount: 1 }]
     if (this.#consume('B')) return [{ text: '\\B', repeatCount: 1 }]
     if (this.#consume('Q')) {

@@ -39,8 +39,8 @@ function parseRangeBound(text: string, kind: CalendarRangeKind): number | undefi
 }
 
 /**
- * Validates a range of days of the month. A negative day is relative to the end of the month, which is assumed to have
- * 28 days when the bounds are compared.
+ * Validates a range of days of the month. Negative days count back from the end of the month. To check that `first` is
+ * not after `last`, the month is assumed to have 28 days.
  */
 function isValidDayRange(first: number, last: number): boolean {
   if ([first, last].some((day) => day === 0 || Math.abs(day) > 31) || (first < 0 && last > 0)) return false
@@ -58,8 +58,8 @@ export function parseTimeOfDay(time: string): number | undefined {
 export function isTimeZoneName(name: string): boolean {
   if (['', 'UTC', 'Local'].includes(name)) return true
   if (!/^[A-Z][A-Za-z0-9_+-]*(?:\/[A-Z][A-Za-z0-9_+-]*)*$/.test(name)) return false
-  // Reject names with the wrong case, such as Europe/BERLIN, which `Intl` would accept. Apart from a few exceptions,
-  // three consecutive capital letters occur only in names without a slash, such as EST, GMT and EST5EDT.
+  // Reject names with the wrong case, such as Europe/BERLIN, which `Intl` would accept. A name with a slash never has
+  // three capital letters in a row, apart from the exceptions below. Names without a slash can, for example EST5EDT.
   if (/[A-Z]{3}/.test(name) && name.includes('/') && !/\/(?:GMT|UTC|UCT|DumontDUrville)/.test(name)) return false
   try {
     new Intl.DateTimeFormat('en', { timeZone: name })

@@ -6,7 +6,10 @@
 export type SectionSchema = {
   /** Space-separated keys, grouped by the type of their values. `key@0.28` means that the key was added in 0.28. */
   readonly keys: Readonly<Record<string, string>>
-  /** Groups of keys from which at least one key is required. The prefix `global.` refers to the global section. */
+  /**
+   * Groups of alternative keys. At least one key of each group must be set. The prefix `global.` refers to a key in the
+   * global section.
+   */
   readonly needs?: readonly string[]
   /** Groups of mutually exclusive keys. */
   readonly onlyOne?: readonly string[]

@@ -16,8 +16,8 @@ export function validateGrammar(root: YamlEntry): FindingCollector {
 }
 
 /**
- * Returns a finding for the setting that requires the newest Alertmanager version, if there is one. Other settings are
- * not reported, because that version supports them too.
+ * Returns at most one finding, for the setting with the highest minimum Alertmanager version. Upgrading to that version
+ * also satisfies the other requirements.
  */
 export function buildVersionFindings(requirements: readonly VersionRequirement[]): AlertmanagerFinding[] {
   const newest = [...requirements].sort((a, b) => b.version.localeCompare(a.version, 'en', { numeric: true }))[0]

@@ -12,7 +12,9 @@ export type ValueProblem = {
   readonly message: string
   readonly remedy: string
   readonly code?: FindingCode
-  /** If this is set, only Alertmanager versions older than this one reject the value. */
+  /**
+   * The first Alertmanager version that accepts the value. If unset, the value is invalid regardless of the version.
+   */
   readonly minVersion?: string
 }
 

@@ -17,9 +17,9 @@ export type ComposeFile = { readonly services: readonly ComposeService[]; readon
 const MAX_DEPTH = 8
 
 /**
- * Returns the images of each Compose file, keyed by the file's path. In an included or extended file, the variables of
- * the including project take precedence over the file's own. `read` returns the text of a file, or an empty string if
- * the file does not exist.
+ * Returns the images of each Compose file, keyed by the file's path. If one file includes or extends another, its
+ * variables override those of the other file. `read` must return the text of a file, or an empty string if the file
+ * does not exist.
  */
 export function findComposeImages(
   files: ReadonlyMap<string, ComposeFile>,
@@ -65,8 +65,8 @@ export function findComposeImages(
   const builtImages = new Set(
     allServices.filter(({ path, service }) => isLocal(path, service)).map(({ service }) => service.image),
   )
-  // Group services by folder and name, because Compose files in the same folder are often merged (with `-f` or as
-  // compose.override.yaml), and one file can then override a service of another.
+  // Group services by folder and name. Compose files in the same folder are often merged, with `-f` or as
+  // compose.override.yaml. One file can then override a service that another file defines.
   const servicesByName = Map.groupBy(allServices, ({ path, service }) => join(dirname(path), service.name))
   const findUncertainty = (path: string, { name, image, base }: ComposeService) => {
     if (base?.file && !files.has(resolve(path, '..', base.file))) return `${base.file} may build it locally`

@@ -24,8 +24,8 @@ const SKIPPED_DIRECTORIES = new Set(['.git', '.cache', '.terraform', '.venv', 'n
 const SCANNED_FILE_PATTERN =
   /\.(?:json|jsonc|jsonnet|libsonnet|cue|toml|tf|tfvars|hcl|nomad|nix|sh|bash|mk|env|container|image|service|j2|jinja2?|tpl|tmpl|gotmpl|template|bu)$|^\.env|^(?:Make|Jenkins|Tilt|Earth|[Jj]ust)file$/
 /**
- * Matches an `image:` field in a Helm template that uses the image from the chart's values unchanged, or that is a
- * literal.
+ * Matches a simple `image:` value in a Helm template: either a literal, or an unmodified reference to the chart's
+ * values.
  */
 const PASSTHROUGH_IMAGE_TEMPLATE =
   /^(?:\{\{\.Values[\w.]*\.registry\}\}\/)?\{\{\.Values[\w.]*\.(?:repository|image)\}\}(?::\{\{(?:default\.Chart\.AppVersion)?\.Values[\w.]*\.(?:tag|imageTag)(?:\|default\.Chart\.AppVersion)?\}\})?$|^\w[^{]*$/
@@ -190,8 +190,9 @@ function scanYamlFile(path: string, text: string, read: (path: string) => string
 }
 
 /**
- * Returns the reason why a Helm chart might not pull the image in its values file. Templates are not rendered, so the
- * values are trusted only if the templates use them unchanged.
+ * Returns why a Helm chart might not pull the image named in the values file at `path`, or undefined if no reason is
+ * found. This check does not render templates, so a template that modifies the image reference makes the image
+ * uncertain.
  */
 function findChartUncertainty(path: string, read: (path: string) => string): string | undefined {
   const folder = dirname(path)
@@ -285,8 +286,8 @@ function applyImageOverrides(found: FoundImage[], { name: file, kustomization }:
     }
     const unaffectedUses = uses.filter(({ text }) => splitReference(text).name !== name)
     const matching = new Set(uses.map(({ text }) => text).filter((text) => splitReference(text).name === name))
-    // An image override that sets a tag or digest is checked even if no local resource uses that image, because the
-    // override may apply to a remote Kustomize base.
+    // If the override sets a tag or digest, check its image even if no local resource uses it. The override may apply
+    // to a remote Kustomize base.
     return [...unaffectedUses, ...(newTag || digest ? [name] : [...matching]).map(applyOverride)]
   }, found)
 }

@@ -2,7 +2,7 @@
 export type ImageUse = {
   readonly text: string
   readonly line: number
-  /** Why the reference is not checked. The text completes a sentence that starts with the reference. */
+  /** Why the reference is not checked, for example "is built locally". The text is printed after the reference. */
   readonly skipReason?: string
   /** Why a different image may be pulled instead. The reference is still checked, but is never reported as missing. */
   readonly uncertaintyReason?: string

@@ -41,8 +41,8 @@ export function scanForImageMentions(text: string): ImageMentions {
       if (/^(?:-|:|name:|value:|default:?)$/.test(rawWord) || rawWord.length > MAX_WORD_LENGTH) continue
       const word = rawWord.replace(/^docker:\/\//, '')
       const followsImageKey = IMAGE_KEY.test(previousWord) || previousWord === 'images:' || word !== rawWord
-      // Treat an argument of a container run command as an image only if it has a common tag and is not the value of an
-      // option. Other arguments may contain secrets, such as `-e LOGIN=admin:secret`, and must not be reported.
+      // In a command such as `docker run`, an argument is treated as an image only if it has a common tag. Option
+      // values are excluded. This keeps secrets such as `-e LOGIN=admin:secret` out of the report.
       const isArgument =
         isRunCommand &&
         line[offset - 1] !== '=' &&

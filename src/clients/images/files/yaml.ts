@@ -4,7 +4,7 @@ import { joinReference, splitReference } from '../reference.ts'
 import type { ComposeFile } from './compose.ts'
 import { createImageUse, type ImageUse } from './image-use.ts'
 
-/** An entry of `images` in a kustomization, which rewrites the references with that name in the resources. */
+/** An entry of `images` in a kustomization. It changes the name, tag or digest of every image called `name`. */
 export type ImageOverride = Readonly<Record<'name' | 'newName' | 'newTag' | 'digest', string>> & {
   readonly line: number
 }
@@ -23,8 +23,8 @@ export type YamlFile = {
   /** Returns the text of another file in the same folder, or an empty string if it does not exist. */
   readonly readSiblingFile: (name: string) => string
   /**
-   * Returns the reason why the Helm chart in the same folder might not pull the images in its values file, if there is
-   * one.
+   * Returns why the Helm chart in this folder might not pull the images named in this file, or undefined if no reason
+   * is found.
    */
   readonly getChartUncertainty: () => string | undefined
 }
@@ -120,8 +120,8 @@ function findWorkflowImages(root: YamlValue): ImageUse[] {
 }
 
 /**
- * The defaults for incomplete image references. If a reference has no tag, the chart supplies the tag in Helm values,
- * and `latest` is used elsewhere.
+ * The defaults for incomplete image references. In Helm values, a missing tag is supplied by the chart. Elsewhere it
+ * defaults to `latest`.
  */
 type ImageDefaults = {
   readonly isChart: boolean
@@ -158,8 +158,8 @@ function findNestedImages(parent: YamlValue, parentDefaults: ImageDefaults, isLi
       return [assembleImageUse(repository, value, { ...defaults, isChart: true })]
     if (/image$/i.test(key) && tag.text && !value.at('image').text)
       return [createImageUse(`The tag ${tag.text}`, tag.line, 'belongs to an image whose name is set by the chart')]
-    // Recurse into the value, unless it is a YAML alias, whose content is searched at its anchor. The default tag is
-    // not passed down, because the chart's `appVersion` applies only to the chart's main image.
+    // Recurse into the value. Skip YAML aliases, because their content is searched where the anchor defines it. Do not
+    // pass the default tag down, because `appVersion` applies only to the chart's main image.
     const isChart = defaults.isChart || key.startsWith('values')
     const isCustom = defaults.isCustom && !/containers$/i.test(key)
     return value.isAlias
@@ -275,7 +275,7 @@ class YamlValue {
     return this.#parseContext.lineCounter.linePos((isNode(this.#node) && this.#node.range?.[0]) || 0).line
   }
 
-  /** Returns the entries of a map, or the items of a list with empty keys. */
+  /** Returns the key-value pairs of a map. For a list, it returns each item with an empty string as the key. */
   entries(): [key: string, value: YamlValue][] {
     const wrap = (node: unknown) => new YamlValue(node, this.#parseContext)
     if (isMap(this.#node)) return this.#node.items.map(({ key, value }) => [wrap(key).text, wrap(value)])
