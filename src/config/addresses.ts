@@ -27,9 +27,9 @@ export function isOwnAddress(address: string, ownAddresses: readonly string[]): 
 }
 
 /**
- * Returns the probe for the default gateway, which is used to test the watchdog's own network if `references` is empty.
- * Returns undefined if a reference is configured, no host uses ICMP, the gateway is itself a monitored host, or all
- * hosts have loopback addresses.
+ * Returns the ICMP probe to use for the default gateway. If `references` is empty, the watchdog pings the gateway to
+ * test its own network connection. Returns undefined if `references` is not empty, or if the gateway is unknown or is a
+ * monitored host. Also returns undefined if no host uses ICMP, or if all hosts have loopback addresses.
  */
 export function defaultGatewayProbe(
   { references, hosts }: Configuration,

@@ -60,8 +60,8 @@ export function toAlertPolicy(configuration: AlertingConfiguration, channels: re
 }
 
 /**
- * Returns the default receiver, which notifies all channels at once. Its channel list is not validated by the schema,
- * since it may be empty or longer than the schema allows.
+ * Returns the default receiver, which notifies all channels at once. The channel list is added after schema validation,
+ * because the schema would reject an empty or very long list.
  */
 function defaultReceiver(channels: readonly ChannelPolicy[]) {
   const defaults = receiverSchema.parse({ name: 'everybody', chain: ['any'] })

@@ -17,7 +17,7 @@ import { auditUpdateSettings, resolveUpdates } from './updates.ts'
 import { resolveUps } from './ups.ts'
 import { formatDuration } from './values.ts'
 
-/** The name of the cluster to which the addresses under `deadman.probe` are assigned. */
+/** The cluster name given to the hosts listed under `deadman.probe`. */
 const DEADMAN_CLUSTER = 'outside'
 
 export type ResolvedConfiguration = {
@@ -26,8 +26,8 @@ export type ResolvedConfiguration = {
 }
 
 /**
- * Builds the final configuration from the validated file by computing dependent defaults, probe names, and primary and
- * fallback outlets. It also reports errors that depend on the final values, such as duplicate probes or an interval
+ * Builds the final configuration from the validated file. It computes probe names, primary and fallback outlets, and
+ * defaults that depend on other settings. It also reports errors in the result, such as duplicate probes or an interval
  * shorter than a probe's timeout.
  */
 export function resolveConfiguration(
@@ -37,7 +37,7 @@ export function resolveConfiguration(
   file?: string,
 ): ResolvedConfiguration {
   const targets: ProbedTarget[] = []
-  // A probe that is listed by name without settings is identical for every host, so it is resolved once and cached.
+  // Caches the probes that are given by name alone, such as `icmp`. They are the same for every host.
   const probeCache = new Map<ProbeEntry, ProbeConfiguration>()
   const resolveProbes: ProbeResolver = (entries, path) => {
     const probes = entries.map((entry) => {

@@ -16,9 +16,9 @@ type Exact<Value, Type> = Value extends readonly (infer Item)[]
 type FieldMissingFromPolicyType = { readonly notInThePolicyType: never }
 
 /**
- * Returns an identity function that rejects, at compile time, any field that `Type` does not declare. TypeScript itself
- * allows extra fields that come from a spread. The check keeps configuration fields from being copied into a policy by
- * accident, which matters because `state export` writes the policy to a file.
+ * Returns an identity function that fails to compile if its argument has a field that `Type` does not declare.
+ * TypeScript normally allows such fields if they come from a spread. `state export` writes the policy to a file, so
+ * configuration fields must not be copied into the policy by accident.
  */
 export function exactly<Type>() {
   return <Value extends Type>(value: Value & Exact<Value, Type>): Type => value

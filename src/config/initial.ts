@@ -6,7 +6,7 @@ import { entryName, isNetworkAddress } from './values.ts'
 export type InitialOutlet = {
   readonly outlet: string
   readonly alias?: string
-  /** The host that the outlet is known to power. */
+  /** The name of the host that is plugged into this outlet, if known. */
   readonly host?: string
   readonly state?: 'on' | 'off' | 'unknown'
   readonly watts?: number
@@ -28,7 +28,7 @@ export type InitialConfiguration = {
   readonly macs?: ReadonlyMap<string, string>
   /** The known IP addresses, keyed by host name. */
   readonly addresses?: Readonly<Record<string, string>>
-  /** The default gateway, which becomes the reference target. */
+  /** The address of the default gateway. The watchdog probes it to test its own network connection. */
   readonly gateway?: string
 }
 

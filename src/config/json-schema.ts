@@ -51,8 +51,8 @@ function formatDefault(zodSchema: z.core.$ZodTypes, schema: JsonSchema): void {
 }
 
 /**
- * Returns the schemas that could describe `value`. For a union, it returns the members whose discriminator keys (such
- * as `driver`) match the value, or all members if none matches.
+ * Returns the schemas that could describe `value`. If `schema` is a union, a discriminator key such as `driver` selects
+ * the members. If no member matches, all members are returned.
  */
 export function matchingAlternatives(schema: JsonSchema, value: unknown): JsonSchema[] {
   const options = schema.oneOf ?? schema.anyOf
@@ -101,7 +101,9 @@ export function listAllowedKeys(root: JsonSchema, data: unknown, path: Path): st
   return [...new Set(findSchemasAtPath(root, data, path).flatMap((schema) => Object.keys(schema.properties ?? {})))]
 }
 
-/** Returns the names of the top-level sections that accept `key` directly. Lists are not searched. */
+/**
+ * Returns the names of the top-level sections that have `key` as a direct child. Sections that are lists are skipped.
+ */
 export function findSectionsWithKey(root: JsonSchema, key: string): string[] {
   return Object.entries(root.properties ?? {})
     .filter(([, section]) => Object.hasOwn(section.properties ?? {}, key))

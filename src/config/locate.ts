@@ -31,8 +31,9 @@ export function locateConfigFile(
 }
 
 /**
- * Returns where the configuration comes from, without validating it. One configuration variable is enough for the
- * result `environment`. The `start` command runs the simulated cluster only if the result is `none`.
+ * Returns where the configuration comes from, without validating it. If there is no file, it returns `environment` when
+ * at least one configuration variable is set. The `start` command runs the simulated cluster only if the result is
+ * `none`.
  */
 export function detectConfigurationSource(
   env: Environment,

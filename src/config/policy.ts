@@ -7,9 +7,9 @@ import { exactly } from './exactly.ts'
 import { DEFAULT_MAX_WATTS } from './schema/power-devices.ts'
 
 /**
- * Builds the core's policy from the configuration. `ownAddresses` lists the addresses of this machine. A host with one
- * of these addresses is treated as if `runsHere` were set and is never power-cycled, since that would cut the
- * watchdog's own power.
+ * Builds the policy for the `core` layer from the configuration. `ownAddresses` lists the addresses of this machine. A
+ * host with one of these addresses is treated as if `runsHere` were set. Such a host is never power-cycled, because
+ * that would cut the watchdog's own power.
  */
 export function toPolicy(configuration: Configuration, ownAddresses: readonly string[] = []): Policy {
   const { rounds, recovery, powerDevices } = configuration
@@ -71,7 +71,7 @@ function buildOutletPolicies(
   )
   for (const ref of refs) {
     if (outlets.has(ref.outlet)) continue
-    // A device that is a single switch, such as a BMC, has no outlets and therefore gets no power limit.
+    // Some devices, such as BMCs, control a single machine and have no outlet ID. No power limit applies to them.
     const limit = ref.outlet === '' ? {} : { maxWatts: DEFAULT_MAX_WATTS }
     outlets.set(ref.outlet, { outlet: ref.outlet, protected: false, ...limit })
   }
@@ -79,8 +79,8 @@ function buildOutletPolicies(
 }
 
 /**
- * Hashes everything that determines which switch powers a host: the device, driver, endpoint and outlet, and whether it
- * is a fallback. The order in the file, credentials, labels and limits do not affect the hash.
+ * Returns a hash of a host's outlet mapping. The hash covers each outlet's device, driver, endpoint and ID, and whether
+ * the outlet is a fallback. It does not cover credentials, labels, limits or the order of the outlets.
  */
 function computeMappingHash(
   levels: readonly (readonly DeviceRef[])[],

@@ -174,7 +174,10 @@ function findHeaderProblem(secret: string, form: 'header' | 'token'): SecretProb
   }
 }
 
-/** Names a character by its code point, such as `U+00A0`. This reveals nothing useful about the secret. */
+/**
+ * Describes a character by its code point, such as `U+00A0`. A single code point reveals too little of a secret to be a
+ * risk.
+ */
 function describeCodePoint(character: string): string {
   return `the character U+${(character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')}`
 }

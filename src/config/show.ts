@@ -121,7 +121,7 @@ function hasEmptyDefault(schema: JsonSchema): boolean {
   return isRecord(schema.default) && Object.keys(schema.default).length === 0 && schema.properties === undefined
 }
 
-/** Adds the defaults that depend on other values, which the schema cannot express. */
+/** Adds the defaults that depend on other settings. The schema cannot express such defaults. */
 function addComputedDefaults(
   data: Record<string, unknown>,
   { recovery, stateDirectory, pair, http }: Configuration,

@@ -21,8 +21,8 @@ function detectEncoding(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
 }
 
 /**
- * Decodes a configuration file. Characters from a legacy code page are an error unless they are in a comment. They
- * cannot be decoded reliably, because the bytes do not reveal which code page was used.
+ * Decodes a configuration file. Characters in a legacy code page are rejected, except in comments. They cannot be
+ * decoded reliably, because the file does not say which code page it uses.
  */
 export function decodeConfigurationFile(bytes: Uint8Array): DecodedText {
   const isUnicode = detectEncoding(bytes) !== 'utf-8' || isUtf8(bytes)

@@ -35,8 +35,8 @@ function defaultStages(poweredHosts: ParsedFile['ups']['hosts'], primary: readon
 }
 
 /**
- * Fills in a host's default shutdown and start methods, depending on whether it has Proxmox API access, SSH access, a
- * MAC address or an outlet.
+ * Fills in a host's default shutdown and start methods. The defaults depend on what is configured for the host: Proxmox
+ * API access, SSH access, a MAC address and outlets.
  */
 function resolvePoweredHost(parsed: ParsedFile, entry: ParsedFile['ups']['hosts'][number]) {
   const host = parsed.hosts.find(({ name }) => name === entry.host)

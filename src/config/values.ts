@@ -47,8 +47,8 @@ export const duration = (minMs = 0, maxMs = TEN_YEARS_MS) =>
 export const INLINE_SECRET_MESSAGE = 'secrets cannot be written inline; use { env: NAME } or { file: PATH }'
 
 /**
- * Matches the environment variable names that containers accept. Any other text is probably the secret itself, entered
- * by mistake.
+ * Matches the environment variable names that are valid in a container. If the text does not match, the user probably
+ * entered the secret instead of the variable name.
  */
 const VARIABLE_NAME_PATTERN = /^[A-Za-z_.-][\w.-]*$/
 export const INVALID_VARIABLE_MESSAGE = 'expected the name of an environment variable, not the secret itself'

@@ -22,8 +22,8 @@ export function createNodeShell(cluster: string, settings: SshSettings, deps: No
 }
 
 /**
- * Wraps a shell so that it accepts Proxmox node names. They must be translated, because SSH addresses are keyed by the
- * host names in the configuration.
+ * Wraps a shell so that it accepts Proxmox node names. The wrapper translates each node name to its configured host
+ * name, because SSH addresses are looked up by host name.
  */
 export function withNodeNameLookup(
   shell: WritableShell,

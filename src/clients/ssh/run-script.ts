@@ -14,8 +14,7 @@ export type ScriptOptions = {
   readonly program?: string
   readonly maxOutputBytes?: number
   /**
-   * The local user to run the SSH client as. It is set when a command that runs as root checks whether the service user
-   * has SSH access.
+   * The local user to run the SSH client as. Commands that run as root set this to test the service user's SSH access.
    */
   readonly user?: { readonly uid: number; readonly gid: number }
 }
@@ -100,7 +99,7 @@ function toShellFailure(target: string, keyFile: string, outcome: ChildOutcome, 
   return { ok: false, code: 'failed', sentence, mayHaveRun: true }
 }
 
-/** Returns the failure for a script that succeeded without printing the expected output. */
+/** Returns the error to report when a script exits successfully but does not print the expected output. */
 export function unexpectedOutputFailure(node: string): ShellFailure {
   const sentence = `Unexpected SSH output from ${node}. Check whether its login shell prints anything.`
   return { ok: false, code: 'malformed-answer', sentence, mayHaveRun: true }
@@ -157,7 +156,7 @@ const SSH_ERRORS: readonly (readonly [RegExp, ShellFailureCode, string])[] = [
   ],
 ]
 
-/** Classifies exit status 255, which ssh uses for all of its own errors. */
+/** Determines why ssh failed from its error output. ssh exits with status 255 for all of its own errors. */
 function classifyConnectionFailure(target: string, keyFile: string, errorOutput: string): ShellFailure {
   for (const [pattern, code, sentence] of SSH_ERRORS) {
     // `mayHaveRun` is set for connection errors, because a connection can also break while the script is running.

@@ -14,7 +14,10 @@ export function buildMagicPacket(mac: string): Buffer | undefined {
   return Buffer.concat([Buffer.alloc(6, 0xff), ...Array.from({ length: MAC_REPETITIONS }, () => Buffer.from(bytes))])
 }
 
-/** Broadcasts a magic packet, because a sleeping machine has no IP address. There is no reply. */
+/**
+ * Sends a Wake-on-LAN magic packet. The packet is broadcast, because a sleeping machine has no IP address. The machine
+ * does not acknowledge it.
+ */
 export function sendWakeOnLan(mac: string, address = '255.255.255.255', port = WAKE_ON_LAN_PORT): Promise<Result> {
   const packet = buildMagicPacket(mac)
   if (packet === undefined) return Promise.resolve({ ok: false, sentence: `${mac} is not a MAC address.` })

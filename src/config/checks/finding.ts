@@ -1,7 +1,9 @@
 import type { Path } from '../path.ts'
 import { closestMatch } from '../problems/closest-match.ts'
 
-/** A conflict between two parts of the configuration. `path` locates one part, and `conflictingPath` locates the other. */
+/**
+ * A conflict between two parts of the configuration. `path` locates one part, and `conflictingPath` locates the other.
+ */
 export type ConfigFinding = {
   readonly path: Path
   readonly conflictingPath?: Path
@@ -22,8 +24,8 @@ export function describeUnknownName(
   section: string,
 ): Pick<ConfigFinding, 'message' | 'suggestion'> {
   const suggestion = closestMatch(name, knownNames)
-  // Treat a name that differs from a known one only in its number (pve3 when pve1 and pve2 exist) as a missing entry
-  // rather than a typo.
+  // If a name differs from a known name only in its digits, assume a missing entry rather than a typo. For example, do
+  // not suggest pve1 for pve3.
   const differsOnlyInDigits = suggestion?.replaceAll(/\d+/g, '') === name.replaceAll(/\d+/g, '')
   if (suggestion !== undefined && !differsOnlyInDigits)
     return { message: `there is no ${kind} named ${name}`, suggestion }

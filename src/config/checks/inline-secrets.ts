@@ -7,8 +7,8 @@ import type { ConfigFinding } from './finding.ts'
 const SECRET_KEY_PATTERN = /(?:password|passwd|passphrase|secret|token|community|credentials?|_kg)$/i
 
 /**
- * Finds plain-text passwords in free-form options, such as fence agent options and HTTP headers, which the driver's
- * schema cannot check. The findings never include the value.
+ * Finds plain-text passwords in free-form options, such as fence agent options and HTTP headers. Driver schemas cannot
+ * check these options. The findings never include the password.
  */
 export function findInlineSecrets(data: unknown): ConfigFinding[] {
   if (!isRecord(data)) return []

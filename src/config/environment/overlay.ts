@@ -66,8 +66,8 @@ class EnvironmentOverlay {
   }
 
   /**
-   * Sets the mode and checks that all required environment variables are set when there is no configuration file. A
-   * missing variable would leave hosts unprotected.
+   * Handles the case in which there is no configuration file. Sets the mode and reports any required environment
+   * variables that are missing, since an incomplete configuration would leave hosts unprotected.
    */
   configureWithoutFile(definedNames: readonly VariableName[]): void {
     // The schema validates the mode later. The MODE variable is ignored when there is a file, because it may have been
@@ -168,8 +168,8 @@ class EnvironmentOverlay {
       this.#origins.set(['powerDevices', index], kasaVariables[0] as string)
     }
     const device = { ...(devices[index] as Settings) }
-    // If the device in the file has no credentials and only one of KASA_USERNAME and KASA_PASSWORD is set, ignore that
-    // variable. It was probably set for the `discover` command.
+    // Ignore a lone KASA_USERNAME or KASA_PASSWORD if the file has no credentials for the device. The variable was
+    // probably set for the `discover` command.
     const lacksCredentialsAndIp =
       device.username === undefined && device.password === undefined && !kasaVariables.includes('KASA_IP')
     for (const name of lacksCredentialsAndIp && kasaVariables.length === 1 ? [] : kasaVariables) {

@@ -86,9 +86,9 @@ export const CONFIG_FILE_VARIABLE = 'PROXMOX_WATCHDOG_CONFIG'
 export const STATE_DIRECTORY_VARIABLE = 'STATE_DIRECTORY'
 
 /**
- * Returns the value of a variable, or undefined if it is unset or empty. It strips trailing comments (left by systemd
- * and Docker's --env-file), quotes (left by Docker) and Windows line endings. Do not use it for passwords, which may
- * contain any of these.
+ * Returns the value of an environment variable, or undefined if it is unset or empty. Strips trailing comments, quotes
+ * and Windows line endings. (systemd and Docker's --env-file keep trailing comments, and Docker also keeps quotes.) Do
+ * not use this function for passwords, which may contain such characters.
  */
 export function readVariable(env: Environment, name: string): string | undefined {
   const value = env[name]

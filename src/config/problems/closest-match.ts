@@ -45,8 +45,7 @@ export function closestMatch(word: string, candidates: readonly string[]): strin
       normalizedWord.length >= 3 &&
       (normalizedCandidate.startsWith(normalizedWord) || normalizedWord.startsWith(normalizedCandidate))
     const maxDistance = Math.max(1, Math.floor(Math.max(normalizedWord.length, normalizedCandidate.length) / 3))
-    // Each letter that is missing from the candidate needs at least one edit. Counting those letters is much cheaper
-    // than computing the edit distance, and rules out most candidates.
+    // Fast path: skip candidates that lack too many of the word's letters. Each missing letter costs at least one edit.
     if (!isPrefixMatch && countMissingLetters(normalizedWord, normalizedCandidate) > maxDistance) continue
     const distance = editDistance(normalizedWord, normalizedCandidate)
     const isClose = distance <= maxDistance

@@ -22,7 +22,7 @@ export function issuesToProblems(
   schema: () => JsonSchema,
 ): ConfigurationProblem[] {
   const context = { data, sources, schema }
-  // Length errors are dropped for a value of the wrong type, such as a string in place of a list.
+  // If a value has the wrong type, such as a string instead of a list, drop any errors about its length.
   const formatIssuePath = ({ path }: Issue) => formatPath(path as Path)
   const wrongTypePaths = new Set(issues.filter(({ code }) => code === 'invalid_type').map(formatIssuePath))
   const relevantIssues = issues.filter(
@@ -44,8 +44,8 @@ function issueToProblems(issue: Issue, base: Path, context: IssueContext): Confi
     return [createProblem(message, host.path, context, { replacementLines: host.lines, showValueType: false })]
   }
   const misspelledKey = findMisspelledKey(path, context)
-  // Report a misspelled key instead of a missing one. zod normally raises a separate issue for the unknown key, but if
-  // the discriminator (`driver` or `type`) is misspelled, it skips the entry's keys, so the typo is reported here.
+  // If a key is missing because it is misspelled, report only the typo. zod usually reports the typo as a separate
+  // issue. It does not do so for a misspelled discriminator (`driver` or `type`), so that case is reported here.
   if (misspelledKey !== undefined)
     return 'discriminator' in issue ? [unknownKeyProblem(misspelledKey, path.slice(0, -1), context)] : []
   if (issue.code === 'unrecognized_keys') return issue.keys.map((key) => unknownKeyProblem(key, path, context))
@@ -57,8 +57,8 @@ function issueToProblems(issue: Issue, base: Path, context: IssueContext): Confi
 }
 
 /**
- * If the key at `path` is missing, returns the unknown key in the same map that looks like a misspelling of it. Returns
- * undefined if there is no such key.
+ * Looks for a misspelling of the key at `path` among the unknown keys of the same map. Returns undefined if it finds
+ * none, or if the key at `path` is present.
  */
 function findMisspelledKey(path: Path, context: IssueContext): string | undefined {
   const [map, key] = [valueAt(context.data, path.slice(0, -1)), path.at(-1)]
@@ -69,7 +69,7 @@ function findMisspelledKey(path: Path, context: IssueContext): string | undefine
   )
 }
 
-/** Returns the known key that was probably intended by a typo such as `nam` or `name pve1`. */
+/** Returns the key that the user probably meant, such as `name` for `nam` or `name pve1`. */
 function suggestKey(key: string, allowedKeys: readonly string[], map: unknown): string | undefined {
   const [, word = ''] = KEY_WITHOUT_COLON.exec(key) ?? []
   if (allowedKeys.includes(word)) return word
@@ -81,7 +81,7 @@ function suggestKey(key: string, allowedKeys: readonly string[], map: unknown): 
   )
 }
 
-/** Key names that other programs use, each mapped to the equivalent keys in this configuration, most likely first. */
+/** Maps key names from other programs to the equivalent keys in this configuration. The most likely key comes first. */
 const KEY_SYNONYMS: readonly [RegExp, readonly string[]][] = [
   [/^(?:host|hostname|fqdn|node)$/i, ['name', 'address', 'server']],
   [/^(?:ip|ipv4|ipv6|ipaddress|addr|url|target)$/i, ['address', 'server']],
@@ -171,8 +171,7 @@ function invalidValueProblem(issue: Issue, path: Path, context: IssueContext): C
   return createProblem(issue.message, path, context, {
     suggestion: replacementLines === undefined ? suggestAllowedValue(issue, value) : undefined,
     replacementLines,
-    // A custom validation rule that involves several keys may report its error at a key that is absent. Such a key must
-    // not be described as required.
+    // Custom validation rules can report an error at an optional key that is not set. Do not call that key "required".
     required: issue.code !== 'custom',
     // Add "found a list" or "found a map" to the message only if the value has the wrong type.
     showValueType: issue.code === 'invalid_type',

@@ -69,8 +69,8 @@ function suggestAddressLines(
   const { port } = extracted
   const siblingKeys = listAllowedKeys(schema(), data, path.slice(0, -1))
   if (port === undefined || typeof path.at(-1) !== 'string') return [address]
-  // The port is dropped for a Kasa strip, because it has two protocols with different ports and the driver detects the
-  // right one.
+  // Drop the port for a Kasa strip. The driver detects which of the two Kasa protocols to use, and each has its own
+  // port.
   if (siblingKeys.includes('legacyPort')) return [address]
   if (siblingKeys.includes('port')) return [address, `port: ${port}`]
   const canDropPort = port === 8006 || valueAt(data, [...path.slice(0, -1), 'probes']) !== undefined
@@ -169,7 +169,10 @@ export function suggestHostEntry(
   return { path: entryPath, lines: [name, formatYamlLine(['address'], nestedValue)] }
 }
 
-/** Finds a `probes` entry at or above `path` that uses the wrong syntax, and returns the line to write instead. */
+/**
+ * Suggests a corrected line for the malformed `probes` entry that contains `path`. Returns undefined if there is
+ * nothing to suggest.
+ */
 export function suggestProbeEntry(
   path: Path,
   { data, schema }: SuggestionContext,

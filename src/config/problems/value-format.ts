@@ -4,7 +4,7 @@ const MAX_SHOWN_LENGTH = 60
 const SECRET_WORD_PATTERN = /pass|secret|token|credential|community/i
 const SECRET_KEY_PATTERN = /pass|secret|token|credential|community|private|api[-_]?key|auth[-_]?key|^key$/i
 
-/** Reports whether any key in `path` has a name that suggests a secret. It errs on the side of returning true. */
+/** Reports whether any key in `path` looks like the name of a secret. The check is deliberately broad. */
 export function mayBeSecret(path: Path): boolean {
   return path.some((segment) => typeof segment === 'string' && SECRET_KEY_PATTERN.test(segment))
 }
@@ -14,8 +14,8 @@ export function formatValueForMessage(value: unknown): string | undefined {
   if (value === null || value === undefined) return undefined
   if (Array.isArray(value)) return 'a list'
   if (typeof value === 'object') return 'a map'
-  // Do not show a value that contains a word such as "password". If a colon is missing, YAML can make the next line,
-  // and the password on it, part of this value.
+  // Hide values that contain a word such as "password". After a missing colon, YAML can merge the next line into this
+  // value, and that line may hold a password.
   if (typeof value === 'string' && SECRET_WORD_PATTERN.test(value)) return undefined
   const text = String(value)
     .replaceAll(/\/\/[^/@\s]*@/g, '//***@')

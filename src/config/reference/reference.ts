@@ -40,9 +40,9 @@ Byte order marks and surrounding line breaks are ignored. Leading and trailing s
 but removed from a token or URL. \`config check\` reports secrets that look wrong.`
 
 /**
- * Returns the Markdown sections that document the key at `path` and every map nested in it, or an empty list for a
- * scalar key. `titles` maps each table that was already rendered to its title, so that a repeated table becomes a link.
- * `kind` names the driver or type that the key is specific to, if any.
+ * Returns the Markdown sections that document the key at `path` and its nested maps. A scalar key has no sections.
+ * `titles` holds the title of each table rendered so far, so that a duplicate table can be replaced by a link. `kind`
+ * is set if the key belongs to one specific driver or type.
  */
 function renderKeySections(
   path: readonly string[],
@@ -52,8 +52,8 @@ function renderKeySections(
 ): string[] {
   // Probes are skipped here because they are documented once, in a section of their own.
   const variants = path.at(-1) === 'probes' ? [] : findObjectSchemas(schema)
-  // A union whose members have one key each, such as `tls`, gets no section of its own. It is described in its row of
-  // the parent's table.
+  // If every member of a union has a single key, as with `tls`, do not render a separate section. The parent table
+  // describes the union instead.
   const isInline =
     variants.length > 1 && variants.every((variant) => Object.keys(variant.properties ?? {}).length === 1)
   if (variants.length === 0 || isInline) return []
@@ -97,8 +97,8 @@ function findObjectSchemas(schema: JsonSchema): JsonSchema[] {
 }
 
 /**
- * Splits the members of a union that is discriminated by a key such as `driver` into their common keys and the keys
- * specific to each member.
+ * Splits the keys of a discriminated union into shared keys and member-specific keys. The discriminator is a key such
+ * as `driver`.
  */
 function splitByKind(variants: readonly JsonSchema[]) {
   const { properties = {}, required } = variants[0] ?? {}

@@ -181,8 +181,8 @@ export const referenceIsHostRisk: RiskRule = ({ references, hosts }) => {
 }
 
 /**
- * Warns about hosts that can never be power-cycled, because the watchdog would have no other node or probe target with
- * which to confirm that they have failed.
+ * Warns about hosts that can never be power-cycled. The watchdog needs another node or probe target to confirm that a
+ * host has failed, and these hosts lack one.
  */
 export const unrecoverableHostRisk: RiskRule = (configuration, machine) => [
   ...soleEndpointRisks(configuration),
@@ -219,8 +219,8 @@ function isEndpointOf(
 }
 
 /**
- * Finds hosts that will not be power-cycled because no other target can be probed to rule out a fault in the watchdog's
- * own network.
+ * Finds hosts that cannot be power-cycled because they lack a reference target. The watchdog probes a reference target,
+ * such as the gateway, to rule out a fault in its own network.
  */
 function missingReferenceRisks(configuration: Configuration, { gateway }: MachineFacts): Risk[] {
   const { references, hosts } = configuration

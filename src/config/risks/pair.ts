@@ -23,8 +23,8 @@ export const unprotectedEtcdRisk: RiskRule = ({ pair }) => {
 }
 
 /**
- * Warns that the power failure plan cannot continue if it shuts down the hosts that run etcd. The configuration does
- * not show where etcd runs, so the warning is given whenever both `pair` and a power failure plan are configured.
+ * Warns that the power failure plan will stall if it shuts down the hosts that run etcd. The watchdog does not know
+ * where etcd runs, so it warns whenever both `pair` and a power failure plan are configured.
  */
 export const etcdShutdownRisk: RiskRule = ({ pair, ups }) => {
   if (pair === undefined || ups === undefined || ups.policy.hosts.length === 0) return []

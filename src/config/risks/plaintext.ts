@@ -5,12 +5,12 @@ import { Secret, SecretMissing } from '../secret.ts'
 import { configuredComponents, joinNames, type MachineFacts, type Risk, type RiskRule } from './risk.ts'
 
 const LOOPBACK = /^(?:127(?:\.\d+){3}|\[?::1\]?|\[?::ffff:(?:127\.|7f)[\d.a-f:]*\]?|(?:.+\.)?localhost\.?)$/i
-/** The configuration keys that hold an address to which a secret may be sent. */
+/** The configuration keys for addresses that the watchdog may send secrets to. */
 const ADDRESS_KEYS = ['url', 'failUrl', 'webhook', 'server', 'servers', 'base', 'apiUrl', 'peer']
 
 /**
- * Warns about secrets that are sent unencrypted. Power drivers report such secrets through `secretInClear`. Proxmox and
- * mail need no check, because Proxmox is always contacted over HTTPS and mail passwords are only sent over TLS.
+ * Warns about secrets that are sent unencrypted. Power drivers declare this in `secretInClear`. Proxmox and mail need
+ * no check, because their credentials are always sent over TLS.
  */
 export const plaintextSecretRisk: RiskRule = (configuration, machine) => {
   const devices = configuration.powerDevices.map(({ name, secretInClear: transport }) => {
@@ -82,8 +82,8 @@ function isLocalAddress(host: string, { ownAddresses = [] }: Pick<MachineFacts, 
 }
 
 /**
- * Returns the port or URL at which other machines can use the read-only API without a login, or undefined if they
- * cannot.
+ * Returns the port or URL that exposes the read-only API to other machines without a login. Returns undefined if the
+ * API requires a login or is only reachable locally.
  */
 export function unauthenticatedApiLocation({ listen, port, read, url }: Configuration['http']): string | undefined {
   if (read === 'login') return undefined

@@ -70,7 +70,7 @@ export type MachineFacts = {
   readonly canServiceUserRead?: (file: string) => boolean | undefined
   /** Returns a problem if the service's environment file contains something that systemd ignores. */
   readonly findEnvironmentFileProblem?: () => { readonly file: string; readonly message: string } | undefined
-  /** Enables the checks that read the values of secrets, including their files. */
+  /** If true, the checks may read the values of secrets, including those stored in files. */
   readonly revealSecrets?: boolean
   /** Returns the error in a channel URL, if any. It is only called if `revealSecrets` is set. */
   readonly findUrlProblem?: (url: Revealable) => string | undefined

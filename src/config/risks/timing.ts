@@ -1,15 +1,13 @@
 import { formatDurationText } from '../../core/format.ts'
 import { joinNames, type RiskRule } from './risk.ts'
 
-/** The approximate time for which hosts are unreachable while their network switch restarts or reconverges. */
+/** Roughly how long hosts are unreachable while their network switch restarts or reconverges. */
 const SWITCH_RESTART_MS = 30_000
-/**
- * The shortest recommended boot grace period. Servers with a lot of memory can take even longer to start their kernel.
- */
+/** The shortest recommended grace period for a host to boot. Servers with a lot of memory may need longer. */
 const MIN_BOOT_GRACE_MS = 120_000
 /**
- * The time to allow for a power supply to discharge. Some keep the mainboard running for several seconds after the
- * outlet is turned off.
+ * The time to allow for a power supply to discharge. Some power supplies keep the mainboard running for several seconds
+ * after the outlet is turned off.
  */
 const POWER_SUPPLY_DRAIN_MS = 5000
 

@@ -28,7 +28,7 @@ const commonKeys = () => ({
     .describe('The notification service’s rate limit. Default: the service’s documented limit.'),
 })
 
-/** A parsed channel. For the type `url`, the integration is only known once the secret URL has been read. */
+/** A parsed notification channel. If `type` is `url`, the integration is unknown until the secret URL is read. */
 export type ParsedChannel = Readonly<z.output<z.ZodObject<ReturnType<typeof commonKeys>>> & { type: string }>
 
 /** Returns the schema of a channel, which combines the common keys with those of each type. */

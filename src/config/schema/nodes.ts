@@ -5,14 +5,14 @@ import { section } from './section.ts'
 
 const MINUTE_MS = 60_000
 /**
- * The maximum number of services that a node can wait for at boot. The number is limited because the node starts one
- * process per service each time it checks them.
+ * The maximum number of services that a node can wait for at boot. The limit exists because each check starts one
+ * process per service.
  */
 const MAX_BOOT_GATE_TARGETS = 32
 
 /**
- * Reports whether `text` is an HTTP or HTTPS URL without spaces or credentials. Neither is allowed, because the node
- * stores the URLs in a space-separated list and logs them.
+ * Reports whether `text` is an HTTP or HTTPS URL without spaces or credentials. The node stores URLs in a
+ * space-separated list, which rules out spaces. It also logs them, which rules out credentials.
  */
 const isPlainUrl = (text: string) => /^https?:\/\/[!-?A-~]+$/.test(text) && URL.canParse(text)
 

@@ -13,8 +13,7 @@ const MAX_PROBES = 16
 function probeEntrySchema(probes: Registries['probes']): z.ZodType<ProbeEntry> {
   const kinds = Object.keys(probes)
   const nameOnlySchema = z.enum(kinds).superRefine((kind, context) => {
-    // A probe that is given only by name uses the default settings, so this form is an error for a probe that has
-    // required settings.
+    // A bare probe name, such as `icmp`, uses the default settings. Reject it if the probe has required settings.
     const parsed = (probes[kind] as Registries['probes'][string]).schema.safeParse({}, { error: defaultIssueMessage })
     const issue = parsed.error?.issues[0]
     if (issue === undefined) return

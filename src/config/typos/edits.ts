@@ -58,8 +58,8 @@ function insertMissingSpaces(rest: string): string[] {
 }
 
 /**
- * Returns the indentation widths of the nearby lines, nearest first. A list entry contributes the positions of both its
- * dash and its first key.
+ * Returns the indentation widths to try for a line, based on the lines around it. A nearby list entry adds two widths:
+ * the column of its dash and the column of its first key.
  */
 function nearbyIndents(lines: readonly string[], index: number): number[] {
   const neighbors = [...nearbyLines(lines, index, -1), ...nearbyLines(lines, index, 1).slice(0, 2)]

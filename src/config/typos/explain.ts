@@ -8,14 +8,13 @@ import { repairMistakes, type TextChecker, type ValidationOutcome } from './repa
 export type ExplainOptions = {
   readonly file: string
   readonly checkText: TextChecker
-  /** The keys whose values may be quoted in a message, unless their names suggest a secret. */
+  /** The keys that the schema defines. Messages may show their values, unless the key name suggests a secret. */
   readonly knownKeys: ReadonlySet<string>
 }
 
 /**
- * Returns one problem for each typo, showing the corrected line, followed by the problems that remain after the
- * corrections. If the text cannot be repaired, only the first syntax error is reported, because it usually causes the
- * later ones.
+ * Returns one problem for each typo, with the corrected line. Any problems that remain after the corrections come next.
+ * If the text cannot be repaired, only the first syntax error is reported, because it usually causes the later ones.
  */
 export function explainMistakes(
   text: string,
@@ -98,15 +97,14 @@ const KEY_PATTERN = /(?<=^|[\s{,])["']?([\w.-]+)["']?\s*:(?=\s|$)/g
 /** Matches the keys whose values are notification URLs or topics, which contain a secret. */
 const SECRET_ADDRESS_KEYS = /^(?:url|webhook|topic)$/
 /**
- * Matches words that suggest a secret. Values are searched for these words too, because after a syntax error YAML may
- * parse the next line, which could hold a password, as part of a value.
+ * Matches words that suggest a secret. The pattern is applied to values as well as keys. After a syntax error, YAML may
+ * merge the next line into a value, and that line may hold a password.
  */
 const SECRET_WORD_PATTERN = /pass|secret|token|credential|community/i
 
 /**
- * Redacts a line for use in a message. It keeps only the values of keys that are known not to be secret, and replaces
- * the rest of the line with dots. Unrecognized text is hidden too, since a typo may have separated a password from its
- * key.
+ * Redacts a line for use in a message. Everything from the first unknown key or secret value onward is replaced with
+ * dots. Unrecognized text is hidden too, because a typo may have separated a password from its key.
  */
 function redactLine(line: string, knownKeys: ReadonlySet<string>): string {
   const code = line.replace(/\s+#.*$/, '').trimEnd()

@@ -16,7 +16,7 @@ const CODE_FENCE_LINE = /^\s*(?:```|~~~)[\w-]*\s*$/
  */
 export function normalizePastedText(text: string): string {
   const normalized = text
-    // NUL bytes come from UTF-16 without a byte order mark that was decoded as UTF-8.
+    // Remove NUL bytes. They appear when UTF-16 text has no byte order mark and is decoded as UTF-8.
     .replaceAll('\0', '')
     .replaceAll(/\r\n?|[\u0085\u2028\u2029]/g, '\n')
     .replaceAll(INVISIBLE_CHARACTERS, '')
@@ -26,7 +26,7 @@ export function normalizePastedText(text: string): string {
   return stripCodeFence(normalized)
 }
 
-/** Removes a code fence and the prose around it, unless that prose looks like a setting. */
+/** Removes a Markdown code fence and the text outside it. Does nothing if a line outside the fence looks like YAML. */
 function stripCodeFence(text: string): string {
   const lines = text.split('\n')
   const fences = lines.flatMap((line, index) => (CODE_FENCE_LINE.test(line) ? [index] : []))

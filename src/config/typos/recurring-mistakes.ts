@@ -6,7 +6,10 @@ import { isImprovement, type TextChecker, type ValidationOutcome } from './repai
  */
 type RecurringMistake = { readonly description: string; readonly fix: (lines: readonly string[]) => readonly string[] }
 
-/** The fix for the first line that has a recurring mistake. `otherLineCount` is the number of other lines that have it. */
+/**
+ * The fix for the first occurrence of a recurring mistake. `otherLineCount` is the number of other lines with the same
+ * mistake.
+ */
 export type RecurringFix = Edit & { readonly otherLineCount: number }
 
 const replaceInEachLine = (pattern: RegExp, replacement: string) => (lines: readonly string[]) =>
@@ -79,7 +82,7 @@ function stripLinePrefix(lines: readonly string[]): readonly string[] {
   return lines.map((line) => line.slice(hasSpaceAfterPrefix ? 2 : 1))
 }
 
-/** Removes pasted shell commands, such as `cat > FILE <<EOF` with its terminator or a command after a prompt. */
+/** Removes pasted shell commands, such as `$ sudo nano FILE` or the `cat > FILE <<EOF` and `EOF` lines of a heredoc. */
 function stripShellCommands(lines: readonly string[]): readonly string[] {
   const heredocTerminator = lines.flatMap((line) => /<<-?\s*["']?(\w+)/.exec(line)?.[1] ?? [])[0]
   return lines.map((line) =>
@@ -114,7 +117,8 @@ function replaceTabsWithSpaces(lines: readonly string[]): readonly string[] {
 }
 
 /**
- * Indents keys that are aligned with the dash of their list entry instead of its first key, along with their children.
+ * Fixes keys in a list entry that line up with the dash instead of the first key. Indents these keys and their children
+ * by two spaces.
  */
 function reindentEntryKeys(lines: readonly string[]): readonly string[] {
   let dashColumn = 0

@@ -25,8 +25,9 @@ const MAX_PARSED_CHARACTERS = 150_000
 type ParseBudget = { remainingCharacters: number }
 
 /**
- * Searches for line edits that repair the file, because the YAML parser's own errors rarely help. An edit is accepted
- * only if it removes problems and adds none. No edits are returned if the text remains invalid YAML.
+ * Searches for single-line edits that repair the file, because the YAML parser's error messages are rarely helpful.
+ * Syntax errors are fixed first. After that, an edit must remove a problem without adding a new one. Returns no edits
+ * if the text is still invalid YAML.
  */
 export function repairMistakes(text: string, checker: TextChecker): RepairResult {
   const initialResult = checker.load(text)
@@ -46,7 +47,10 @@ export function repairMistakes(text: string, checker: TextChecker): RepairResult
   return isValidYaml(checkResult) ? { edits, checkResult } : { edits: [], checkResult: initialResult }
 }
 
-/** Returns the edit that fixes the YAML syntax of the affected section and leaves the fewest problems in the file. */
+/**
+ * Returns the best edit for the first YAML syntax error, or undefined if no edit helps. The best edit is the one that
+ * leaves the fewest problems in the file.
+ */
 function findSyntaxFix(
   lines: readonly string[],
   current: ValidationOutcome,
@@ -86,8 +90,8 @@ function findSyntaxFix(
 }
 
 /**
- * Yields candidate edits for a syntax error at `errorLine`. All lines up to the error are checked for an unclosed quote
- * or bracket, which can cause an error much further down. Other edits are only tried near the error.
+ * Yields candidate edits for a syntax error at `errorLine`. An unclosed quote or bracket can cause an error much later,
+ * so every line up to the error is checked for one. Other edits are tried only near the error.
  */
 function* likelyEdits(lines: readonly string[], errorLine: number): Generator<Edit> {
   for (const [index, line] of lines.slice(0, errorLine + 1).entries()) {
@@ -100,7 +104,7 @@ function* likelyEdits(lines: readonly string[], errorLine: number): Generator<Ed
   for (const index of new Set(order)) if (index >= 0) yield* candidateEdits(lines, index)
 }
 
-/** Matches the messages caused by a misplaced or merged line, as opposed to a bad value. */
+/** Matches error messages that point to a misplaced line or two merged lines, rather than an invalid value. */
 const STRUCTURE_ERROR_PATTERN =
   /is not a known key|appears twice|the probe .+ is listed twice|is listed twice for |` is required|a (?:list|map)\b/
 const MAX_CANDIDATE_LINES = 8
@@ -132,8 +136,8 @@ function findStructureFix(
       const isBetter =
         editedResult.problems.length < previousKeys.size &&
         editedResult.problems.every((problem) => previousKeys.has(problemKey(problem)))
-      // Require that the whole section has no errors, because an earlier error may prevent the rest of it from being
-      // validated.
+      // Accept the edit only if its section has no errors left. A remaining error could hide new ones, because
+      // validation may skip the rest of the section.
       const [from, to] = findSectionRange(edited, index)
       const isSectionValid = !editedResult.problems.some(({ line = 0 }) => line > from && line <= to)
       if (editedResult.readable && isBetter && isSectionValid) return { edit, lines: edited, checkResult: editedResult }

@@ -27,7 +27,10 @@ export type ComponentStatus = { readonly level: 'ok' | 'off' | 'warning'; readon
 type ScriptOutputResult = Result<{ lines: readonly string[] }, ShellFailure>
 
 const INSPECT_TIMEOUT_MS = 120_000
-/** The timeout is long because pinning interface names rebuilds the initramfs of every kernel. */
+/**
+ * The timeout for scripts that change the package. It is long because pinning network interface names rebuilds the
+ * initramfs of every kernel.
+ */
 const CHANGE_TIMEOUT_MS = 900_000
 const OUTPUT_BEGIN_MARKER = `begin ${NODE_PACKAGE_NAME}`
 const OUTPUT_END_MARKER = `end ${NODE_PACKAGE_NAME}`
@@ -39,8 +42,8 @@ echo "settings $(base64 -w 0 ${NODE_SETTINGS_FILE} 2>/dev/null)"
 dpkg-query -L ${NODE_PACKAGE_NAME} 2>/dev/null | xargs -r -d '\\n' md5sum 2>/dev/null | sed 's/^/sum /'`
 
 /**
- * The common start of the scripts that change the package. `step` redirects a command's output to a file, so that a
- * lost SSH connection does not interrupt dpkg.
+ * Shell code that starts every script that changes the package. It defines `step`, which runs a command and redirects
+ * its output to a file. This lets dpkg keep running if the SSH connection drops.
  */
 const CHANGE_PRELUDE = `trap '' HUP
 work=$(mktemp -d)
@@ -91,8 +94,8 @@ export class RemotePackage {
   }
 
   /**
-   * Installs `deb` if it is given, then writes and applies `settings`. `installed` is the state that was read to show
-   * the user a diff. If the settings file has changed since then, the script makes no changes.
+   * Installs `deb` if it is given, then writes and applies `settings`. Makes no changes if the settings file on the
+   * node no longer matches `installed`, because the diff shown to the user is then out of date.
    */
   write(installed: InstalledPackage, settings: string, deb?: Buffer): Promise<ScriptOutputResult> {
     const assertUnchanged = `[ "$(cat ${NODE_SETTINGS_FILE} 2>/dev/null | md5sum)" = '${md5(installed.settings)}  -' ] ||

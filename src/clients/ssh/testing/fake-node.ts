@@ -65,10 +65,7 @@ export class FakeNode {
     writeFileSync(join(this.root, path), text)
   }
 
-  /**
-   * Sets up the state of a newly installed Proxmox node, on which watchdog-mux has the softdog device open and has no
-   * clients.
-   */
+  /** Simulates a newly installed Proxmox node. watchdog-mux has opened the softdog device but has no clients. */
   setUpFreshInstall(pid = 77): this {
     this.put('mux-pid', `${pid}\n`)
     this.put(`proc/${pid}/comm`, 'watchdog-mux\n')
@@ -91,7 +88,7 @@ export class FakeNode {
     else rmSync(join(this.root, 'run/watchdog-mux.active'), { recursive: true, force: true })
   }
 
-  /** The systemctl and modprobe commands that would have changed the node. */
+  /** The commands that the fake systemctl and modprobe recorded. On a real node, they would have changed its state. */
   get commands(): readonly string[] {
     const file = join(this.root, 'commands')
     return existsSync(file) ? readFileSync(file, 'utf8').trimEnd().split('\n') : []

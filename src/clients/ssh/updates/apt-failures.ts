@@ -1,6 +1,9 @@
 import { formatShortNameList, type ScriptReport } from './report.ts'
 
-/** Explains why apt failed on `node` and how to fix it, based on its output (apt 2.6, dpkg 1.21, LC_ALL=C). */
+/**
+ * Explains why apt failed on `node` and how to fix it. Recognizes the messages that apt 2.6 and dpkg 1.21 print with
+ * LC_ALL=C.
+ */
 export function explainAptFailure(node: string, lines: readonly string[]): string {
   const log = lines.join('\n').replaceAll(/(?<=:\/\/)[^/\s]*@/g, '')
   const find = (pattern: RegExp) => pattern.exec(log)?.[1]

@@ -48,8 +48,8 @@ const STORAGE_SERVICE_BY_PORT = new Map([
 ])
 
 /**
- * Returns the storages that this host serves to other machines, and the server addresses of the storages that it does
- * not serve.
+ * Returns the storages that this host serves to other machines. For the remaining storages, it returns their server
+ * addresses.
  */
 function readStorageRoles(report: ScriptReport): Pick<HostFacts, 'servedStorages' | 'storageServers'> {
   const localAddresses = new Set(report.all('own-address'))
@@ -78,8 +78,8 @@ function listDownServices(report: ScriptReport): string[] {
   if (!report.has('unit')) return ['systemd']
   return [
     ...['pve-cluster', 'pvedaemon', 'pveproxy', 'pvestatd'],
-    // corosync and the HA services are always enabled, but are not always expected to run: corosync does not run on a
-    // standalone node, and the HA services do not run while watchdog-mux is masked.
+    // Some services are enabled but not expected to run. corosync does not run on a standalone node. The HA services do
+    // not run while watchdog-mux is masked.
     ...(report.all('exists').includes('/etc/corosync/corosync.conf') ? ['corosync'] : []),
     ...(systemdUnitState(report, 'watchdog-mux').masked ? [] : ['pve-ha-lrm', 'pve-ha-crm']),
   ].filter((name) => systemdUnitState(report, name).enabled && !systemdUnitState(report, name).active)

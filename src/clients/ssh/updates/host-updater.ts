@@ -26,8 +26,8 @@ const CHECK_TIMEOUT_MS = 295_000
 const ACTION_TIMEOUT_MS = 175_000
 const MAX_OUTPUT_BYTES = 1024 * 1024
 /**
- * Names of units, kernels and nodes are used in paths and arguments, so they must not look like options or contain
- * slashes.
+ * Matches unit, kernel and node names that are safe to use in paths and command arguments. A safe name has no slashes
+ * and does not start with a dash.
  */
 const SAFE_NAME_PATTERN = /^[A-Za-z0-9][\w.+~-]{0,199}$/
 

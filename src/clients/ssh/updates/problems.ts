@@ -88,9 +88,9 @@ function hasUnattendedUpgrades(report: ScriptReport): boolean {
 }
 
 /**
- * Returns a message if a DKMS module of the running kernel is missing for the next kernel, or if `dkms status` failed.
- * Failure is detected from the output, because dkms may exit with 0 after an error. dkms 3 prints
- * `NAME/VERSION, KERNEL, ARCH: installed`, and dkms 2 uses a comma instead of the slash.
+ * Returns a message if `dkms status` failed, or if the next kernel lacks a DKMS module that the running kernel has.
+ * dkms can exit with status 0 after an error, so failures are detected from its output. dkms 3 prints
+ * `NAME/VERSION, KERNEL, ARCH: installed`. dkms 2 uses a comma instead of the slash.
  */
 function explainDkmsProblem(node: string, report: ScriptReport): string | false {
   const lines = report.all('dkms')
