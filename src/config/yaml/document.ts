@@ -32,7 +32,7 @@ export type SourceDocument = {
  */
 export type DocumentResult = { readonly document?: SourceDocument; readonly problems: readonly ConfigurationProblem[] }
 
-/** Parses a YAML text and never throws. A value used through an alias has the position of the anchor's definition. */
+/** Parses YAML text. It never throws. For an alias (`*name`), the reported position is where the anchor is defined. */
 export function readDocument(text: string, file: string, convertScalar?: ScalarConverter): DocumentResult {
   const fileError = (message: string): DocumentResult => ({ problems: [{ file, path: '', message }] })
   const bytes = Buffer.byteLength(text)

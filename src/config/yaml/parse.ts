@@ -52,7 +52,8 @@ export function parseYaml(text: string, lineCounter: LineCounter): ParsedYaml {
       document = found
     }
     const { exceededLimit } = tokens
-    // Discard errors at or after the offset where the limit was exceeded, because cutting the input short caused them.
+    // The tokenizer stopped at the limit, so the parser saw truncated input. Discard errors from that offset onward,
+    // because they result from the truncation.
     if (exceededLimit !== undefined)
       return { syntaxErrors: syntaxErrors.filter(({ offset }) => offset < exceededLimit.offset), exceededLimit }
     if (document === undefined) return { syntaxErrors }
@@ -110,8 +111,7 @@ class LimitedTokenizer {
 }
 
 /**
- * Reports duplicate map keys. Keys are compared by value, as in the `yaml` package, but a set keeps the running time
- * linear.
+ * Reports duplicate map keys. Like the `yaml` package, it compares keys by value. It uses a set to run in linear time.
  */
 function reportDuplicateKeys(node: unknown, reportError: ErrorReporter): void {
   if (isSeq(node)) for (const item of node.items) reportDuplicateKeys(item, reportError)

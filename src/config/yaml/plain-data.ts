@@ -9,10 +9,7 @@ const MAX_DEPTH = 32
 export const MAX_VALUES = 1_000_000
 
 export const TOO_DEEP_MESSAGE = `lists and maps are nested more than ${MAX_DEPTH} levels deep`
-/**
- * The limit is hard-coded in this message, because formatting `MAX_VALUES` as a number would add 20 ms to the startup
- * time.
- */
+/** Keep the number in this message in sync with `MAX_VALUES`. Formatting it at run time would slow startup by 20 ms. */
 export const TOO_MANY_VALUES_MESSAGE =
   'the file has more than 1,000,000 keys and values after expanding aliases (*name)'
 
@@ -33,7 +30,7 @@ export type ScalarConverter = (scalar: Scalar) => unknown
 
 type NodeOffsets = { readonly key?: number; readonly value: number }
 
-/** Joins a path into a map key. The prefixes and the NUL separator keep different paths distinct. */
+/** Encodes a path as a unique string, for use as a map key. List indexes start with `#` and property names with `.`. */
 const pathKey = (path: Path) => path.map((step) => (typeof step === 'number' ? `#${step}` : `.${step}`)).join('\u0000')
 
 /**
@@ -54,8 +51,7 @@ export function toPlainData(
       for (let length = path.length; length >= 0; length--) {
         const offsets = converter.offsetsByPath.get(pathKey(path.slice(0, length)))
         if (offsets === undefined) continue
-        // If the value is missing, return the position of its parent's key, since that is where the user will look
-        // first.
+        // If `path` does not exist, point to the key of its nearest ancestor. The user will look for the error there.
         const wantsKey = at === 'key' || length < path.length
         return wantsKey ? (offsets.key ?? offsets.value) : offsets.value
       }

@@ -9,14 +9,14 @@ export type Backoff = (outcome: ActionResult['outcome'], attempts: number) => nu
 export const INITIAL_ATTEMPT: ActionAttempt = { attempts: 0 }
 
 /**
- * How long to keep waiting for a result after an action's time limit has passed. Actions are cancelled at their time
- * limit, so a result that has not arrived by the end of this grace period is considered lost.
+ * Actions are cancelled at their time limit. If no result arrives within this much additional time, the result is
+ * considered lost.
  */
 const RESULT_GRACE_MS = 30_000
 
 /**
- * Allocates an action ID and queues the effect that `buildEffect` creates for that ID. Returns the updated attempt
- * record, which the caller must store.
+ * Starts an attempt: allocates an action ID, passes it to `buildEffect` and queues the resulting effect. The caller
+ * must store the returned attempt record.
  */
 export function sendAttempt(
   draft: Draft,

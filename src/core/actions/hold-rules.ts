@@ -81,8 +81,8 @@ export const dryRunAtOutageStartRule: HoldRule = {
 }
 
 /**
- * Blocks the action if the configured mode is dry-run. A dry-run mode that was forced because the watchdog lost its
- * state is ignored, since honouring it would leave nodes running until the UPS battery is empty.
+ * Blocks the action if the configured mode is dry-run. The watchdog can also force dry-run mode after losing its state.
+ * This rule ignores the forced mode, because nodes would otherwise keep running until the UPS battery is empty.
  */
 export const dryRunConfiguredRule: HoldRule = {
   code: 'dry-run',
@@ -100,8 +100,8 @@ const REQUEST_DESCRIPTIONS = {
 type RequestOwner = keyof typeof REQUEST_DESCRIPTIONS
 
 /**
- * Returns a rule that applies while the host has a power request from `owner` (a pause, maintenance or an update) that
- * forbids cutting its power for `blockedPurpose`.
+ * Returns a rule that blocks the action while the host is paused, in maintenance or being updated, depending on
+ * `owner`. The rule applies only if the owner's power request blocks `blockedPurpose`.
  */
 export const hostRequestRule = <Code extends string>(
   code: Code,
@@ -129,8 +129,8 @@ export const hostRequestRule = <Code extends string>(
 })
 
 /**
- * Returns a rule that applies while a power request from `owner` blocks `blockedPurpose` on any host that the action
- * may affect.
+ * Returns a rule that checks the power requests of every host that the action may affect. The rule applies if a request
+ * from `owner` blocks `blockedPurpose`.
  */
 export const blockingRequestRule = (
   code: string,
@@ -169,9 +169,9 @@ function listAffectedHosts(state: State, { node, host, guestHost }: HoldTarget):
 }
 
 /**
- * Returns a rule that applies while the host installs packages. The rule ignores the update's lease on the host,
- * because the lease may have expired while the watchdog was down. If `scope` is `unless-paused`, an operator can
- * override the rule by pausing the update.
+ * Returns a rule that blocks the action while an update installs packages on the host. The rule applies even if the
+ * update's lease has expired, which can happen while the watchdog is down. If `scope` is `unless-paused`, an operator
+ * can override the rule by pausing the update.
  */
 export const installingPackagesRule = (scope: 'always' | 'unless-paused'): HoldRule<'updating'> => ({
   code: 'updating',

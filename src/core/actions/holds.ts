@@ -22,8 +22,8 @@ import {
 } from './hold-rules.ts'
 
 /**
- * The reasons for which an action can be blocked, in the order in which they are reported. `work` means that another
- * feature is busy with the target.
+ * The reasons why an action can be blocked, in reporting order. `work` means that another watchdog feature is using the
+ * action's target.
  */
 export const HOLD_REASONS = ['leadership', 'store', 'pause', 'maintenance', 'work', 'battery', 'dry-run'] as const
 export type HoldReason = (typeof HOLD_REASONS)[number]
@@ -179,8 +179,8 @@ export const HOLD_RULES_BY_PURPOSE = {
   patching: {
     description: 'Take, roll back or remove a snapshot for guest patching',
     ...UPDATE_HOLD_RULES,
-    // Guest patching does not require leadership, because Ansible calls its local watchdog instance. Nor does it
-    // require the state store, because the snapshots themselves record which work is unfinished.
+    // Any watchdog instance may patch guests, because Ansible calls the local instance rather than the leader. The
+    // state store is not needed either, because unfinished work can be identified from the snapshots.
     leadership: [],
     store: [],
     work: [anyHostUpdateRule, ...UPDATE_HOLD_RULES.work],

@@ -9,8 +9,8 @@ import type { State } from '../state/types.ts'
 export type SharedSetting = 'ha-disarmed' | 'ha-maintenance' | 'noout'
 
 /**
- * A feature that relies on a shared cluster setting. This record is derived from the feature's stored state, so the two
- * cannot disagree.
+ * A watchdog feature that relies on a shared cluster setting. Owners are computed from each feature's stored state, so
+ * they are never out of date.
  */
 export type SettingOwner = {
   /** The owner's ID, which is `ups`, `update` or `disarm/NODE`. */
@@ -20,13 +20,13 @@ export type SettingOwner = {
   /** Whether this owner needs the setting to stay as it is. */
   readonly needsSetting: boolean
   /**
-   * Whether this owner has to undo the setting, because the owner either applied the setting or shares it with an owner
-   * that did. If no owner has to undo a setting, it was applied manually.
+   * Whether this owner is responsible for undoing the setting. This is true if it applied the setting, or shares the
+   * setting with an owner that did. If this is false for all owners, the setting was applied manually.
    */
   readonly mustUndo: boolean
-  /** Whether the action that undoes the setting has been sent, so that the setting may be reverted at any moment. */
+  /** True if the command to undo the setting has already been sent. The setting may then be reverted at any moment. */
   readonly isUndoing?: boolean
-  /** The way HA treats its resources while it is disarmed. */
+  /** How Proxmox HA treats its resources while HA is disarmed. */
   readonly mode?: 'freeze' | 'ignore'
 }
 
@@ -49,9 +49,10 @@ export function listSettingOwners(
 }
 
 /**
- * Decides what an owner should do when it no longer needs a shared setting, given the other owners. The action is
- * `undo` if no other owner needs the setting, `leave` if another owner needs the setting and will undo it later, and
- * `wait` otherwise.
+ * Decides what an owner should do once it no longer needs a shared setting.
+ * - `undo`: revert the setting, because no other owner needs it.
+ * - `leave`: do nothing, because another owner still needs the setting and will revert it later.
+ * - `wait`: try again later, because other owners still need the setting but none of them will revert it.
  */
 export function decideSettingRelease(others: readonly SettingOwner[]): {
   readonly action: 'undo' | 'leave' | 'wait'
@@ -77,8 +78,8 @@ function disarmsAsSettingOwners({ disarms }: State, cluster: string): readonly S
 }
 
 /**
- * Returns the power failure plan as an owner of the setting. The plan is treated as needing the setting until the
- * cluster's nodes are running again, even if the plan has not applied the setting yet.
+ * Returns the `SettingOwner` that represents the power failure plan. `needsSetting` is true until the cluster's nodes
+ * are running again, even before the plan has applied the setting.
  */
 function powerPlanAsSettingOwner(state: State, cluster: string, setting: SharedSetting): SettingOwner | undefined {
   const outage = activePowerOutage(state)
@@ -97,8 +98,8 @@ function updateAsSettingOwner(state: State, cluster: string, setting: SharedSett
   const base = { id: 'update', reason: `the ${getRunDisplayName(run)} of ${host.host}` }
   if (setting !== 'ha-disarmed') {
     const isSet = (setting === 'noout' ? host.noout : host.maintenance) !== undefined
-    // In its last step, the update may already have cleared `noout`, so other features must not rely on the update to
-    // clear that flag.
+    // During `returning-guests`, the update may already have cleared `noout`. Set `needsSetting` to false, so that
+    // other features do not rely on the update to clear the flag later.
     return { ...base, needsSetting: isSet && host.step !== 'returning-guests', mustUndo: isSet }
   }
   if (host.haRelease?.method !== 'disarm') return undefined

@@ -2,8 +2,8 @@ import type { Instant } from '../time.ts'
 import type { AlertSeverity, Labels } from './types.ts'
 
 /**
- * The kind of object that an alert is about, which determines its labels. A `target` is either a host or an outlet
- * without a host, written as `outlet:DEVICE/OUTLET`.
+ * The kind of object that an alert is about. The kind determines the alert's labels. A `target` is either a host name
+ * or, for an outlet without a host, `outlet:DEVICE/OUTLET`.
  */
 export type AlertSubjectKind =
   | 'host'
@@ -21,7 +21,7 @@ export type AlertSubjectKind =
   /** The alert is raised by a check, which declares the alert's labels itself. */
   | 'checked'
 
-/** An object in a Proxmox cluster. The subject of its alert is `CLUSTER/NAME`, or just `CLUSTER`. */
+/** A kind of object in a Proxmox cluster. Alerts about such objects have the subject `CLUSTER/NAME` or `CLUSTER`. */
 export type ClusterSubjectKind = 'node' | 'guest' | 'guest-or-node' | 'storage' | 'job'
 
 /** The name of an alert that a check raises. src/core/checks/catalog.ts lists them. */
@@ -71,7 +71,9 @@ export type AlertRecord = {
   readonly state: 'pending' | 'firing' | 'quiet'
   /** The time when the alert entered this state. */
   readonly since: Instant
-  /** The time when the condition became false, if the alert has not resolved yet. */
+  /**
+   * The time when the alert's condition became false. It is set while the alert is waiting to resolve or be dropped.
+   */
   readonly overSince?: Instant
   /**
    * The alert as it was reported when it fired. Its resolution must carry the same labels, even if the configuration
@@ -87,7 +89,7 @@ export type AlertRecord = {
   readonly flapping?: boolean
   /** The times when the alert recently resolved, newest last. */
   readonly resolvedAt?: readonly Instant[]
-  /** The last reported status and description of an alert that is raised and cleared explicitly. */
+  /** The status and description that were last passed to `raiseAlert` or `clearAlert`. */
   readonly raised?: { readonly holds: boolean; readonly sentence: string; readonly labels?: Labels }
 }
 

@@ -12,8 +12,8 @@ export const ALERT_SOURCES = ['own', 'alertmanager', 'proxmox', 'generic', 'dead
 export type AlertSource = (typeof ALERT_SOURCES)[number]
 
 /**
- * An update about one alert, in a format common to all sources. The update is written to the inbox before its receipt
- * is confirmed to the sender. Times are wall-clock milliseconds, because they are exchanged with other machines.
+ * An update about one alert, in a format common to all sources. The watchdog writes the update to the inbox before
+ * responding to the sender. Times are wall-clock milliseconds, because they are exchanged with other machines.
  */
 export type AlertUpdate = {
   readonly kind: 'alert'
@@ -37,8 +37,8 @@ export type AlertUpdate = {
 }
 
 /**
- * A line that is added to the timeline of every active built-in alert about a host or device. It is never sent as a
- * separate message.
+ * A note about a host or device. It is added to the timeline of each active built-in alert for that host or device. It
+ * is never sent as a separate message.
  */
 export type AlertNote = {
   readonly kind: 'note'
@@ -68,7 +68,7 @@ export type Incident = {
   /** The time of the last update. */
   readonly updatedMs: number
   readonly acknowledged?: { readonly by: string; readonly atMs: number; readonly comment: string }
-  /** The ID of the silence or of the inhibiting incident that currently suppresses notifications. */
+  /** Set while notifications are suppressed. `id` identifies the silence or the inhibiting incident. */
   readonly muted?: { readonly by: 'silence' | 'inhibition'; readonly id: number; readonly sinceMs: number }
   /**
    * Whether a notification was ever queued for the incident. If not, its resolution does not need to be sent either.
@@ -117,15 +117,15 @@ export type AlertEvent = {
   readonly kind: AlertEventKind
   readonly atMs: number
   /**
-   * The deduplication key, made of the fingerprint, kind and start time. A channel never receives the same key twice,
-   * and two watchdog instances (relays) that receive the same webhook compute the same key.
+   * The deduplication key, built from the fingerprint, event kind and start time. Each key is sent to a channel at most
+   * once. If two watchdog instances (relays) receive the same webhook, they compute the same key.
    */
   readonly key: string
 }
 
 /**
- * An alert event whose delivery is delayed: for grouping, until quiet hours end, or to let the primary relay send it
- * first.
+ * An alert event whose delivery is delayed. The event waits to be grouped with others, for quiet hours to end, or for
+ * the primary watchdog instance (relay) to send it first.
  */
 export type HeldEvent = AlertEvent & {
   readonly id: number
@@ -183,7 +183,9 @@ export type Delivery = {
   readonly digest: boolean
   /** Records which parts of a multi-part message were already sent. Only the notifier interprets the value. */
   readonly progress?: string
-  /** The message as it was when its first part was sent, so that retries send the same text. */
+  /**
+   * A copy of the message, saved when its first part was sent. Retries use this copy so that the text does not change.
+   */
   readonly frozen?: string
   readonly lastError?: { readonly code: string; readonly sentence: string }
   readonly deliveredMs?: number

@@ -1,6 +1,6 @@
 import type { Labels } from '../alert-catalog/types.ts'
 
-/** The two halves of the FNV offset basis, and the low word of the FNV prime, which is 2^40 + 0x1b3. */
+/** The 64-bit FNV constants, split into 32-bit words. The full FNV prime is 2^40 + 0x1b3. */
 const FNV_OFFSET_HIGH = 0xcbf2_9ce4
 const FNV_OFFSET_LOW = 0x8422_2325
 const FNV_PRIME_LOW = 0x1b3
@@ -51,8 +51,8 @@ class Fnv1aHash {
   add(byte: number): void {
     const low = (this.#low ^ byte) >>> 0
     const product = low * FNV_PRIME_LOW
-    // The prime's 2^40 term adds `low << 8` to the high word. The product of that term and the high word exceeds 64
-    // bits and is discarded.
+    // Multiply by the FNV prime, 2^40 + 0x1b3. `low * 2^40` adds `low << 8` to the high word. The high word times 2^40
+    // overflows 64 bits and is discarded.
     const high = this.#high * FNV_PRIME_LOW + Math.floor(product / UINT32_RANGE) + (low << 8)
     this.#low = product >>> 0
     this.#high = high >>> 0

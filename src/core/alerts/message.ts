@@ -32,9 +32,9 @@ export type MessageAlert = {
   /** True for planned work, which is shown as in progress instead of with a severity. */
   readonly planned?: boolean
   /**
-   * The alert's state, for channels such as Alertmanager that track it. `isMoment` is true if the alert has already
-   * ended but is sent as firing, because the channel would otherwise not deliver it. `forMs` is how long the alert
-   * keeps firing unless it is resent, and is negative if that time has passed.
+   * The alert's state, for channels that track state, such as Alertmanager.
+   * - `isMoment`: the alert has already ended, but is sent as firing because the channel would otherwise drop it.
+   * - `forMs`: how long the alert keeps firing unless it is resent. It is negative if the alert has expired.
    */
   readonly state?: { readonly isMoment: boolean; readonly forMs: number }
 }
@@ -42,8 +42,8 @@ export type MessageAlert = {
 /** A message in a channel-independent form. Each integration renders it for its own channel. */
 export type Message = {
   /**
-   * An idempotency key that stays the same across delivery attempts, for use as an email Message-ID, for example. It
-   * contains only letters, digits and dashes.
+   * An idempotency key that stays the same across delivery attempts. It contains only letters, digits and dashes, so it
+   * can be used in an email Message-ID.
    */
   readonly key: string
   /** The thread ID, which stays the same for all messages about the same subject. */

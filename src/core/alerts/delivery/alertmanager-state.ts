@@ -4,9 +4,9 @@ import type { MessageAlert } from '../message.ts'
 import { getMatchLabels } from '../routing/matchers.ts'
 
 /**
- * Alertmanager tracks alert state. It expires alerts that are not resent, has no concept of one-time events, and sends
- * no resolution for an alert that it never notified about. It expects every client to behave like Prometheus, so this
- * file follows prometheus/prometheus 3.14.
+ * Alertmanager expects every client to behave like Prometheus, so this file follows prometheus/prometheus 3.14.
+ * Alertmanager expires alerts that are not resent, and does not support one-time events. It reports a resolution only
+ * if it previously reported the alert as firing.
  */
 
 /** How often firing alerts are resent. This matches Prometheus's `--rules.alert.resend-delay`. */
@@ -14,8 +14,8 @@ export const ALERT_RESEND_INTERVAL_MS = 60_000
 /** How long resolved alerts keep being resent. This matches `resolvedRetention` in rules/alerting.go. */
 export const RESOLVED_RETENTION_MS = 900_000
 /**
- * How long a one-time event is presented as a firing alert. Alertmanager flushes a group every `group_interval` (5 min
- * by default), and drops alerts that have resolved by then.
+ * How long a one-time event is sent to Alertmanager as a firing alert. This must exceed `group_interval` (5 min by
+ * default), because Alertmanager drops alerts that resolve before it flushes their group.
  */
 export const ONE_TIME_ALERT_MS = 900_000
 /** The lifetime of a firing alert that will not be resent. */
@@ -28,8 +28,8 @@ const STARTING_EVENT_KINDS: readonly AlertEvent['kind'][] = ['firing', 'escalate
 
 /**
  * Reports whether an incident is resent to Alertmanager periodically. Alerts that came from Alertmanager are not
- * resent, because they may be forwarded to the same Alertmanager. Resending would keep them firing there after
- * Prometheus resolved them, and the watchdog would never receive the resolution.
+ * resent, because the destination may be that same Alertmanager. Resent alerts would keep firing there after Prometheus
+ * resolved them, and the watchdog would never receive the resolution.
  */
 export function isResentPeriodically({ source }: Pick<Incident, 'source'>): boolean {
   return source !== 'alertmanager'
@@ -70,8 +70,8 @@ export function withoutOccurrenceLabel(update: AlertUpdate): AlertUpdate | undef
 }
 
 /**
- * Adds the `severity` label, which Alertmanager routes by, if the source (such as a script) provided none. Alerts that
- * came from Alertmanager are left unchanged, because different labels would create a second alert there.
+ * Adds a `severity` label if the alert has none, because Alertmanager uses that label for routing. Alerts that came
+ * from Alertmanager are left unchanged, because Alertmanager would treat a new label set as a second alert.
  */
 export function withRoutingLabels(incident: Incident): Incident {
   return isResentPeriodically(incident) ? { ...incident, labels: getMatchLabels(incident) } : incident

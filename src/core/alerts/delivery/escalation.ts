@@ -25,9 +25,9 @@ export function listEscalationTargets(
 }
 
 /**
- * Returns the last escalation step that is notified immediately, which is normally the first step. Emergencies go to
- * all steps, as do critical alerts if `criticalAllAtOnce` is set. A resolution goes to all steps that the firing alert
- * reached.
+ * Returns the highest escalation step to notify immediately. Normally only the first step is notified. Emergencies go
+ * to all steps, and so do critical alerts if `criticalAllAtOnce` is set. A resolution goes to every step up to
+ * `reachedStep`, the highest step that the firing alert reached.
  */
 export function lastImmediateEscalationStep(
   receiver: ReceiverPolicy,
@@ -60,8 +60,8 @@ export type EscalationContext = {
   /** The next escalation step, if there is one. */
   readonly nextStep: number | undefined
   /**
-   * Reports whether a channel only forwards to Alertmanager, in which case a successful delivery does not mean that a
-   * user was notified.
+   * Reports whether a channel just forwards alerts to Alertmanager. A successful delivery on such a channel does not
+   * prove that a user was notified.
    */
   readonly loopsBack: (channel: string) => boolean
   /** True if a channel in the escalation chain already received the same events through another receiver. */

@@ -32,8 +32,8 @@ export type AttemptContext = {
 }
 
 /**
- * Each time a delivery has failed this many more times, it is delayed so that other messages are sent first. This keeps
- * the queue moving if the channel rejects only that one message.
+ * After every third attempt, a failing delivery waits an extra `YIELD_DELAY_MS` so that other messages are sent first.
+ * This prevents a single failing message from blocking the channel's queue.
  */
 const YIELD_EVERY_ATTEMPTS = 3
 const YIELD_DELAY_MS = 15_000
@@ -105,7 +105,10 @@ function resendDelayMs({ failures, random }: AttemptContext): number {
   return failures === 0 ? 0 : retryBackoffMs(failures, random)
 }
 
-/** Stores the progress and text of a partly sent message, so that the remaining parts match those already sent. */
+/**
+ * Records how much of a multi-part message was sent. It also saves the text, so that a retry sends the remaining parts
+ * of the same text.
+ */
 export function withProgress(delivery: Delivery, progress: string | undefined, sentText: string): Delivery {
   return progress === undefined ? delivery : { ...delivery, progress, frozen: delivery.frozen ?? sentText }
 }
@@ -128,10 +131,11 @@ const MIN_RETRY_AFTER_MS = 250
 const JITTER = 0.25
 
 /**
- * Returns the backoff after `failures` consecutive failures. It starts at 5 s and doubles up to 10 min, with 25 %
- * jitter taken from `random` (0 to 1). If the service requested a delay, that delay is used with a little jitter, up to
- * an hour. The requested delay has a lower bound that doubles with each failure, in case a service keeps requesting a
- * delay of zero.
+ * Returns the backoff after `failures` consecutive failures. The backoff starts at 5 s and doubles up to 10 min.
+ * `random` (0 to 1) adds 25 % jitter.
+ *
+ * If the notification service requested a delay, `retryAfterMs` is used instead, capped at one hour and with a little
+ * jitter. A minimum delay applies and doubles with each failure, in case the service keeps requesting a delay of zero.
  */
 export function retryBackoffMs(failures: number, random: number, retryAfterMs?: number): number {
   const doublings = Math.min(20, Math.max(0, failures - 1))

@@ -1,6 +1,6 @@
 /**
- * Heartbeats that arrive within this time of each other count as one, because they are duplicates from replicated
- * senders or retries.
+ * Heartbeats that arrive within this time of each other are treated as one. Such duplicates come from retries or from
+ * replicas of the sender.
  */
 export const BURST_WINDOW_MS = 5_000
 /** The number of recent intervals that are kept. */
@@ -12,18 +12,18 @@ export const MAX_STORED_INTERVALS = 20
  */
 const MAX_REPLICA_DELAY_MS = 45_000
 /**
- * A heartbeat is treated as a replica's duplicate only if the time since the previous heartbeat is less than this
- * fraction of the typical interval.
+ * Limits which heartbeats are treated as duplicates from a replica. A duplicate must follow the previous heartbeat
+ * within this fraction of the typical interval.
  */
 const MAX_REPLICA_DELAY_FRACTION = 0.4
 /**
- * A sender's interval is not estimated until its heartbeats span this much time, because a user may just be testing the
- * heartbeat URL.
+ * The minimum time to observe heartbeats before estimating the sender's interval. A shorter series may just be a user
+ * testing the heartbeat URL.
  */
 const MIN_LEARNING_SPAN_MS = 90_000
 /**
- * Three heartbeats are enough to estimate a sender's period if the two intervals between them differ by at most this
- * factor. Otherwise a fourth heartbeat is required.
+ * Applies when only two heartbeat intervals are known. If their ratio exceeds this value, the sender's period is not
+ * estimated until another heartbeat arrives.
  */
 const MAX_INTERVAL_RATIO = 2
 
@@ -31,10 +31,11 @@ const MAX_INTERVAL_RATIO = 2
  * Estimates a sender's period in milliseconds from the intervals between its heartbeats, oldest first. Returns
  * undefined until there are at least three heartbeats that span 90 s.
  *
- * Unusually short intervals are caused by duplicates from replicas, so each is merged into the next interval. The
- * result is the lower median, because lost heartbeats and outages lengthen some intervals. Note that Alertmanager
- * repeats a notification only at multiples of `group_interval`. If `repeat_interval` equals `group_interval`, the
- * actual period is twice that value.
+ * Duplicates from replicas cause unusually short intervals, so each short interval is merged into the next one. The
+ * function then takes the lower median, because lost heartbeats and outages make some intervals too long.
+ *
+ * Alertmanager repeats a notification only at multiples of `group_interval`. If `repeat_interval` equals
+ * `group_interval`, the actual period is twice that value.
  */
 export function estimatePeriodMs(intervalsMs: readonly number[]): number | undefined {
   const sorted = intervalsMs.toSorted((a, b) => a - b)
@@ -70,9 +71,9 @@ export function withInterval(intervalsMs: readonly number[], ms: number): readon
 }
 
 /**
- * Returns the updated intervals when a missing sender sends a heartbeat again after `ms`. Either the sender had an
- * outage, or its period has become longer. Intervals shorter than half of `ms` are dropped, so that a longer period is
- * learned quickly instead of being repeatedly reported as an outage.
+ * Updates the stored intervals when a missing sender resumes after a gap of `ms`. The gap may be an outage, or the
+ * sender may now have a longer period. Intervals shorter than `ms / 2` are dropped so that a longer period is learned
+ * quickly. Otherwise it would be reported as an outage again and again.
  */
 export function intervalsAfterGap(intervalsMs: readonly number[], ms: number): readonly number[] {
   return withInterval(

@@ -24,8 +24,8 @@ export function getSenderPeriodMs({ intervalMs }: ExpectedSender, { intervalsMs 
 }
 
 /**
- * Returns the timeout after which a sender is considered missing. The timeout is measured from the last heartbeat or,
- * if there was none, from when the watchdog started expecting heartbeats from the sender.
+ * Returns how long a sender may go without a heartbeat before it is considered missing. Until the first heartbeat
+ * arrives, the timeout is measured from `record.since`.
  */
 export function heartbeatTimeoutMs(expectation: ExpectedSender, record: SenderRecord): number {
   const period = getSenderPeriodMs(expectation, record)
@@ -38,9 +38,10 @@ export function heartbeatTimeoutMs(expectation: ExpectedSender, record: SenderRe
 }
 
 /**
- * Returns the milliseconds until a sender is considered missing, or a value of 0 or less if it is already overdue.
- * `listeningSince` is when the watchdog started or resumed listening. Heartbeats may have been lost before then, so
- * every sender has at least one more interval from that time, and no less than two minutes, to send a heartbeat.
+ * Returns the milliseconds until a sender is considered missing, or 0 or less if it is already overdue.
+ *
+ * `listeningSince` is when the watchdog started or resumed listening. Earlier heartbeats may have been lost, so each
+ * sender gets a grace period from that time. The grace period lasts at least one interval and at least two minutes.
  */
 export function msUntilHeartbeatTimeout(
   expectation: ExpectedSender,
@@ -104,9 +105,9 @@ function updateIntervals(record: SenderRecord, at: Instant): Pick<SenderRecord, 
 }
 
 /**
- * Adjusts a sender's record after the watchdog starts or resumes. The record's timestamps are converted to the
- * monotonic clock of the current boot, so that changes to the wall clock do not affect them. The heartbeat interval
- * that spans the watchdog's downtime is not recorded, because it does not reflect the sender's period.
+ * Adjusts a sender's record after the watchdog starts or resumes. It converts the timestamps to the current boot's
+ * monotonic clock, so that wall-clock changes do not affect them. It also clears `burst`, so that the watchdog's
+ * downtime is not recorded as a heartbeat interval.
  */
 export function adjustRecordAfterResume(record: SenderRecord, now: Instant): SenderRecord {
   const { burst: _, last, ...rest } = record

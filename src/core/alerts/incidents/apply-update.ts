@@ -65,9 +65,10 @@ function isSameNotice({ startsMs }: AlertUpdate, last: Incident, { wasNotified }
 }
 
 /**
- * The sources whose resolutions can get lost. If such a source reports a firing alert with a later start time, the
- * alert has resolved and fired again, so a new incident is opened. This does not apply to local alerts, which are never
- * lost or reordered, or to other sources, which only repeat the same alert.
+ * The alert sources whose resolutions can be lost in transit. If such a source sends a firing alert with a later start
+ * time, the watchdog assumes that it missed a resolution and opens a new incident.
+ *
+ * Local alerts are never lost or reordered. For the remaining sources, a later start time just repeats the same alert.
  */
 const SOURCES_WITH_LOSSY_RESOLUTIONS: readonly AlertSource[] = ['alertmanager']
 
@@ -117,9 +118,9 @@ function openIncident(update: AlertUpdate, nowMs: number): IncidentChange {
 }
 
 /**
- * Returns the start time for a new incident. An Alertmanager that briefly lost an alert resends it with its old start
- * time. In that case the start time is moved to just after the end of the previous incident, so that the new incident
- * is not dropped as a duplicate.
+ * Returns a start time for a new incident that is later than the end of the previous incident. If Alertmanager briefly
+ * loses an alert, it resends the alert with the old start time. Without this adjustment, the new incident would be
+ * dropped as a duplicate.
  */
 function startTimeAfterPreviousIncident(last: Incident | undefined, startsMs: number): number {
   const endedMs = last?.status === 'resolved' ? last.endsMs : undefined
@@ -131,8 +132,8 @@ function updateFiringIncident(firing: Incident, update: AlertUpdate, nowMs: numb
   const { severity, annotations, labels, link, extra } = update
   const incident: Incident = {
     ...firing,
-    // A built-in alert may first arrive through another source. Its source is then corrected, because only the watchdog
-    // may resolve its own alerts.
+    // A built-in alert may have arrived through another source first. In that case, change the source to `own`, so that
+    // other sources cannot resolve the alert.
     source: update.source === 'own' ? 'own' : firing.source,
     severity,
     annotations,
@@ -197,9 +198,9 @@ function belongsToEarlierIncident({ source, startsMs }: AlertUpdate, endsMs: num
 }
 
 /**
- * Reports whether a resolution can be ignored because the last incident is already resolved. That is the case if the
- * resolution repeats an earlier one or has no start time of its own. Sources that report success periodically keep
- * sending such resolutions.
+ * Reports whether a resolution is redundant because the last incident is already resolved. A resolution is redundant if
+ * it repeats an earlier one or has no start time of its own. For example, some sources send a resolution every time
+ * they report success.
  */
 function isDuplicateResolution(update: AlertUpdate, endsMs: number, last: Incident | undefined): boolean {
   if (last?.status !== 'resolved') return false
@@ -211,9 +212,9 @@ const LOOPED_BACK_NOTE = 'Alertmanager has received it and sent it back.'
 const FORMER_LOOPED_BACK_NOTE = 'It came back by Alertmanager.'
 
 /**
- * Handles an alert that was forwarded to Alertmanager and came back through the Alertmanager webhook. No incident is
- * created or changed, because the watchdog is the source of truth for the alert's state. If the update matches the
- * incident, its event is routed again, and deduplication skips the receivers that were already notified.
+ * Handles an alert that the watchdog forwarded to Alertmanager and then received back by webhook. The incident's state
+ * does not change, because the watchdog is the source of truth. If the update's status and start time match the
+ * incident, the event is routed again. Deduplication then skips the receivers that were already notified.
  */
 export function applyLoopedBackAlert(
   update: AlertUpdate,
@@ -232,9 +233,10 @@ export function applyLoopedBackAlert(
 }
 
 /**
- * Reports whether an update is an alert that the watchdog forwarded and has now received back. Built-in alerts are
- * always recognized, and alerts from scripts and Proxmox are recognized if `mayReturn` is set. If such an alert comes
- * back as resolved, it has merely expired in Alertmanager.
+ * Reports whether an update is a forwarded alert that has come back to the watchdog. Built-in alerts are always
+ * checked. Alerts from scripts and Proxmox are checked only if `mayReturn` is set.
+ *
+ * A forwarded alert may come back as resolved. This only means that it expired in Alertmanager.
  */
 function isLoopedBackAlert(
   update: AlertUpdate,

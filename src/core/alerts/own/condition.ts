@@ -16,7 +16,8 @@ import { type Instant, isReached } from '../../time.ts'
 /** Defines when an alert fires and how it is described. The texts are built only when the alert is reported. */
 export type Condition = {
   /**
-   * Reports whether any state that could resolve the alert has changed. If not, a firing alert is not evaluated again.
+   * Reports whether the state has changed in a way that could resolve the alert. If it returns false, `evaluate` is
+   * skipped for a firing alert.
    */
   hasInputChanged(before: State, after: State, subject: string): boolean
   evaluate(context: AlertContext, subject: string, record: AlertRecord | undefined): ConditionResult
@@ -29,8 +30,8 @@ export type Condition = {
 }
 
 /**
- * A `hasInputChanged` implementation that always returns false. It is for alerts that are raised and cleared
- * explicitly, which other state changes do not affect.
+ * A `hasInputChanged` implementation that always returns false. Use it for alerts that depend only on `raiseAlert` and
+ * `clearAlert`.
  */
 export const ignoreStateChanges = (): boolean => false
 
@@ -111,8 +112,8 @@ export class AlertContext {
   #isBooting(host: HostPolicy): boolean {
     const until = this.state.hosts[host.name]?.bootGraceUntil
     if (until === undefined || isReached(until, this.now)) return false
-    // If the deadline was set before the watchdog's machine rebooted, the wall clock may have been set back since then.
-    // In that case, also end the boot grace period once this process has been running for `bootGraceMs`.
+    // A deadline from before the watchdog's machine rebooted is unreliable, because the wall clock may have been set
+    // back. In that case, the host's boot grace period also ends once this process has run for `bootGraceMs`.
     return until.bootId === this.now.bootId || processUptimeMs(this.state, this.now) < host.bootGraceMs
   }
 

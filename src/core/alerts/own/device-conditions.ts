@@ -143,8 +143,8 @@ function outletFaultCondition(codes: readonly OutletFault['code'][], summary: st
       const ref = splitOutletKey(key)
       if (hostsOnOutlet(context.state, ref).length === 0) return 'ended'
       if (listFaults(context, key).length > 0) return 'holds'
-      // After the watchdog restarts, no fault is recorded for the first failed read of an outlet. Keep the alert
-      // unchanged while the outlet's state is unknown, so that the missing fault does not resolve it.
+      // An empty fault list does not prove that the outlet works: after a restart, the first failed read records no
+      // fault. So leave the alert unchanged while the outlet's state is unknown.
       const state = context.state.liveDevices[ref.device]?.readings[ref.outlet]?.state ?? 'unknown'
       return state === 'unknown' ? 'unsure' : 'over'
     },

@@ -54,8 +54,8 @@ const UPDATE_CONDITIONS = getConditions(['UpdateStopped', 'UpdateLeftPaused'])
 const OUTAGE_CONDITIONS = getConditions(['PowerNodeNotOff', 'PowerHostNotBack'])
 
 /**
- * Opens the alerts whose conditions became true through the state changes in the current draft. For speed, only changed
- * rows are examined, and hosts that are up or already known to be dead are skipped early.
+ * Opens alerts whose conditions have become true in the current draft. For speed, it examines only changed rows, and
+ * skips hosts that are up or already known to be dead.
  */
 export function openNewAlerts(context: AlertContext): void {
   const { changes } = context.draft

@@ -33,8 +33,8 @@ const hostRecordChanged: ChangeDetector = (before, after, host) => before.hosts[
 const healthChanged: ChangeDetector = (before, after, host) =>
   before.liveHosts[host] !== after.liveHosts[host] || powerControlChanged(before, after, host)
 /**
- * Returns a change detector like `healthChanged`, except that it ignores changes to the host's health while the host
- * has the given verdict.
+ * Returns a change detector like `healthChanged` that ignores health changes as long as the host's verdict (such as
+ * `down`) equals `verdict`.
  */
 const healthChangedFrom =
   (verdict: LiveHostState['verdict']): ChangeDetector =>
@@ -120,8 +120,8 @@ export const hostConditions: Record<HostAlertName, Condition> = {
   ProxmoxMaxPowerCycles: {
     hasInputChanged: (before, after, host) =>
       hostRecordChanged(before, after, host) || powerControlChanged(before, after, host),
-    // The alert keeps firing until the host's lockout is cleared and power cycles are allowed again, because a single
-    // probe reply does not prove that the host is healthy.
+    // Keep firing until the host's lockout (a ban on further power cycles) is cleared. A single probe reply does not
+    // prove that the host is healthy.
     evaluate: inServiceHostCheck((context, host) =>
       context.state.hosts[host.name]?.lockout === undefined ? 'over' : 'holds',
     ),
@@ -135,8 +135,8 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     evaluate: unhealthyHostCheck((_context, _host, now) => {
       if (now === undefined || now.verdict === 'unknown') return 'unsure'
       if (now.refusedSince === undefined) return 'over'
-      // Restarting the watchdog resets the timer that measures how long a recovery has been blocked, so leave the alert
-      // unchanged until that timer expires again.
+      // `holdReported` is set once recovery has been blocked for `heldAlertAfterMs`. A watchdog restart resets that
+      // timer, so leave the alert unchanged until the flag is set again.
       return now.holdReported === true ? 'holds' : 'unsure'
     }),
     summary: (_context, host) => `${host} is dead, and its recovery is blocked`,
@@ -270,7 +270,7 @@ function describeRefusals(hostState: LiveHostState | undefined): string {
   return hostState === undefined ? '' : describeRecoveryBlockers(hostState.refusals, hostState)
 }
 
-/** Formats the time from the start of the problem until it ended, excluding the delay before the alert resolves. */
+/** Formats how long the alert's condition was true. This excludes the delay before the alert resolves. */
 function formatDowntime({ now }: AlertContext, { since, overSince }: AlertRecord): string {
   return formatDurationText(elapsedMs(since, overSince ?? now))
 }

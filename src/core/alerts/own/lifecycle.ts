@@ -18,9 +18,7 @@ const FLAP_THRESHOLD = 3
 const FLAP_WINDOW_MS = 3_600_000
 const FLAP_COOLDOWN_MS = 600_000
 
-/**
- * The updates for the alerts that fired and for those that resolved in one decision, in the order they are reported.
- */
+/** The alerts that fired or resolved while the core processed one input. Each list is in reporting order. */
 export type AlertTransitions = { readonly fired: AlertUpdate[]; readonly ended: AlertUpdate[] }
 
 /**
@@ -103,7 +101,7 @@ export function advanceAlert(context: AlertContext, record: AlertRecord, transit
   else resolveAlertWhenDue(context, registered, record, transitions)
 }
 
-/** Reports whether the alert is firing and nothing that could resolve it has changed in this decision. */
+/** Reports whether a firing alert can skip evaluation because the state that it depends on has not changed. */
 function canSkipEvaluation(
   { previousState, draft, needsFullEvaluation }: AlertContext,
   { condition }: RegisteredCondition,
@@ -116,9 +114,8 @@ function canSkipEvaluation(
 }
 
 /**
- * Moves the start time of a pending alert forward by the time for which its condition was false, so that only the time
- * for which it was true counts toward `forMs`. An intermittent failure therefore fires the alert eventually, but not on
- * its first recurrence.
+ * Adjusts a pending alert when its condition becomes true again. `since` is moved forward so that the gap does not
+ * count toward `forMs`. An intermittent failure thus fires the alert only once its failing periods add up to `forMs`.
  */
 function excludeGapFromPendingTime(context: AlertContext, record: AlertRecord): AlertRecord {
   const { overSince, ...rest } = record
@@ -127,8 +124,8 @@ function excludeGapFromPendingTime(context: AlertContext, record: AlertRecord): 
 }
 
 /**
- * Drops a pending alert whose condition is false. An externally reported alert is kept for `keepFiringMs` first,
- * because its condition can alternate between true and false while a node boots.
+ * Drops a pending alert whose condition is false. An `observed` alert (reported by another component) is dropped only
+ * after `keepFiringMs`, because its condition can flap while a node boots.
  */
 function dropPendingAlertWhenDue(
   context: AlertContext,
@@ -177,8 +174,8 @@ function isAlertFlapping(context: AlertContext, { resolvedAt = [] }: AlertRecord
 }
 
 /**
- * Returns the start time for an alert that is about to fire. The start time identifies an occurrence of the alert, so
- * it is advanced by 1 ms if it would equal that of the previous occurrence.
+ * Returns the start time for an alert that is about to fire. Each occurrence of an alert needs a unique start time. If
+ * the previous occurrence started in the same millisecond, 1 ms is added.
  */
 function computeStartTimeMs({ now }: AlertContext, { fired }: AlertRecord): number {
   const nowMs = Math.round(now.wallMs)

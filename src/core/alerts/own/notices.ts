@@ -60,8 +60,8 @@ const NOTICE_BY_EVENT_CODE: Partial<Record<EventCode, NoticeName>> = {
 }
 
 /**
- * Returns the notices (one-time notifications) for this decision, including those that report why an outlet was
- * switched.
+ * Returns the notices (one-time notifications) that result from the current input. They include notices that explain
+ * why an outlet was switched.
  */
 export function collectNotices(context: AlertContext): AlertUpdate[] | undefined {
   const { previousState } = context
@@ -99,8 +99,8 @@ export function collectNotices(context: AlertContext): AlertUpdate[] | undefined
 }
 
 /**
- * Reports whether an event needs a notice. The end of a power cycle needs none, because the ProxmoxPowerCycle alert
- * reports it. The exception is a cycle that was resumed from a breadcrumb file, for which that alert does not fire.
+ * Reports whether an event needs a one-time notification. A completed power cycle normally does not, because the
+ * ProxmoxPowerCycle alert reports it. However, that alert does not fire for a cycle resumed from a breadcrumb file.
  */
 function needsNotice(context: AlertContext, { code, operation: id }: Event): boolean {
   if (code === 'watchdog-late' || code === 'watchdog-suspended') return passesRateLimit(context, code)
@@ -110,8 +110,8 @@ function needsNotice(context: AlertContext, { code, operation: id }: Event): boo
 }
 
 /**
- * Reports whether enough time has passed to send another WatchdogLate notice for `code`. If so, it records the current
- * time, using a resolved alert record as storage.
+ * Reports whether enough time has passed to send another WatchdogLate notice for `code`. If so, it stores the current
+ * time in an alert record for the next call.
  */
 function passesRateLimit(context: AlertContext, code: EventCode): boolean {
   const key = `WatchdogLate/${code}`
@@ -124,8 +124,8 @@ function passesRateLimit(context: AlertContext, code: EventCode): boolean {
 }
 
 /**
- * Returns a label that raises a notice's severity to warning if an update left work undone or a test failed, because an
- * operator must then act. Returns no labels otherwise.
+ * Returns `{ severity: 'warning' }` if an update left work unfinished or a recovery test failed. Both need an
+ * operator's attention. Returns no labels for other events.
  */
 function severityLabelOverride({ code, severity }: Event): Labels {
   return (code === 'update-ended' || code === 'proof-ended') && severity === 'warning' ? { severity } : {}

@@ -8,8 +8,8 @@ import type { AlertContext } from './condition.ts'
 import { type Condition, getRaisedDescription, isRaised, targetDisplayName } from './condition.ts'
 
 /**
- * The prefix of the alert subject for an outlet that was left off and whose device has been removed from the
- * configuration.
+ * Marks an alert subject as an orphaned outlet. An outlet is orphaned if it was left off and its device is no longer
+ * configured.
  */
 export const ORPHANED_OUTLET_PREFIX = 'orphan:'
 /** How long an overdue power-on is retried before the emergency alert fires. Most retries succeed within seconds. */
@@ -97,8 +97,8 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
 }
 
 /**
- * Reports whether an operation turns the power off and on again. Returns false for a cycle that was resumed from a
- * breadcrumb file after the stored state was lost, because such a cycle only turns the power on.
+ * Reports whether an operation turns the power off and on again. After the stored state is lost, a cycle may be resumed
+ * from a breadcrumb file. Such a cycle only turns the power on, so the result is false.
  */
 export function isRealPowerCycle({ kind, request }: PowerOperation): boolean {
   return kind === 'cycle' && !request.id.startsWith('breadcrumb:')

@@ -18,8 +18,8 @@ import { collectNotices } from './notices.ts'
 import { ORPHANED_OUTLET_PREFIX } from './operation-conditions.ts'
 
 /**
- * Updates the built-in alerts as the last step of a decision, so that they are committed in the same transaction as the
- * changes that caused them. `before` is the state before the decision.
+ * Updates the built-in alerts after the core has processed `input`. Alert changes are committed in the same transaction
+ * as the state changes that caused them. `before` is the state before `input` was processed.
  */
 export function updateBuiltInAlerts(draft: Draft, before: State, input: Input): void {
   const isFreshStart = input.kind === 'started' || input.kind === 'configured'
@@ -35,8 +35,8 @@ export function updateBuiltInAlerts(draft: Draft, before: State, input: Input): 
   const transitions = advanceAllAlerts(context, records)
   const notices = collectNotices(context)
   const { incoming } = draft
-  // Append the timeline notes after the alerts that fired and before those that resolved, because a note is added only
-  // to an alert that is firing.
+  // Order matters, because timeline notes are only added to firing alerts. Append the notes after the newly fired
+  // alerts and before the resolved ones.
   if (transitions !== undefined) append(incoming, transitions.fired)
   if (notices !== undefined) append(incoming, notices)
   if (notes !== undefined) append(incoming, notes)
@@ -51,20 +51,19 @@ const MULTI_INSTANCE_ALERTS = [
 ] as const
 
 /**
- * Clears the alerts that the previous watchdog process raised and that the new process would never clear. An alert is
- * raised again if its problem still exists.
+ * Clears alerts left over from the previous watchdog process, which would otherwise never resolve. If a problem still
+ * exists, the new process raises its alert again.
  */
 function clearPreviousProcessAlerts(context: AlertContext): void {
-  // A watchdog instance also receives the `started` input when it becomes the leader, although its process has not
-  // restarted.
+  // The `started` input does not always mean a process restart. An instance also receives it on becoming the leader.
   const isTakeover = context.state.liveRound.now?.pair !== undefined
   for (const { name, subject } of listAlertRecords(context.state.alerts)) {
     const isOrphan = name === 'ProxmoxOutletNotOn' && subject.startsWith(ORPHANED_OUTLET_PREFIX)
     if (isOrphan) clearAlert(context, 'ProxmoxOutletNotOn', subject, '')
     if (isTakeover) continue
     if (name === 'WatchdogConfigurationRefused' || name === 'WatchdogHttpUnavailable') clearAlert(context, name, '', '')
-    // If `pair` (running several watchdog instances) was removed from the configuration, nothing else would ever
-    // resolve the alerts about those instances.
+    // Clear the alerts about running multiple instances. They would otherwise never resolve if `pair` was removed from
+    // the configuration.
     const pairAlert = MULTI_INSTANCE_ALERTS.find((alertName) => alertName === name)
     if (pairAlert !== undefined)
       clearAlert(context, pairAlert, subject, 'The problem has not recurred since the watchdog was restarted.')
