@@ -48,8 +48,8 @@ export async function runDaemon(options: DaemonRunOptions): Promise<ExitReason> 
   const read = () => readConfiguration(options)
   let initialLoad: LoadResult | undefined = read()
   const log = createLog(initialLoad.ok ? initialLoad.configuration.log.level : 'info')
-  // The first call returns the configuration that was already read to get the log level. The reference is then dropped,
-  // because a large configuration uses a lot of memory.
+  // The configuration was already read above to get the log level, so the first call reuses it. That call also clears
+  // `initialLoad`, because a large configuration uses a lot of memory.
   const load = () => {
     const loaded = initialLoad ?? read()
     initialLoad = undefined
@@ -59,8 +59,8 @@ export async function runDaemon(options: DaemonRunOptions): Promise<ExitReason> 
   const removeErrorHandler = exitOnInternalError(log)
   const exitRequest = Promise.withResolvers<ExitReason>()
   const forceStop = new AbortController()
-  // The signal handlers stay installed from startup until the process exits. Without them, a signal during startup
-  // would kill the process while outlets are still off, and a signal just before the exit would replace the exit code.
+  // Handle signals for the whole life of the process. Otherwise a signal during startup could kill the process while
+  // outlets are still off. A signal just before the process exits could also change the exit code.
   onStopSignals(
     (signal) => {
       log.info(
@@ -109,7 +109,10 @@ function withStateDirectory(configuration: Configuration, { stateDirectory }: Da
   return stateDirectory === undefined ? configuration : { ...configuration, stateDirectory: resolve(stateDirectory) }
 }
 
-/** Returns warnings about outlets that an earlier process turned off, because a failed startup leaves them off. */
+/**
+ * Returns warnings about outlets that a previous run left off. If startup fails, the watchdog cannot turn these outlets
+ * back on.
+ */
 function outletsLeftOffWarnings({ env, stateDirectory }: DaemonRunOptions): string[] {
   const directory = stateDirectory ?? (env.STATE_DIRECTORY?.split(':')[0] || DEFAULT_STATE_DIRECTORY)
   const breadcrumbs = openBreadcrumbFolder(directory)

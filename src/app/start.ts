@@ -39,7 +39,7 @@ export type StartOptions = {
   readonly onFatal: (sentence: string) => void
 }
 
-/** The reason why the daemon cannot start. Both codes require an operator to fix something. */
+/** The reason why the daemon cannot start. An operator must fix either the configuration or the state directory. */
 export type StartupFailure = {
   readonly ok: false
   readonly code: 'configuration' | 'state'
@@ -62,7 +62,7 @@ export async function startDaemon(options: StartOptions): Promise<StartedDaemon 
   const loaded = options.load()
   if (!loaded.ok) return { ok: false, code: 'configuration', messages: [], problems: loaded.problems }
   const { configuration } = loaded
-  // An empty configuration is an error, unless an earlier process left outlets off that must be turned on.
+  // An empty configuration is an error. However, if a previous run left outlets off, start anyway to turn them back on.
   if (hasNothingToDo(configuration) && !openBreadcrumbFolder(configuration.stateDirectory).hasOutletsLeftOff()) {
     const sentence = 'No hosts are configured, so there is nothing to monitor. Add `hosts:` to the file or set HOSTS.'
     return { ok: false, code: 'configuration', messages: [sentence] }
@@ -108,9 +108,10 @@ function hasNothingToDo({ hosts, alerting }: Configuration): boolean {
 const UNUSABLE_DIRECTORY_CODES: readonly StoreFailure['code'][] = ['permission', 'read-only', 'not-a-directory']
 
 /**
- * Explains why the state directory is unusable. If the directory contains no state, the configured path is assumed to
- * be wrong, so a retry cannot help. Otherwise the disk is assumed to be at fault, and the supervisor should restart the
- * daemon.
+ * Returns the startup failure for an unusable state directory.
+ *
+ * If the directory contains no state, the path is probably wrong. This is a configuration error, which a restart cannot
+ * fix. If it does contain state, the disk is probably at fault, so the supervisor should restart the daemon.
  */
 function stateDirectoryFailure({ code, sentence }: StoreFailure, configuration: Configuration): StartupFailure {
   const { stateDirectory } = configuration
@@ -149,9 +150,10 @@ type StoreOpenReport = {
 }
 
 /**
- * Describes any loss of stored state, so that an operator can review it. Unreadable rows may have held power cycle
- * counts or pinned device identities. If there are breadcrumb files (records of outlets left off) but no database, the
- * power operations that were in progress have been lost.
+ * Returns a message for the operator if any stored state was lost.
+ *
+ * Unreadable rows may have held power cycle counts or pinned device identities. Breadcrumb files record outlets that
+ * are still off. If they exist without a database, the unfinished power operations were lost.
  */
 function describeStateLoss(
   openReport: StoreOpenReport,

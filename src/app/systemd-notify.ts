@@ -5,8 +5,8 @@ export type SystemdWatchdogSettings = { readonly intervalMs: number; readonly so
 
 const NOTIFY_TIMEOUT_MS = 10_000
 /**
- * If systemd only waits for readiness, the readiness notification is repeated at this interval in case the first one is
- * lost.
+ * The notification interval if the unit does not set WatchdogSec. The readiness notification is repeated in case the
+ * first one is lost.
  */
 const READY_NOTIFY_INTERVAL_MS = 30_000
 

@@ -15,8 +15,8 @@ import { buildPolledFailoverFacts, readFailoverFacts } from './proxmox/failover-
 type WhatIfSources = Pick<Daemon, 'state' | 'now' | 'clusters' | 'checkData'>
 
 /**
- * The dependencies of alert delivery are cached for this long, so that repeated requests from the status page do not
- * each cause DNS lookups.
+ * How long to cache the list of services that alert delivery depends on. Without the cache, every request from the
+ * status page would cause DNS lookups.
  */
 const DEPENDENCIES_CACHE_MS = 300_000
 const dependenciesCache = new WeakMap<
@@ -65,7 +65,6 @@ async function buildWhatIfCluster(
     : buildPolledFailoverFacts(model, polledReadings)
   const privileges = optionalPrivileges(oldestMajorVersion(model.nodes.map(({ version }) => version)))
   const requiredPrivileges = privileges.map((privilege) => ({ path: '/', anyOf: [privilege], below: true }))
-  // Use the latest cluster views, because the safety guards reject stale views and the requests above may have been
-  // slow.
+  // Get the cluster state again, because the requests above may have been slow and the safety guards reject stale data.
   return { ...facts, views: watch.views(), grantCommand: watch.checkSource?.grantCommand(requiredPrivileges) }
 }

@@ -121,7 +121,7 @@ async function readPipedPassword(): Promise<StoreResult<{ password: string }>> {
   let bytes = Buffer.alloc(0)
   for await (const chunk of process.stdin) {
     bytes = Buffer.concat([bytes, chunk])
-    // Stop reading once the input exceeds the maximum password length in any encoding.
+    // Stop reading if the input is too long to be a valid password. A character takes at most 4 bytes.
     if (bytes.length > 4 * manage.MAX_PASSWORD_LENGTH) break
   }
   const password = decodeText(bytes).replace(/^\uFEFF|[\r\n]+$/g, '')

@@ -166,7 +166,7 @@ function toCliFailure({ code, sentence }: DeviceError): CliFailure {
   return { ok: false, exit: code === 'credentials-refused' ? 'noPermission' : 'unavailable', sentence }
 }
 
-/** Prompts for the secret and stores it in this process's environment, where the secret reference will find it. */
+/** Prompts for the device's password or token, and stores it in the environment variable that the driver reads. */
 async function promptForSecret(cli: Cli, login: DeviceSetup['login'], owner: string): Promise<CliFailure | undefined> {
   const { secretVariable, secretKind } = login
   if (process.env[secretVariable]) return undefined

@@ -12,8 +12,8 @@ const MAX_IDLE_MS = 45_000
 export type StreamResult = Result<unknown, CliFailure>
 
 /**
- * Reads the event stream until it ends or `signal` is aborted. `handlers.onOpen` is called once the server has accepted
- * the subscription, and no event is missed after that.
+ * Reads the event stream until it ends or `signal` is aborted. `handlers.onOpen` is called when the server accepts the
+ * subscription. All later events are passed to `handlers.onEvent`.
  */
 export function readEvents(
   socketPath: string,

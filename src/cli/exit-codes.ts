@@ -1,6 +1,6 @@
 /**
- * The exit codes of all commands. Codes from 64 up follow sysexits.h where it has a matching one. docs/exit-codes.md is
- * generated from this table.
+ * The exit codes of all commands. Codes 64 and above follow sysexits.h where possible. docs/exit-codes.md is generated
+ * from this table.
  */
 export const EXIT_CODES = {
   ok: [0, 'The command succeeded, or the check passed.'],

@@ -45,8 +45,8 @@ export async function followNodeWatchdog(cli: Cli, client: Client, target: NodeW
 }
 
 /**
- * Returns 'ok' if the node's watchdog device ended up in the requested state, and reports a rollback otherwise. The
- * device is assumed to be armed if no request to arm or disarm it is recorded.
+ * Returns 'ok' if the node's watchdog device is in the requested state. Otherwise it reports that the operation was
+ * rolled back. If `recordedGoal` is undefined, the device is assumed to be armed.
  */
 function finalExitStatus(
   cli: Cli,

@@ -14,8 +14,8 @@ import type { CliFailure } from './client.ts'
 export type LeftoversResult = Result<{ leftovers: readonly string[] }, CliFailure>
 
 /**
- * Lists the unfinished power operations of a running watchdog, the outlets that it has turned off, and the timers that
- * it has set on power devices. Each item is one sentence.
+ * Lists what a running watchdog has left unfinished: power operations, outlets that are still off, and timers on power
+ * devices. Each item is one sentence.
  */
 export function leftoversFromStatus(status: Status): LeftoversResult {
   const leftovers = status.operations.map(
@@ -38,7 +38,9 @@ export function leftoversFromStatus(status: Status): LeftoversResult {
   return { ok: true, leftovers }
 }
 
-/** Lists the outlets left off and the unfinished power operations in the state directory of a stopped watchdog. */
+/**
+ * Reads the state directory of a stopped watchdog. Lists unfinished power operations and outlets that are still off.
+ */
 export function leftoversFromDirectory(directory: string): LeftoversResult {
   if (!existsSync(stateFilePath(directory)) && !existsSync(`${directory}/breadcrumbs`)) {
     const sentence = `No watchdog is running, and there is no saved state in ${directory}: specify the correct --state-directory or --config.`

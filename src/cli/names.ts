@@ -52,7 +52,8 @@ export async function canonicalName<Name extends string | undefined>(
 }
 
 /**
- * Returns the clusters whose configured or Proxmox name matches, ignoring case. Without a name it returns all of them.
+ * Returns the clusters with the given name, or all clusters if no name is given. Both the configured name and the name
+ * in Proxmox are compared, ignoring case.
  */
 export function filterClustersByName(clusters: readonly Cluster[], requestedName: string | undefined): Cluster[] {
   if (requestedName === undefined) return [...clusters]

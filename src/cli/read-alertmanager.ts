@@ -90,8 +90,8 @@ function explainProblems(text: string, file: string, problems: readonly Configur
       return { readable: result.document !== undefined, problems: result.problems }
     },
     /**
-     * Checks a candidate correction against Alertmanager's rules as well as the YAML syntax, because a line may be
-     * valid YAML at several indentation levels but correct at only one.
+     * Validates a suggested fix against both the YAML syntax and Alertmanager's rules. A line may be valid YAML at
+     * several indentation levels, although Alertmanager accepts only one of them.
      */
     load(candidateText: string) {
       const { document: source, problems: found } = readDocument(candidateText, file, readAlertmanagerScalar)
@@ -117,8 +117,8 @@ function explainProblems(text: string, file: string, problems: readonly Configur
 }
 
 /**
- * Preserves the source text of an unquoted scalar, because in Alertmanager's parser (gopkg.in/yaml.v2) its type depends
- * on the setting. For example, `0123` is text in a string setting, and `yes` is true in a boolean setting.
+ * Preserves the source text of an unquoted scalar. Alertmanager's parser (gopkg.in/yaml.v2) converts such a scalar to
+ * the type of the setting. For example, `0123` is text in a string setting, and `yes` is true in a boolean setting.
  */
 function readAlertmanagerScalar({ value, source, type }: Parameters<ScalarConverter>[0]): unknown {
   if (type !== 'PLAIN') return value

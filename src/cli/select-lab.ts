@@ -4,8 +4,8 @@ import type { Cli } from './cli.ts'
 import type { CliFailure } from './client.ts'
 
 /**
- * Selects one of this user's running labs (simulated clusters), either the first or the one given by `--lab`. Another
- * user's lab is reported but never contacted, because it could impersonate the real watchdog.
+ * Selects the running lab (simulated cluster) given by `--lab`, or the first one by default. Labs of other users only
+ * cause a warning. They are never contacted, because they could impersonate the real watchdog.
  */
 export async function selectLab(
   cli: Cli,

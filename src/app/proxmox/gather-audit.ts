@@ -85,7 +85,10 @@ async function collectClusterFacts(configured: ConfiguredCluster, sources: Audit
   return { ...base, model, nodes, permissions: grantedPermissions, upsStages, guestWatchdogs, failover }
 }
 
-/** Lists the nodes of this cluster that are shut down by the end of each stage of the power failure plan. */
+/**
+ * Returns the shutdown stages of the power failure plan. Each stage lists the cluster's stopped nodes, including those
+ * from earlier stages.
+ */
 function listShutdownStages({ ups }: Configuration, { nodes, ha }: PowerPlanCluster): readonly UpsStage[] | undefined {
   const stoppedNodes: string[] = []
   return ups?.policy.stages.map(({ name, hosts }) => {

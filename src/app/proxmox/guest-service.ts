@@ -25,7 +25,8 @@ type GuestServiceDeps = Pick<
 type RunningMonitor = { readonly monitor: GuestMonitor; readonly stop: () => Promise<void> }
 
 /**
- * Monitors the VMs of each cluster for hangs and resets. On a reload, the observations of unchanged clusters are kept.
+ * Monitors the VMs of each cluster for hangs and resets. A configuration reload keeps the monitoring state of unchanged
+ * clusters.
  */
 export class GuestService {
   readonly commands = new GuestCommands(() => this.#monitors())

@@ -74,8 +74,8 @@ export class HostNodeMatcher {
   }
 
   /**
-   * Resolves one name at a time, because each lookup blocks one of the four threads in Node's thread pool while the DNS
-   * server is down.
+   * Resolves the host names one at a time. If the DNS server is down, parallel lookups could block all four threads in
+   * Node's thread pool.
    */
   async #resolveHostNames({ hosts }: HostsAndClusters): Promise<void> {
     for (const host of hosts) {

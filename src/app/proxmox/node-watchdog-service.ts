@@ -28,7 +28,7 @@ const DISARM_EVENT_CODES = {
   trouble: 'node-watchdog-trouble',
 } as const satisfies Record<string, EventCode>
 
-/** Disarms and arms the watchdogs of the nodes in the configured clusters, and reports the results. */
+/** Disarms and arms the watchdog devices of Proxmox nodes, and reports the results. */
 export class NodeWatchdogService {
   readonly disarmService: DisarmService
   readonly #deps: NodeWatchdogServiceDeps
@@ -48,8 +48,8 @@ export class NodeWatchdogService {
   }
 
   /**
-   * Starts the service on the leader and stops it on a follower, because only the leader may resume disarming a node's
-   * watchdog.
+   * Starts the service if this instance is the leader, and stops it otherwise. Only the leader may resume an
+   * interrupted disarm operation.
    */
   syncWithLeadership(): void {
     if (this.#deps.gate?.getRefusalReason() === undefined) this.disarmService.start()

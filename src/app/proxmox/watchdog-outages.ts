@@ -2,15 +2,15 @@ import { explainWatchdogOutage } from '../../core/cluster/watchdog-outages.ts'
 import type { Event } from '../../core/state/types.ts'
 
 /**
- * How far back to search the event history. If the watchdog shut a host down before that, an operator is assumed to
- * have left the host off on purpose.
+ * How far back to search the event history. Older shutdowns are ignored: if a host stays off this long, an operator has
+ * probably left it off on purpose.
  */
 const LOOKBACK_MS = 14 * 86_400_000
 const MAX_CACHE_ENTRIES = 1_000
 
 /**
- * Returns a function that looks up in the stored events whether the watchdog itself caused a host to be off at a given
- * time. Results are cached, because the checks call the function every few seconds and past events do not change.
+ * Creates a cached version of `explainWatchdogOutage`, which reports whether the watchdog caused a host's downtime.
+ * Checks repeat the same lookup every few seconds, and past events do not change.
  */
 export function createWatchdogOutageLookup(eventsSince: (wallMs: number) => readonly Event[]) {
   const cache = new Map<string, string | undefined>()

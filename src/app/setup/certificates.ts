@@ -43,8 +43,8 @@ const CONNECTION_ERRORS: Readonly<Record<string, string>> = {
 }
 
 /**
- * Fetches a server's certificate without sending an HTTP request. In the result, `isTrusted` is true if the certificate
- * is valid for the address and signed by `ca`, or by a public CA if `ca` is not given.
+ * Fetches a server's certificate without sending an HTTP request. To be trusted, the certificate must match the address
+ * and be signed by `ca`. If `ca` is omitted, the public CAs are used.
  */
 export function fetchCertificate(url: string, ca?: string): Promise<PresentedCertificate> {
   const { host, port } = parseHostAndPort(url)

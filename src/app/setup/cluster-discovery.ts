@@ -68,8 +68,8 @@ export async function discoverCluster(call: ApiCaller): Promise<Result<{ survey:
   if (status === undefined || version === undefined) {
     return failure('malformed-answer', 'The server does not appear to be Proxmox VE.')
   }
-  // The cluster status has no address for a node that has been offline since the queried node started. In that case,
-  // read the address from the corosync configuration.
+  // The cluster status may lack a node's address, so fall back to the corosync configuration. This happens if the node
+  // has been offline ever since the responding node started.
   const corosync = status.members.every(({ ip }) => ip)
     ? undefined
     : await call({ method: 'GET', path: '/cluster/config/nodes' })
@@ -122,9 +122,10 @@ export type NodeEndpoint = {
 }
 
 /**
- * Finds the address of a node and the best way to verify its certificate. A CA is preferred, because it remains valid
- * when the certificate is renewed. A fingerprint is pinned only if the cluster reported it through `trustedEndpoint`,
- * or if it is the fingerprint of `trustedEndpoint` itself. No HTTP request is sent to the node.
+ * Finds the address of a node and the best way to verify its certificate. No HTTP request is sent to the node.
+ *
+ * Verifying with a CA is preferred, because it still works after the certificate is renewed. The fallback is to pin a
+ * fingerprint. That fingerprint must come from the cluster's API or from the TLS settings of `trustedEndpoint`.
  */
 export async function findNodeEndpoint(
   node: DiscoveredNode,

@@ -154,8 +154,9 @@ export class ConfigurationDraft {
   }
 
   /**
-   * Replaces every YAML alias of a node on `path` with a copy of that node, so that editing one host does not also
-   * change the hosts that refer to it. If `isReplaced` is set, aliases of the nodes below `path` are expanded too.
+   * Replaces YAML aliases with copies of their values if they point to a node along `path`. Otherwise, editing one host
+   * would also change every host that aliases it. If `isReplaced` is true, aliases that point below `path` are expanded
+   * too.
    */
   #expandAliases(path: Path, isReplaced: boolean): void {
     const document = this.#document
@@ -209,10 +210,7 @@ export function diffLines(before: string, after: string): string[] {
   return lines.filter((line, index) => isChange(line) || (isChange(lines[index + 1]) && line.trim() !== ''))
 }
 
-/**
- * Returns `baseName` if it is not taken. Otherwise it appends the first of `-2`, `-3` and so on that gives an unused
- * name.
- */
+/** Returns the first unused name in the sequence `baseName`, `baseName-2`, `baseName-3` and so on. */
 export function findUnusedName(baseName: string, isTaken: (name: string) => boolean): string {
   let name = baseName
   for (let number = 2; isTaken(name); number++) name = `${baseName}-${number}`

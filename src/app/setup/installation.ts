@@ -70,9 +70,10 @@ function detectInstallationKind(): InstallationKind {
 }
 
 /**
- * Manages the files of one installation. New secrets never overwrite an existing file, and they are not used until
- * `commit` atomically replaces the configuration file. Until then the running watchdog is unaffected, and `discard` can
- * remove the new files.
+ * Manages the configuration file and the secret files of one installation.
+ *
+ * New secrets never overwrite existing files. They take effect when `commit` atomically replaces the configuration
+ * file. Until then, the running watchdog is unaffected and `discard` can remove the new files.
  */
 export class Installation {
   readonly kind: InstallationKind
@@ -100,7 +101,7 @@ export class Installation {
     return this.#writtenText !== undefined
   }
 
-  /** Creates the configuration directory. Returns the reason if the directory is not writable. */
+  /** Creates the configuration directory. Returns an error message if the directory is not writable. */
   prepare(): string | undefined {
     const folder = dirname(this.file)
     try {
@@ -155,7 +156,7 @@ export class Installation {
     }
   }
 
-  /** Returns the files created by `addFile` that the configuration in `text` refers to. */
+  /** Returns the files added by `addFile` whose paths appear in the given configuration text. */
   listReferencedFiles(text: string): readonly string[] {
     const json = JSON.stringify(readDocument(text, this.file).document?.data ?? null)
     return this.#addedFiles.filter((path) => json.includes(JSON.stringify(path)))

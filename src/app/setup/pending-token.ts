@@ -7,8 +7,8 @@ import { parseJson } from '../../core/json.ts'
 import type { Installation } from './installation.ts'
 
 /**
- * Proxmox shows a token's secret only once. The secret is kept in this file until a configuration refers to it, so that
- * the token does not have to be replaced if `setup` is interrupted.
+ * The file that holds a new API token until the token is saved in the configuration. Proxmox shows a token's secret
+ * only once, so an interrupted `setup` would otherwise lose it.
  */
 const FILE_NAME = 'unfinished-setup.json'
 
@@ -17,8 +17,8 @@ const schema = z.object({
   secret: z.string(),
   cluster: z.string(),
   /**
-   * The certificate fingerprint of the node on which the token was used. It prevents the token from being sent to a
-   * different server.
+   * The certificate fingerprint of the node that `setup` was connected to. The next run compares it to avoid sending
+   * the token to a different server.
    */
   fingerprint: z.string(),
 })

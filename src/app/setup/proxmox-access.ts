@@ -77,13 +77,12 @@ export type AccessPlan = {
   /** The API calls that grant the missing access. They only modify the watchdog's own roles. */
   readonly grants: readonly ApiRequest[]
   /**
-   * The inherited roles of the user or token that `grants` would override. An ACL entry takes precedence over the
-   * entries for parent paths and for groups.
+   * The inherited roles that the user or token would lose if `grants` were applied. In Proxmox, an ACL entry overrides
+   * the roles inherited from parent paths and groups.
    */
   readonly overriddenRoles: readonly string[]
   /**
-   * The privileges in the watchdog's own roles that no feature needs. `revocations` holds the API calls that remove
-   * them.
+   * The privileges that the watchdog's roles grant but no feature needs. The API calls in `revocations` remove them.
    */
   readonly unneededPrivileges: readonly string[]
   readonly revocations: readonly ApiRequest[]
@@ -144,7 +143,7 @@ export function planAccess(state: AccessState, id: string, desiredRoles: readonl
   return { grants, overriddenRoles: [...overridden], unneededPrivileges: [...surplus], revocations }
 }
 
-/** Returns the privileges that the features require and the caller lacks, such as `VM.Migrate on /vms`. */
+/** Returns the missing privileges for the given features, such as `VM.Migrate on /vms`. */
 export async function readMissingPrivileges(
   call: ApiCaller,
   features: readonly ProxmoxFeature[],

@@ -15,7 +15,10 @@ export type UpdateServiceDeps = Pick<
   readonly firingIncidents: () => readonly Incident[]
 }
 
-/** Creates the rolling update loop, and connects it to the firing alerts and the local time. */
+/**
+ * Creates the loop that runs rolling updates. The loop checks for blocking alerts and evaluates update windows in the
+ * configured time zone.
+ */
 export function createUpdateService({ configuration, firingIncidents, ...deps }: UpdateServiceDeps): UpdateLoop {
   return new UpdateLoop({
     forecast: forecastInChildProcess,

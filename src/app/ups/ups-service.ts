@@ -54,7 +54,7 @@ export class UpsService {
 
   /** Starts polling, or restarts it if the UPS settings have changed. */
   async configure(ups: UpsConfiguration | undefined): Promise<void> {
-    // The key contains references to secrets rather than their values, so rotating a secret does not restart polling.
+    // `settingsKey` contains references to secrets, not their values, so rotating a secret does not restart polling.
     const settingsKey = ups === undefined ? '' : JSON.stringify({ units: ups.units, pollMs: ups.pollMs })
     if (settingsKey === this.#settingsKey) return
     this.#settingsKey = settingsKey
@@ -102,8 +102,8 @@ export class UpsService {
   }
 
   /**
-   * Stays logged in to the NUT server on behalf of each host until that host is confirmed to be off, because the
-   * primary upsmon waits for all clients to log out before it cuts the power.
+   * Keeps one NUT login open per host and UPS until the host is confirmed to be off. The primary upsmon waits for all
+   * clients to log out before it cuts the power.
    */
   #syncLogins(): void {
     const { state } = this.#deps
@@ -141,7 +141,7 @@ export class UpsService {
   /** Sends the current state of the cluster to the core state machine. */
   async #reportCluster(watch: ClusterWatch, signal: AbortSignal): Promise<void> {
     const { clock, dispatch, findHostName } = this.#deps
-    // Nothing is reported until a node has responded, so that the core state machine keeps its previous data about the
+    // Skip the report if no node has responded yet. The core state machine then keeps its previous data about the
     // cluster.
     if (Object.keys(watch.views().views).length === 0) return
     const permissions = await this.#getPermissions(watch, signal)

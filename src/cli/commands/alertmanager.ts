@@ -50,8 +50,7 @@ async function runAlertmanagerCheck(cli: Cli, file: string, options: Options): P
   const report = checkAlertmanager(source, { deadMan: options.deadMan, relays })
   const probeFindings = options.probe === true ? await runWebhookProbes(report.model.webhooks) : []
   const findings = locateFindings([...report.findings, ...probeFindings], source)
-  // An Alertmanager configuration without findings needs no changes, so in that case the sample receiver is printed
-  // only if `--relay-a`, `--relay-b` or `--json` is given.
+  // Show the sample receiver if there is something to fix, or if `--relay-a`, `--relay-b` or `--json` is given.
   const showReceiver = relays.length > 0 || findings.length > 0 || options.json === true
   const receiver = showReceiver
     ? formatRelayReceiverYaml({ a: options.relayA, b: options.relayB }, options.deadMan)

@@ -14,8 +14,8 @@ export function guestWatchdogCommand(cli: Cli): Command {
       .option('--json', 'print JSON')
       .action(async (guest: string, _options, self: Command) => {
         const { runGuestWatchdog } = await import('../guest-watchdog.ts')
-        // The parent command `guests` also defines --cluster and --json and parses them first, so its options must be
-        // included.
+        // Use optsWithGlobals(), because the parent command `guests` also defines --cluster and --json and consumes
+        // them first.
         cli.setExitStatus(await runGuestWatchdog(cli, verb, guest, self.optsWithGlobals()))
       })
   const osOption = () =>

@@ -91,8 +91,7 @@ async function writeInitialConfiguration(cli: Cli, address: string, options: Opt
     cli.terminal.raw(text)
     return 'ok'
   }
-  // The file is world-readable because it holds no secret values, and the service user must be able to read a copy in
-  // /etc.
+  // The file is world-readable so that the service user can read it after it is copied to /etc. It contains no secrets.
   const written = writeNewFile(options.output, text, 0o644)
   if (!written.ok) return fail(cli, written)
   cli.terminal.out(

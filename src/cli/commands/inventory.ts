@@ -16,8 +16,8 @@ export function inventoryCommand(cli: Cli): Command {
 /** Prints the inventory for ansible-core's `script` plugin. `_meta` saves Ansible from making one call per host. */
 async function printInventory(cli: Cli, hostName: string | undefined): Promise<Exit> {
   const { resolveClient } = await import('../client.ts')
-  // Use a simulated cluster only if `--lab` is given, because Ansible would connect to real machines that have the same
-  // names as the simulated guests.
+  // Use a simulated cluster only if `--lab` is given. Otherwise Ansible could connect to real machines that share a
+  // name with a simulated guest.
   const found = await resolveClient(cli, cli.globals().lab !== undefined)
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('inventory', { timeoutMs: TIMEOUT_MS })

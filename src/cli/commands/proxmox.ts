@@ -79,8 +79,8 @@ async function selectFeatures(cli: Cli, featuresOption: string | undefined) {
 }
 
 /**
- * Returns the features that the configuration needs. A missing or invalid configuration yields the defaults, since the
- * role is often created first.
+ * Returns the features that the configuration needs, or the defaults if the configuration is missing or invalid. Users
+ * often create the Proxmox role before they write the configuration.
  */
 async function loadConfiguredFeatures(cli: Cli): Promise<readonly string[]> {
   const { loadCliConfiguration } = await import('../configuration.ts')

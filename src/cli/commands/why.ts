@@ -70,8 +70,7 @@ async function explainFromWatchdog(cli: Cli, nodeName: string, { boot, json }: O
     return found.client.call('reboots', { node, query, timeoutMs: TIMEOUT_MS })
   }
   const listReply = await fetchReboots({})
-  // If the requested reboot is not in the list, request it by number anyway, so that the watchdog's response explains
-  // why it is unavailable.
+  // If the reboot is not in the list, request it by number. The watchdog then explains why it is unavailable.
   const reply =
     listReply.ok && !listReply.value.reboots.some((entry) => entry.boot === boot)
       ? await fetchReboots({ boot })

@@ -55,8 +55,8 @@ export async function analyzeRebootFiles(
   const isLast = previous === boots.at(-1)
   const name = node ?? findHostName(previous) ?? findHostName(next ?? []) ?? 'the node'
   const isKernelOnly = previous.every(({ identifier }) => identifier === 'kernel')
-  // Kernel messages without a host name are probably dmesg output, which is from the boot after the reboot. Use them as
-  // that boot's log too, because their first lines may show why the previous boot ended.
+  // Kernel messages without a host name are probably dmesg output, captured after the reboot. Also treat them as the
+  // log of the new boot, because the first lines may show the cause of the reboot.
   const nextBootLines = next ?? (isKernelOnly && findHostName(previous) === undefined ? previous : undefined)
   const verdict = classifyReboot({
     node: name,
@@ -83,8 +83,8 @@ const toBootRecord = (lines: readonly JournalLine[], endMissing: boolean): BootR
 }
 
 /**
- * A journal whose last line is younger than this is assumed to belong to a boot that is still running. No machine
- * reboots and exports its journal that quickly.
+ * If the last line of a journal is more recent than this, its boot is assumed to be still running. A machine cannot
+ * reboot and export its journal that quickly.
  */
 const LIVE_JOURNAL_AGE_MS = 60_000
 
@@ -92,8 +92,8 @@ function isLiveJournal(lines: readonly JournalLine[], now: Date): boolean {
   const last = lines.at(-1)
   if (last?.host === undefined) return false
   const local = new Date(now.getTime() - now.getTimezoneOffset() * 60_000)
-  // Format the current time both as an ISO timestamp and in journalctl's short format, which has no year, so that it
-  // can be compared with the last log line. The journal is assumed to use either this machine's time zone or UTC.
+  // Build log lines with the current time to compare with the last line. The journal's format and time zone are
+  // unknown. Try ISO timestamps and journalctl's short format (which has no year), each in UTC and in local time.
   const referenceLines = [now, local].flatMap((date) => {
     const short = `${date.toUTCString().slice(8, 11)} ${date.toISOString().slice(8, 10)} ${date.toISOString().slice(11, 19)}`
     return [parseJournalLine(`${date.toISOString()} x y: `), parseJournalLine(`${short} x y: `)]
@@ -198,8 +198,8 @@ function isTruncatedByPager(lines: readonly JournalLine[]): boolean {
 
 const OUT_OF_ORDER_MESSAGE = 'logs that are out of order: put the oldest file first (cat syslog.1 syslog)'
 /**
- * The largest backward correction of the system clock that is expected after a boot. If the timestamps in a journal go
- * back further than this, the journal is considered out of order.
+ * A journal is considered out of order if its timestamps go back further than this. Smaller jumps can be caused by a
+ * clock correction after a boot.
  */
 const MAX_CLOCK_CORRECTION_MS = 12 * 3_600_000
 

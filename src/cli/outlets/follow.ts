@@ -10,8 +10,8 @@ import { affectsTarget, findSwitchTarget, type SwitchAction, SwitchProgress, typ
 
 const POLL_INTERVAL_MS = 500
 /**
- * If no power operation has appeared after this many polls and the outlet is already in the requested state, the
- * command succeeds.
+ * How many polls to wait for a power operation to start if the outlet is already in the requested state. If none
+ * starts, the command succeeds.
  */
 const IDLE_POLLS_UNTIL_DONE = 3
 /** If no power operation has appeared after this many polls, the command reports an unknown outcome. */

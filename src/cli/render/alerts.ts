@@ -36,7 +36,10 @@ const COLUMNS = [
 
 const SEVERITY_RANK: Readonly<Record<Alert['severity'], number>> = { emergency: 0, critical: 1, warning: 2, info: 3 }
 
-/** Renders one row per alert. Firing alerts come first, sorted by severity, and ties keep their order. */
+/**
+ * Renders one row per alert: firing alerts first, then muted, then resolved. Firing and muted alerts are sorted by
+ * severity.
+ */
 export function alertsTable(alerts: readonly Alert[], canvas: Canvas): string[] {
   const rank = ({ status, severity, muted }: Alert) =>
     status === 'resolved' ? 20 : SEVERITY_RANK[severity] + (muted === undefined ? 0 : 10)

@@ -17,8 +17,8 @@ import { operationLines } from './power.ts'
 const RESULT_STYLE = { life: 'green', silence: 'red', 'probe-broken': 'yellow' } as const
 
 /**
- * Renders a host's state and the next step, followed by the blocking guards, probe results and power state that explain
- * them.
+ * Renders a host's state and the watchdog's next step. The details follow: blocking safety guards, probe results and
+ * power state.
  */
 export function renderExplanation(report: HostReport, canvas: Canvas, allGuards = false): string {
   const { paint, columns } = canvas

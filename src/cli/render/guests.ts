@@ -77,7 +77,9 @@ function guestNotes(guest: Guest): string[] {
   ].filter((text) => text !== '')
 }
 
-/** Renders each cluster's guests with the same counts as the `cluster` command, and warns if the data is stale. */
+/**
+ * Renders each cluster's guests, and warns if the data is stale. The guest counts match those of the `cluster` command.
+ */
 export function renderGuests(
   clusters: readonly (GuestsResponse & { readonly guestCounts?: GuestCountSummary | undefined })[],
   canvas: Canvas,

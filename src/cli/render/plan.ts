@@ -40,8 +40,8 @@ function indentedLine(label: string, text: string, canvas: Canvas): string {
 }
 
 /**
- * Renders a label followed by wrapped text. `styledLabel` is the label as it is printed and may contain colour codes.
- * `paddedLabel` is the same label without colours and padded with spaces, and determines where the text starts.
+ * Renders a label followed by wrapped text. `styledLabel` is printed and may contain colour codes. `paddedLabel` is the
+ * plain label with trailing spaces. Its length sets the indentation of the text.
  */
 function labelledLine(styledLabel: string, paddedLabel: string, text: string, { columns }: Canvas): string {
   const padding = ' '.repeat(paddedLabel.length - paddedLabel.trimEnd().length)

@@ -43,8 +43,8 @@ export function stateStyle(state: Outlet['state']): Style {
 }
 
 /**
- * Renders each power device's reachability, whether its identity matches the recorded one, and the faults of its
- * outlets.
+ * Renders the status of each power device: whether it is reachable, whether it is the expected device, and any outlet
+ * faults.
  */
 export function deviceLines(devices: readonly Device[], { paint, columns }: Canvas): string[] {
   const width = Math.max(0, ...devices.map(({ name }) => name.length))

@@ -18,8 +18,8 @@ import { renderTable } from '../text/table.ts'
 const MAX_EARLIER_REBOOTS = 5
 
 /**
- * Renders the cause of a reboot, the confidence in it, the supporting log lines, other possible causes and any missing
- * evidence.
+ * Renders the cause of a reboot with its confidence level and supporting log lines. It also lists other possible causes
+ * and any missing evidence.
  */
 export function renderRebootExplanation(
   { cluster, node, host, reboots }: RebootsResponse,

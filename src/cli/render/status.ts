@@ -31,8 +31,7 @@ const MAX_SHOWN_PROBLEMS = 5
 const MAX_SHOWN_CONSEQUENCES = 5
 
 /**
- * Renders the overview of the site, the watchdog, the hosts and the running operations. Problems come first, and
- * healthy details are omitted.
+ * Renders the output of the `status` command. Problems come first, and details about healthy components are omitted.
  */
 export function renderStatus(status: Status, canvas: Canvas): string {
   const { paint } = canvas
@@ -83,7 +82,7 @@ function problemLines(problem: DisplayedProblem, { paint, columns }: Canvas): st
   const hiddenCount = consequences.length - MAX_SHOWN_CONSEQUENCES
   const headline = [
     `${planned === true ? 'In progress: ' : ''}${asClause(title)}.`,
-    // Omit the details of an unplanned host problem, because the host table already shows them.
+    // Omit the details of a host problem, because the host table already shows them. Planned work keeps its details.
     ...(detail === undefined || (kind === 'host' && planned !== true) ? [] : [detail]),
     ...(doing === undefined ? [] : [formatProgressText(doing, due?.what, due?.at.inMs)]),
     ...(problem.silenced === true ? ['(silenced)'] : []),
@@ -101,8 +100,8 @@ function problemLines(problem: DisplayedProblem, { paint, columns }: Canvas): st
 }
 
 /**
- * Builds the problem list from the status of an older watchdog version. Depending on the version, the status describes
- * problems only as plain messages (`troubles`) or has only the state of each host.
+ * Builds the problem list for older watchdog versions, which do not send one. It uses the plain messages in `troubles`
+ * if they are present, and the host states otherwise.
  */
 function deriveLegacyProblems({ troubles, hosts }: Status): DisplayedProblem[] {
   if (troubles !== undefined) return troubles.map(({ severity, sentence }) => ({ severity, title: sentence }))
@@ -211,8 +210,8 @@ function hostNoteLines(host: Host, { paint, columns }: Canvas): string[] {
 }
 
 /**
- * Lists the reference targets (addresses such as the gateway, which are probed to test the watchdog's own network) that
- * are not responding.
+ * Lists the reference targets that are not responding. The watchdog probes these addresses, such as the gateway, to
+ * test its own network connection.
  */
 function referenceLines(status: Status, paint: Paint): string[] {
   const unresponsiveReferences = status.references.filter(({ answers }) => answers !== true)
@@ -245,7 +244,9 @@ function unmappedOutletLines(status: Status, paint: Paint): string[] {
 /** The number of terminal lines reserved for the section title and the shell prompt. */
 const RESERVED_LINES = 2
 
-/** Renders the latest events. A terminal shows the newest first, and only as many as fit without scrolling. */
+/**
+ * Renders the latest events. On a terminal, the newest event comes first and the list is truncated to fit the screen.
+ */
 function recentEventLines({ events }: Status, { paint, columns, rows = 0 }: Canvas, usedRows: number): string[] {
   const canvas = { paint, columns: columns === 0 ? 0 : columns - 2 }
   const lines = events.map((event) => eventLine(event, canvas, 'clock'))
