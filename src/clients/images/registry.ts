@@ -54,7 +54,7 @@ export class RegistryClient {
   /** The failure that stopped all further requests to this registry. */
   #fatalFailure: Failure | undefined
   #consecutiveFailures = 0
-  /** The wall-clock time until which a rate limit suspends requests. */
+  /** The wall-clock time at which requests may resume after the registry has rate-limited the client. */
   pausedUntilMs: number
 
   private constructor(access: RegistryAccess, pausedUntilMs: number) {
@@ -163,8 +163,8 @@ export class RegistryClient {
   }
 
   /**
-   * Responds to an authentication challenge. After a redirect to another registry, it requests an anonymous token so
-   * that the credentials do not leak.
+   * Responds to an authentication challenge. If the request was redirected to another registry, the client requests an
+   * anonymous token so that the credentials do not leak.
    */
   async #logIn(
     challengeResponse: HttpResponse,

@@ -26,7 +26,10 @@ export class FragmentAssembler {
     return this.#partialMessages.size
   }
 
-  /** Adds a datagram and returns the text of every message that is now complete or has been abandoned. */
+  /**
+   * Adds a datagram and returns the text of any message that is now complete. Also returns incomplete messages that had
+   * to be evicted, for example because the buffer is full.
+   */
   addDatagram({ header, body, fragment }: ExtendedDatagram, nowMs: number): readonly string[] {
     if (fragment === undefined) return [formatKernelMessage(header, body)]
     const { offset, total } = fragment
@@ -39,7 +42,7 @@ export class FragmentAssembler {
       receivedRanges: [],
     }
     this.#partialMessages.set(header.sequence, assembly)
-    // A different message with the same sequence number means that the kernel has restarted.
+    // If the total size differs, this is a new message: the kernel has restarted and reused the sequence number.
     if (assembly.body.length !== total)
       return [...evicted, ...this.#finishMessage(header.sequence), formatKernelMessage(header, body)]
     body.copy(assembly.body, offset)

@@ -3,8 +3,8 @@ import type { NetconsoleLine } from './settings.ts'
 const MAX_LINES = 1_000
 const MAX_CHARACTERS = 256 * 1024
 /**
- * The rate limit per host. It is high enough for a kernel panic that prints the stack of every CPU, which produces a
- * few thousand lines. Lines beyond the limit are dropped.
+ * The rate limit per host. Lines beyond the limit are dropped. The limit is high because a kernel panic can print the
+ * stack of every CPU, which takes a few thousand lines.
  */
 const MAX_LINES_PER_SECOND = 5_000
 

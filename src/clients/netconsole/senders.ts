@@ -59,7 +59,9 @@ export class SenderAddressMap {
   }
 }
 
-/** Normalizes an address by removing the prefix of an IPv4-mapped address and the zone of a link-local one. */
+/**
+ * Removes the `::ffff:` prefix from an IPv4-mapped address, and the zone (such as `%eth0`) from a link-local address.
+ */
 function normalizeAddress(address: string): string {
   return address
     .toLowerCase()

@@ -28,8 +28,8 @@ export function listCommands(unit: NutUpsSettings, timeoutMs: number): Promise<N
 }
 
 /**
- * Runs a NUT instant command and polls its status until the driver accepts it, because upsd's response only means that
- * the command was forwarded.
+ * Runs a NUT instant command and waits for the UPS driver to accept it. The command's status must be polled, because an
+ * OK from upsd means only that the command was forwarded to the driver.
  */
 export function runCommand(
   unit: NutUpsSettings,
@@ -40,7 +40,7 @@ export function runCommand(
   return sendTracked(unit, ['INSTCMD', unit.upsName, command], command, clock, timeoutMs)
 }
 
-/** Sets a writable variable such as `battery.charge.low`, and tracks the change until the driver accepts it. */
+/** Sets a writable variable such as `battery.charge.low` and waits for the UPS driver to accept the new value. */
 export function setVariable(
   unit: NutUpsSettings,
   { variable, value }: { readonly variable: string; readonly value: string },

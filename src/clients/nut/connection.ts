@@ -177,7 +177,7 @@ export class NutConnection {
     this.#closeReason = reason
     this.#socket.removeAllListeners('data')
     this.#signal?.removeEventListener('abort', this.#abort)
-    // The connection is reset rather than closed. After a normal close, the kernel would keep retransmitting
+    // If a request is pending, send a TCP reset. After a normal close, the kernel would keep retransmitting
     // unacknowledged data, so a power-off command could arrive minutes late.
     if (this.#pendingRequest !== undefined && this.#tcpSocket.readyState === 'open')
       this.#tcpSocket.on('error', () => {}).resetAndDestroy()

@@ -6,12 +6,13 @@ import type { NutUpsSettings } from './settings.ts'
 const KEEPALIVE_INTERVAL_MS = 20_000
 const RECONNECT_DELAY_MS = 10_000
 
-/** The state of a login. `rejectionReason` holds the reason if upsd rejected it. */
+/** The state of a login to upsd. `rejectionReason` is set if upsd rejected the login. */
 export type LoginState = { readonly isLoggedIn: boolean; readonly rejectionReason?: string }
 
 /**
- * Stays logged in to upsd on behalf of one host until the host is confirmed off, because the primary upsmon waits for
- * all logouts before it cuts the power. Each login has its own connection, since upsd allows one LOGIN per connection.
+ * Stays logged in to upsd on behalf of one host until the host is confirmed off. This delays the power cut, because the
+ * primary upsmon waits for all clients to log out. Each login has its own connection, since upsd allows one LOGIN per
+ * connection.
  */
 export class PersistentLogin {
   readonly #closeController = new AbortController()

@@ -1,6 +1,6 @@
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 
-/** upsd accepts at most 32 words of 512 characters per line (NUT network protocol, section Basics). */
+/** upsd accepts at most 32 words per line and 512 characters per word (NUT network protocol, section Basics). */
 const MAX_WORDS = 32
 const MAX_WORD_LENGTH = 512
 

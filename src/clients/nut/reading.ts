@@ -63,7 +63,7 @@ export function buildUpsReading(
   }
 }
 
-/** Conversion factors by unit suffix. A value without a suffix is in NUT's standard unit. */
+/** Maps a unit suffix such as `kw` to its conversion factor. A value without a suffix is in NUT's standard unit. */
 type UnitFactors = Readonly<Record<string, number>>
 const PERCENT_UNITS: UnitFactors = { '': 1, '%': 1, percent: 1 }
 const POWER_UNITS: UnitFactors = { '': 1, w: 1, watt: 1, watts: 1, kw: 1_000 }
@@ -87,9 +87,9 @@ const TIME_UNITS: UnitFactors = {
 }
 
 /**
- * Parses a numeric variable. Most drivers print a plain number, but some (masterguard, victronups, adelsystem_cbi) pass
- * on the UPS's text with a unit or a decimal comma. Returns undefined for a negative number or text such as `N/A`, both
- * of which mean that the value is unavailable.
+ * Parses a numeric variable. Most drivers print a plain number. Some (masterguard, victronups, adelsystem_cbi) return
+ * the raw text from the UPS, which may contain a unit or a decimal comma. Returns undefined if the value is
+ * unavailable, which drivers indicate with a negative number or text such as `N/A`.
  */
 function parseQuantity(text: string | undefined, units: UnitFactors): number | undefined {
   const [, number = '', unit = ''] = /^\s*\+?(\d+(?:[.,]\d+)?)\s*([a-z%]*)\.?\s*$/i.exec(text ?? '') ?? []

@@ -6,14 +6,14 @@ import type { NutOutcome } from './protocol.ts'
 import { buildUpsReading, type NutVariables, toPollStatus } from './reading.ts'
 import type { NutUpsSettings } from './settings.ts'
 
-/** All variables are read at this interval, and immediately when the status changes. */
+/** How often all UPS variables are read. They are also read immediately when the UPS status changes. */
 const FULL_READ_INTERVAL_MS = 10_000
 const MIN_RECONNECT_DELAY_MS = 1_000
 const MAX_RECONNECT_DELAY_MS = 15_000
 
 export type UpsPollerDeps = {
   readonly clock: Clock
-  /** Returns a number from 0 to 1. It adds jitter so that two watchdogs do not reconnect at the same moment. */
+  /** Returns a random number from 0 to 1. Used as jitter so that two watchdogs do not reconnect at the same moment. */
   readonly random: () => number
   readonly timeoutMs: number
   /** Returns the next connection number, which is unique within the process. */
@@ -46,8 +46,8 @@ export class UpsPoller {
   }
 
   /**
-   * Polls the UPS once. After a connection failure, it waits with backoff before reconnecting. Until then, it returns a
-   * reading that contains the last failure.
+   * Polls the UPS once. After a connection failure, the poller does not reconnect until a backoff delay has passed.
+   * Calls during the delay return a reading that contains the last failure.
    */
   async inspect(): Promise<UpsReading> {
     const connection = await this.#ensureConnected()

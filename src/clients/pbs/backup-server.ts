@@ -41,8 +41,8 @@ const FAILURE_BY_STATUS: Readonly<Record<number, ApiFailure>> = {
 export function createBackupServerClient(settings: BackupServerSettings): BackupServer {
   const { name, mayBeOff, storages, tls, token, timeoutMs } = settings
   const base = new URL(settings.url)
-  // Use the default port only if the configured URL has no port. The original text is checked because the URL class
-  // drops an explicit port 443, which is needed for a server behind a reverse proxy.
+  // Use the default port if the configured URL has no port. Check the original string, because the URL class drops an
+  // explicit `:443`. A server behind a reverse proxy may use that port.
   if (!/^https:\/\/[^/]*:\d+(?:[/?#]|$)/i.test(settings.url)) base.port = DEFAULT_PORT
   const fingerprint = tls !== undefined && 'fingerprint' in tls ? tls.fingerprint : undefined
   return {

@@ -22,10 +22,11 @@ const MAX_RESPONSE_BYTES = 8 * 1024 * 1024
 const CHALLENGE_PREFIX = 'PVE:!tfa!'
 
 /**
- * An administrator's interactive login session. It stores only the ticket, never the password. The protocol follows
- * `create_ticket` in PVE/API2/AccessControl.pm (pve-access-control): if the user has a second factor, the server
- * returns a ticket that lists the available factors. The client sends that ticket back as `tfa-challenge`, with
- * `KIND:CODE` as the password.
+ * An administrator's interactive login session. It stores only the ticket, never the password.
+ *
+ * If the user has a second factor, the server first returns a ticket that lists the available factors. The client sends
+ * that ticket back as `tfa-challenge`, with `KIND:CODE` as the password. See `create_ticket` in
+ * PVE/API2/AccessControl.pm (pve-access-control).
  */
 export class AdminSession {
   readonly user: string
@@ -92,8 +93,8 @@ export class AdminSession {
 }
 
 /**
- * Returns the second factors that a challenge ticket offers and that can be typed in a terminal. The ticket contains
- * percent-encoded JSON such as `{"totp":true,"recovery":[0,1]}`.
+ * Returns the second factors listed in a challenge ticket, except those that cannot be typed in a terminal. The ticket
+ * contains percent-encoded JSON such as `{"totp":true,"recovery":[0,1]}`.
  */
 export function parseSecondFactors(ticket: string): readonly SecondFactorMethod[] {
   const [encoded = ''] = ticket.slice(CHALLENGE_PREFIX.length).split(':')

@@ -8,9 +8,10 @@ export type EndpointStatus = {
 }
 
 /**
- * Finds the endpoints that belong to a different cluster than the rest, and returns an explanation for each. The
- * cluster with the most endpoints is taken to be the intended one, and a tie goes to the endpoint that is configured
- * first. Member addresses are compared as well as names, because two clusters can have the same cluster and node names.
+ * Finds the endpoints that belong to the wrong cluster or respond as the wrong node, and returns an explanation for
+ * each. The cluster with the most endpoints is assumed to be the correct one. In a tie, a named cluster wins over a
+ * standalone node, and otherwise the cluster that is configured first wins. Clusters are also compared by member
+ * address, because two clusters can have identical cluster and node names.
  */
 export function findForeignEndpoints(statuses: readonly EndpointStatus[]): ReadonlyMap<string, string> {
   const groups: EndpointStatus[][] = []
@@ -19,8 +20,8 @@ export function findForeignEndpoints(statuses: readonly EndpointStatus[]): Reado
     if (group === undefined) groups.push([entry])
     else group.push(entry)
   }
-  // If two groups of endpoints have the same size, prefer the group that reports a cluster name. A node whose corosync
-  // is down reports no name, and must not cause its peer in a two-node cluster to be treated as foreign.
+  // If two groups of endpoints have the same size, prefer the group that reports a cluster name. A node reports no
+  // cluster name while its corosync is down. In a two-node cluster, the healthy node could otherwise be ignored.
   const nameRank = ([first]: EndpointStatus[]) => Number(first?.status.name !== undefined)
   const [mainGroup, ...others] = groups.toSorted((a, b) => b.length - a.length || nameRank(b) - nameRank(a))
   const foreign = new Map<string, string>()

@@ -4,7 +4,7 @@ import type { TlsSettings } from '../../io/tls/pinning.ts'
 export type ProxmoxEndpoint = {
   /** The address of a single node, such as `https://10.0.0.1:8006`. It must not be shared by several nodes. */
   readonly url: string
-  /** The expected node name. If a different node responds, the mismatch is reported and its data is ignored. */
+  /** The expected node name. If a different node responds, the mismatch is reported and that node's data is ignored. */
   readonly node?: string
   /** Overrides the TLS settings of the cluster. */
   readonly tls?: TlsSettings
@@ -12,15 +12,16 @@ export type ProxmoxEndpoint = {
 
 export type ProxmoxAuth =
   /**
-   * `id` has the form `user@realm!name`. The secret is either the part after `=` or the whole `user@realm!name=secret`.
+   * `id` has the form `user@realm!name`. `secret` is either the bare token secret or the full string
+   * `user@realm!name=secret`.
    */
   | { readonly kind: 'token'; readonly id: string; readonly secret: Revealable }
   /** `username` has the form `user@realm`. This method does not work for a user with two-factor authentication. */
   | { readonly kind: 'ticket'; readonly username: string; readonly password: Revealable }
 
 /**
- * The settings of one Proxmox cluster. Only nodes with a configured endpoint are polled, but the client's `endpoints()`
- * method also lists the cluster members without one.
+ * The settings of one Proxmox cluster. Only nodes with a configured endpoint are polled. The client's `endpoints()`
+ * method still lists all cluster members.
  */
 export type ProxmoxSettings = {
   /** The name by which hosts refer to the cluster in the configuration. */

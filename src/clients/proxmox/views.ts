@@ -43,8 +43,8 @@ export function assignRoles(pollers: readonly EndpointPoller[]): EndpointRoles {
 const MAX_STATUS_AGE_POLLS = 2.5
 
 /**
- * Chooses the endpoint that polls cluster-wide data. It keeps the current endpoint as long as that node has quorum, and
- * otherwise picks the first one with quorum. If none has quorum, any responding endpoint is used.
+ * Chooses the endpoint that polls cluster-wide data. The current endpoint is kept as long as its node has quorum.
+ * Otherwise, the first endpoint with quorum is chosen. If no endpoint has quorum, any responding endpoint is used.
  */
 export function chooseClusterWidePoller(
   { activeByNode }: EndpointRoles,
@@ -106,8 +106,8 @@ export function listEndpointStates(pollers: readonly EndpointPoller[], roles: En
 }
 
 /**
- * Lists the cluster members that have no endpoint. The list is empty until the node name of every endpoint is known,
- * because an endpoint with an unknown name could belong to any member.
+ * Lists the cluster members that have no endpoint. Returns an empty list if any endpoint's node name is still unknown,
+ * because that endpoint could belong to any member.
  */
 function listMembersWithoutEndpoint(pollers: readonly EndpointPoller[], roles: EndpointRoles): EndpointState[] {
   if (pollers.some(({ node }) => node === undefined)) return []

@@ -49,13 +49,13 @@ export type ClusterWatchDeps = {
 }
 
 /**
- * The cluster-wide concurrency limit is this number times the number of endpoints, so that calls to unresponsive
- * endpoints cannot use up the slots of the other endpoints.
+ * Each endpoint adds this many slots to the cluster-wide concurrency limit. This keeps calls to unresponsive endpoints
+ * from using up all the slots.
  */
 const CALLS_PER_ENDPOINT = 5
 /**
- * The timeout multiplier for slow requests. Applied to the default timeout, it allows more than the 30 seconds after
- * which pveproxy itself times out.
+ * The timeout multiplier for slow requests. It raises the default timeout from 10 s to 40 s, which is longer than
+ * pveproxy's own timeout of 30 s.
  */
 const SLOW_TIMEOUT_FACTOR = 4
 
@@ -236,8 +236,8 @@ class PollingClusterWatch implements WritableCluster {
   }
 
   /**
-   * Orders the endpoints by preference: reachable ones first, and among those the node's own endpoint, followed by
-   * nodes with quorum.
+   * Sorts the endpoints by preference. Reachable endpoints come first. Among them, the endpoint of `node` is preferred,
+   * followed by endpoints whose nodes have quorum.
    */
   #endpointsByPreference(node: string | undefined): readonly Endpoint[] {
     const { foreignEndpoints } = this.#currentRoles()
@@ -254,9 +254,9 @@ class PollingClusterWatch implements WritableCluster {
 }
 
 /**
- * Returns the commands that grant the missing privileges. In Proxmox, a role that is granted on a path is added to the
- * other roles on that path, but overrides the roles inherited from parent paths. The commands therefore grant
- * PVEAuditor together with each new role.
+ * Returns the commands that grant the missing privileges. In Proxmox, roles on the same path are combined, but they
+ * override any roles inherited from parent paths. The commands therefore grant PVEAuditor together with each new role,
+ * so that read access is not lost.
  */
 function formatGrantInstructions(auth: ProxmoxAuth, privileges: readonly RequiredPrivilege[]): string {
   const subjectFlags =

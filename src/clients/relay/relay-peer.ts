@@ -78,7 +78,7 @@ function parseResponse({ status, text }: HttpResponse, keys: readonly string[]):
   const parsed = relayResponse.safeParse(body)
   if (!parsed.success) return failure('malformed-answer', 'the response is not from a relay')
   const { states } = parsed.data
-  // The response is untrusted, so only the requested keys are used. A key that it omits is treated as unknown.
+  // The response is untrusted, so only the requested keys are used. A missing key gets the state `unknown`.
   const entries = keys.map(
     (key) => [key, Object.hasOwn(states, key) ? (states[key] as EventDeliveryState) : 'unknown'] as const,
   )

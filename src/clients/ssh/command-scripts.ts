@@ -1,6 +1,8 @@
 import type { NodeCommand } from '../../ports/node-shell.ts'
 
-/** The common start of each script. `refuse` prints a reason and exits without making changes. */
+/**
+ * The shell code that every script starts with. Its `refuse` function prints a reason and exits without making changes.
+ */
 const SCRIPT_PRELUDE = `set -u
 LC_ALL=C
 PATH="$PATH:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -49,8 +51,8 @@ echo done
 systemctl unmask watchdog-mux.service >/dev/null 2>&1 || refuse 'systemd could not unmask watchdog-mux'
 echo done
 `,
-  // If a crashed watchdog-mux left /run/watchdog-mux.active behind, a new instance would exit immediately, so the
-  // script checks for that path first.
+  // The script first checks for /run/watchdog-mux.active, which a crashed watchdog-mux can leave behind. A new instance
+  // exits immediately if that path exists.
   'start-mux': `${SCRIPT_PRELUDE}
 pid=$(systemctl show -p MainPID --value watchdog-mux.service 2>/dev/null)
 [ "\${pid:-0}" -gt 0 ] && { echo done; exit 0; }

@@ -43,8 +43,8 @@ function redactSecrets(text: string, secrets: readonly (string | undefined)[]): 
 }
 
 /**
- * Authenticates with an API token, which needs only one header even for writes. The secret is read for each call, so
- * that a rotated token takes effect.
+ * Authenticates with an API token. Unlike a login ticket, an API token needs no CSRF header for writes. The secret is
+ * read for each call, so that a rotated token takes effect.
  */
 export class TokenAuthenticator implements Authenticator {
   readonly #auth: Extract<ProxmoxAuth, { readonly kind: 'token' }>
@@ -82,8 +82,8 @@ const TICKET_RENEWAL_MS = 3_600_000
 type Ticket = { readonly value: string; readonly cookie: string; readonly csrf: string; readonly sinceMs: number }
 
 /**
- * Authenticates with a login ticket, which is renewed every hour by logging in with the user name and password. The old
- * ticket is not used for renewal, because it would expire if the node were unreachable for two hours.
+ * Authenticates with a login ticket. The session logs in with the password every hour to get a new ticket. It does not
+ * rely on the old ticket for renewal, because that ticket expires if the node is unreachable for two hours.
  */
 export class TicketSession implements Authenticator {
   readonly #auth: Extract<ProxmoxAuth, { readonly kind: 'ticket' }>

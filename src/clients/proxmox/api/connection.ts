@@ -56,9 +56,9 @@ const READ_LIMIT_FACTOR = 16
 const SELF_SIGNED_ERRORS = /^(?:SELF_SIGNED|DEPTH_ZERO|UNABLE_TO_VERIFY|UNABLE_TO_GET_ISSUER)/
 
 /**
- * An HTTPS client for one endpoint that reuses connections. Each new connection is checked against the pinned
- * certificate before any header is sent. Writes always use a new connection: if the server closed a reused connection
- * during a write, the client could not know whether the write had arrived.
+ * An HTTPS client for one endpoint. Each new connection is checked against the pinned certificate before any header is
+ * sent. Reads reuse connections, but writes always open a new one. If the server closed a reused connection during a
+ * write, the client could not know whether the write had arrived.
  */
 export class Connection {
   readonly #base: URL

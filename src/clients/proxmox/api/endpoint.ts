@@ -14,11 +14,11 @@ import { type ApiRequest, encodeRequest, formatApiRequest } from './request.ts'
 import { Semaphore } from './semaphore.ts'
 
 export type CallOptions = {
-  /** The label under which the call is counted in the statistics. */
+  /** The key that groups calls in the endpoint's statistics, such as `journal` or `storage`. */
   readonly section: string
   readonly signal?: AbortSignal
   readonly maxBytes?: number
-  /** A multiplier of the timeout, for calls that are known to be slow. */
+  /** Multiplies the timeout. Set this for calls that are known to be slow. */
   readonly timeoutFactor?: number
 }
 
@@ -26,7 +26,10 @@ export type ApiResponse = {
   readonly data: unknown
   /** The time at which the response arrived. */
   readonly at: Instant
-  /** The node's clock from the `Date` header, and the local clock at the midpoint of the call, both in seconds. */
+  /**
+   * `clockS` is the node's time from the `Date` header. `clockOursS` is the local time halfway through the call. Both
+   * are in seconds.
+   */
   readonly clockS?: number
   readonly clockOursS: number
 }
@@ -282,8 +285,8 @@ function describeInvalidJson(text: string): string {
 }
 
 /**
- * The minimum timeout in real time. The lab (the simulated cluster) can run on an accelerated clock, but network I/O
- * does not speed up with that clock.
+ * The minimum timeout in real time. A simulated cluster can run on an accelerated clock, but network I/O still takes
+ * real time.
  */
 const MIN_REAL_TIMEOUT_MS = 1_000
 
@@ -324,7 +327,7 @@ class Deadline {
   end(): void {
     this.#ended = true
     for (const parentSignal of this.#parentSignals) parentSignal.removeEventListener('abort', this.#abort)
-    // If no abort reason were given, Node.js would create an exception with a stack trace for every call.
+    // Pass an abort reason, because Node.js would otherwise create an exception with a stack trace on every API call.
     this.#timerController.abort('ended')
   }
 }

@@ -8,8 +8,9 @@ export type ErrorResponse = { readonly code: ApiFailure; readonly sentence: stri
 const MAX_MESSAGE_LENGTH = 300
 
 /**
- * Classifies a response other than 200. pveproxy puts the error text into the reason phrase and, in most versions, into
- * `message`. Parameter errors are in `errors`. Secrets are redacted from the text.
+ * Classifies a response whose status is not 200, and redacts secrets from its error text. pveproxy puts that text in
+ * the HTTP reason phrase. Most versions also put it in the `message` field of the body. Parameter errors are in the
+ * `errors` field.
  */
 export function classifyErrorResponse(
   response: RawResponse,
@@ -52,7 +53,7 @@ function classifyServerError(status: number, detail: string, method: 'GET' | 'PO
   if (/no quorum|not quorate|cluster not ready/i.test(detail)) {
     return errorResponse('no-quorum', 'has no quorum', detail)
   }
-  // pmxcfs is read-only without quorum, and a write then fails with nothing more than "permission denied".
+  // The cluster file system (pmxcfs) is read-only without quorum. Writes fail with a generic "permission denied" error.
   if (method !== 'GET' && /permission denied/i.test(detail)) {
     return errorResponse('no-quorum', 'could not save the change, probably because it has no quorum', detail)
   }

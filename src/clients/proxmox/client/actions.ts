@@ -11,7 +11,7 @@ import { explainTask } from './queries.ts'
 
 /** The timeout for starting a guest. pvedaemon itself allows several minutes for a VM with a lot of memory. */
 const GUEST_START_TIMEOUT_MS = 600_000
-/** The extra time to wait after the shutdown timeout of a guest. */
+/** Added to a guest's shutdown timeout when waiting for its shutdown task to finish. */
 const GUEST_STOP_MARGIN_MS = 60_000
 /**
  * How long to wait for a migration task. It equals the longest migration timeout that can be configured. Callers apply
@@ -19,7 +19,10 @@ const GUEST_STOP_MARGIN_MS = 60_000
  */
 const MIGRATION_TIMEOUT_MS = 86_400_000
 
-/** Performs an action through the API, and waits for its task if it starts one. */
+/**
+ * Performs an action through the API. If the action starts, stops or migrates a guest, waits for the Proxmox task to
+ * finish.
+ */
 export async function performAction(
   cluster: ClusterClient,
   action: ClusterAction,
@@ -58,10 +61,11 @@ export async function performAction(
 }
 
 /**
- * Returns a failure if any node is too old to disarm HA, because an old HA manager would ignore the request. The
- * feature was added in pve-ha-manager 5.1.3, an update within Proxmox VE 9.1, so it is detected by the `fencing` entry
- * of the HA status (PVE/API2/HA/Status.pm) rather than by version. If the HA status is unknown, the call is attempted
- * anyway.
+ * Returns a failure if any node runs an HA manager that is too old to be disarmed. Such a manager would ignore the
+ * request. Returns undefined if the HA status is unknown, so that the request is sent anyway.
+ *
+ * Disarming was added in pve-ha-manager 5.1.3, an update within Proxmox VE 9.1, so the Proxmox version is not a
+ * reliable test. Instead, support is detected from the `fencing` entry of the HA status (PVE/API2/HA/Status.pm).
  */
 function checkDisarmSupport(cluster: ClusterClient): ClusterActionOutcome | undefined {
   const outdatedView = Object.values(cluster.views().views).find(({ ha }) => ha?.value.armed === 'unknown')

@@ -36,8 +36,8 @@ const FAILOVER_CODES: ReadonlySet<ApiFailure> = new Set([
 const MAX_FAILOVER_ATTEMPTS = 3
 
 /**
- * Tries the endpoints in order until a call succeeds. Each attempt has its own timeout. A write is retried only if it
- * certainly did not arrive. If every attempt fails with a retryable error, the error from the first (preferred)
+ * Tries the endpoints in order until a call succeeds. Each attempt has its own timeout. A write is never retried if it
+ * may have reached the server. If every attempt fails with a retryable error, the error from the first (preferred)
  * endpoint is returned.
  */
 export async function callWithFailover<T>(

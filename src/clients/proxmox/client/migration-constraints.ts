@@ -10,8 +10,8 @@ import type { ClusterClient } from './cluster-client.ts'
 type ApiGetter = (path: string, params?: ApiRequest['params']) => Promise<ApiOutcome<{ readonly data: unknown }>>
 
 /**
- * Fetches the constraints on where a guest such as `qemu/100` can be migrated. The call needs the VM.Migrate privilege,
- * and fails while the guest is locked.
+ * Fetches the migration constraints of a guest such as `qemu/100`. The call needs the VM.Migrate privilege, and fails
+ * while the guest is locked.
  */
 export async function fetchMigrationConstraints(
   cluster: ClusterClient,
@@ -50,7 +50,10 @@ export async function fetchMigrationConstraints(
 type PendingAndSnapshotConfigs = ApiOutcome<{ readonly pending?: unknown; readonly snapshots: readonly unknown[] }>
 const NO_PENDING_OR_SNAPSHOT_CONFIGS: PendingAndSnapshotConfigs = { ok: true, value: { snapshots: [] } }
 
-/** Reads the pending changes and each snapshot of a container, because its migration precheck does not list volumes. */
+/**
+ * Reads a container's pending configuration and snapshot configurations. They are needed to find all its volumes,
+ * because Proxmox's migration precheck does not list volumes for containers.
+ */
 async function fetchPendingAndSnapshotConfigs(
   get: ApiGetter,
   params: ApiRequest['params'],
@@ -77,8 +80,8 @@ async function fetchPendingAndSnapshotConfigs(
 const responseCacheByBatch = new WeakMap<object, Map<string, ReturnType<ApiGetter>>>()
 
 /**
- * Caches responses for a batch of guests, because the HA rules cover the whole cluster and need to be fetched only
- * once.
+ * Wraps `get` with a cache that all guests in `batch` share. The HA rules are the same for every guest, so they are
+ * fetched once per batch.
  */
 function withBatchCache(batch: object, get: ApiGetter): ApiGetter {
   const responses = responseCacheByBatch.get(batch) ?? new Map<string, ReturnType<ApiGetter>>()

@@ -15,14 +15,14 @@ import type { ClusterClient } from './cluster-client.ts'
 
 const DEFAULT_JOURNAL_BYTES = 4 * 1024 * 1024
 const MAX_JOURNAL_BYTES = 32 * 1024 * 1024
-/** Journal requests get this multiple of the normal timeout. */
+/** The timeout multiplier for journal requests. */
 const JOURNAL_TIMEOUT_FACTOR = 3
 const JOURNAL_PATH = '/nodes/{node}/journal'
 
 /**
  * Reads a node's journal. If the response exceeds `maxBytes`, only its end is kept, because the last lines before a
- * reset matter most. The API does not accept `lastEntries` together with a time range or cursor, so in that case this
- * function applies the limit itself.
+ * reset matter most. The API does not accept `lastEntries` together with a time range or cursor. For such queries, the
+ * entry limit is applied on the client side.
  */
 export async function fetchJournal(
   cluster: ClusterClient,
@@ -111,8 +111,8 @@ function resolveHistoryLocation(cluster: ClusterClient, target: string): History
 }
 
 /**
- * Returns the node that hosts a guest, according to the most recent poll that lists it. Data from nodes with quorum is
- * preferred.
+ * Returns the node that hosts a guest, according to the most recent poll that lists the guest. Data from nodes with
+ * quorum is preferred.
  */
 function findGuestNode(cluster: ClusterClient, guest: string): string | undefined {
   const now = cluster.clock.now()
@@ -214,8 +214,8 @@ const MAX_LOG_PAGES = 25
 
 /**
  * Returns the status of a failed task, followed by the reason from its log. The status alone is often just "migration
- * aborted". The log can be long, because copying a disk adds a line every second, so only its last two pages are
- * searched for the reason.
+ * aborted". Only the last two pages of the log are searched. Logs can be long, because copying a disk adds a line every
+ * second.
  */
 export async function explainTask(
   cluster: ClusterClient,

@@ -9,7 +9,10 @@ import type { ClusterClient } from './cluster-client.ts'
 
 /** The timeout is long because taking a snapshot of a large qcow2 image on NFS takes minutes. */
 const SNAPSHOT_TASK_TIMEOUT_MS = 1_800_000
-/** The timeout for listing is multiplied by this factor, because a backup server reads the manifest of each backup. */
+/**
+ * The timeout multiplier for list requests. Listing backups is slow, because a backup server reads the manifest of each
+ * backup.
+ */
 const LIST_TIMEOUT_FACTOR = 3
 
 /**

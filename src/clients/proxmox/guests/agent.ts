@@ -6,7 +6,7 @@ import { sanitizeText } from '../api/errors.ts'
 import type { ApiRequest } from '../api/request.ts'
 import type { ClusterClient } from '../client/cluster-client.ts'
 
-/** Responses are limited in size because the guest controls its agent and may not be trusted. */
+/** Limits the response size, because the agent runs inside the guest and is untrusted. */
 const MAX_RESPONSE_BYTES = 64 * 1024
 const SCRIPT_TIMEOUT_MS = 60_000
 const SCRIPT_POLL_INTERVAL_MS = 500
@@ -58,9 +58,9 @@ export class GuestAgent {
   }
 
   /**
-   * Runs a shell script in the guest and returns its output. The script is sent on standard input, because the
-   * `command` parameter is a string in Proxmox VE 7 and an array in later versions. Only a command without arguments is
-   * valid in both forms.
+   * Runs a shell script in the guest and returns its output. The API's `command` parameter is a string in Proxmox VE 7
+   * and an array in later versions. Only a command without arguments is valid in both forms, so the script is passed to
+   * `/bin/sh` on standard input.
    */
   async run(script: string): Promise<VmOutcome<string>> {
     const { clock } = this.#cluster

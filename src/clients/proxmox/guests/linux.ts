@@ -8,7 +8,7 @@ import type { GuestAgent } from './agent.ts'
 // test/peers/guest-watchdog.test.ts.
 
 const WATCHDOG_SYSFS_DIR = '/sys/class/watchdog'
-/** Several devices are checked, because the q35 chipset's watchdog or softdog may be registered before the i6300esb. */
+/** The i6300esb is not always `watchdog0`, because softdog or the q35 chipset's watchdog may be registered first. */
 const WATCHDOG_DEVICE_NAMES = ['watchdog0', 'watchdog1', 'watchdog2']
 /** The WDIOF_CARDRESET bit in `bootstatus`. */
 const WDIOF_CARDRESET = 32
@@ -88,9 +88,9 @@ export function parseGuestInspection(output: string): GuestInspection | undefine
 }
 
 /**
- * Returns a script that crashes the guest's kernel. kdump or a short `kernel.panic` timeout could restart the guest
- * before its watchdog does, so the script unloads kdump and sets `kernel.panic` to `fallbackS` until the next boot. The
- * panic is delayed so that the agent can still report the exit code.
+ * Returns a script that crashes the guest's kernel. The script first unloads kdump and sets `kernel.panic` to
+ * `fallbackS` until the next boot. Otherwise, kdump or a short panic timeout could restart the guest before its
+ * watchdog does. The crash is delayed by 2 s so that the guest agent can report the script's exit code.
  */
 export function buildKernelPanicScript(fallbackS: number): string {
   return `set -e

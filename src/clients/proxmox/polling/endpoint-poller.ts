@@ -17,8 +17,8 @@ import { createSectionReaders } from './sections.ts'
 import { TaskLogs } from './tasks-section.ts'
 
 /**
- * The errors that mark an endpoint as down if its status request fails with one of them. While an endpoint is down,
- * only its cluster status is polled.
+ * An endpoint is marked as down if its status request fails with one of these errors. While an endpoint is down, only
+ * its cluster status is polled.
  */
 const ENDPOINT_DOWN_CODES: ReadonlySet<ApiFailure> = new Set([
   'unreachable',
@@ -34,11 +34,11 @@ const ENDPOINT_DOWN_CODES: ReadonlySet<ApiFailure> = new Set([
 /** After this many consecutive failures, an endpoint is polled at half the normal rate. */
 const FAILURES_BEFORE_BACKOFF = 4
 /**
- * Sections (kinds of polled data) that are due within this fraction of the poll interval are requested in the same
- * batch, so that they reuse one connection.
+ * Requests that are due at almost the same time are batched so that they reuse one connection. This is the length of
+ * the batch window, as a fraction of the poll interval.
  */
 const BATCH_WINDOW_RATIO = 0.1
-/** A polling loop that has nothing to do sleeps this long unless it is woken. */
+/** How long an idle polling loop sleeps. The loop can be woken earlier. */
 const IDLE_SLEEP_MS = 3_600_000
 
 export type SectionReadings = { readonly [S in Section]?: TimedReading<SectionValues[S]> }
@@ -54,8 +54,8 @@ export type PollerDeps = {
   readonly guests?: Map<string, GuestResource>
   readonly configuredNode?: string
   /**
-   * Reports whether this endpoint should poll the node's own data (`includesNodeData`) and the cluster-wide data
-   * (`pollsClusterData`) in addition to the cluster status.
+   * Returns what this endpoint should poll besides the cluster status. `includesNodeData` selects the node's own data,
+   * and `pollsClusterData` selects the cluster-wide data.
    */
   readonly getPollScope: (poller: EndpointPoller) => {
     readonly includesNodeData: boolean
@@ -67,8 +67,8 @@ export type PollerDeps = {
 type PollTask = { readonly reader: SectionReader; dueMs: number; startedSequence: number; appliedSequence: number }
 
 /**
- * Polls each section (a kind of data, such as storage status) of one endpoint at its own interval, independently of all
- * other endpoints.
+ * Polls one endpoint, independently of all other endpoints. Each section (a kind of data, such as storage status) has
+ * its own poll interval.
  */
 export class EndpointPoller {
   readonly endpoint: Endpoint
@@ -247,7 +247,8 @@ export class EndpointPoller {
       if (!isDown) return this.#markUp()
       this.#isReachable = false
       const error = toReadError(outcome)
-      // Only the status is polled while the endpoint is down, so record its error for every section.
+      // Record the status error for every section, because the other sections are not polled while the endpoint is
+      // down.
       this.#errors = Object.fromEntries([...this.#tasks.keys()].map((section) => [section, error]))
       this.#downError = error
       return

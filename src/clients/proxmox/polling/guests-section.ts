@@ -6,12 +6,12 @@ import { type PollContext, type SectionOutcome, type SectionReader, unexpectedFo
 
 const HOUR_MS = 3_600_000
 /**
- * The number of polls over which reading all guest configurations is spread. Each poll reads up to a twentieth of the
- * guests or ten guests, whichever is more, so that all are read within five minutes.
+ * Guest configurations are read in batches. A full pass takes at most this many polls, which is five minutes at the
+ * default poll interval.
  */
 const POLLS_PER_SWEEP = 20
 const MIN_GUESTS_PER_POLL = 10
-/** The errors that affect only one guest. Any other error fails the whole poll of the guest configurations. */
+/** These errors affect a single guest, so the poll continues with the next guest. Any other error fails the poll. */
 const PER_GUEST_ERRORS = new Set(['not-found', 'server-error', 'rejected', 'malformed-answer', 'not-supported'])
 
 type CachedGuest = {
@@ -22,8 +22,9 @@ type CachedGuest = {
 }
 
 /**
- * Reads the configuration of each guest on a node. A configuration is read when the guest is new, when its row in
- * `/cluster/resources` changes, and otherwise about hourly. Each poll reads only a few guests to keep the load steady.
+ * Reads the configuration of each guest on a node. A configuration is read when the guest is new or its row in
+ * `/cluster/resources` changes. It is also refreshed about once an hour. Each poll reads only a few guests to keep the
+ * load steady.
  */
 export class GuestsSection implements SectionReader<'guests'> {
   readonly section = 'guests'

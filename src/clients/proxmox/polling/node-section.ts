@@ -8,17 +8,16 @@ import { type PollContext, type SectionOutcome, type SectionReader, unexpectedFo
 
 const NODE_STATUS_PATH = '/nodes/{node}/status'
 /**
- * How far the boot time computed from the uptime may drift between polls and still be treated as the same boot. It
- * drifts because the uptime is in whole seconds and calls take time.
+ * The node is assumed to have rebooted if its computed boot time changes by more than this between polls. Small changes
+ * are normal, because the uptime is in whole seconds and API calls take time.
  */
 const BOOT_TIME_TOLERANCE_S = 30
 /**
- * If the boot ID could not be read, it is requested again after this time, in case a missing privilege has been granted
- * in the meantime.
+ * The delay before retrying a failed boot ID lookup. A retry may succeed if a missing privilege has since been granted.
  */
 const BOOT_ID_RETRY_MS = 600_000
 
-/** The most recent known boot of a node. `uptimeS` is the uptime that was reported in `lastResponse`. */
+/** The cached information about a node's last boot. `uptimeS` is the uptime that was reported in `lastResponse`. */
 type LastKnownBoot = {
   readonly uptimeS: number
   readonly lastResponse: ApiResponse

@@ -2,13 +2,13 @@ import { type PollLane, SECTION_TABLE } from '../../../core/cluster/sections.ts'
 import type { ApiFailure, Section } from '../../../core/cluster/types.ts'
 
 /**
- * Requests that are forbidden or unsupported are retried only rarely, because the result does not change until an
- * operator intervenes.
+ * The retry delay for forbidden or unsupported requests. It is long because these requests keep failing until an
+ * operator fixes the cause.
  */
 const SLOW_RETRY_MS = 600_000
 const SLOW_RETRY_CODES: ReadonlySet<ApiFailure> = new Set(['forbidden', 'not-supported'])
 
-/** The maximum retry delay, in poll intervals, for failures that are not in `SLOW_RETRY_CODES`. */
+/** A failed request is retried after at most this many poll intervals, unless its error is in `SLOW_RETRY_CODES`. */
 const RETRY_POLLS = 4
 const STAGGER_MS = 60_000
 

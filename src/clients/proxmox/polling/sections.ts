@@ -44,8 +44,8 @@ export function createSectionReaders(
 }
 
 /**
- * Parses `GET /cluster/resources` and stores the guests in `guestCache`. The next poll uses the cache to fill in fields
- * that Proxmox omits for guests on unreachable nodes.
+ * Parses `GET /cluster/resources` and stores the guests in `guestCache`. Proxmox omits some fields for guests on
+ * unreachable nodes, so the next poll fills them in from the cache.
  */
 function parseResourcesAndCacheGuests(data: unknown, guestCache: Map<string, GuestResource>): Resources | undefined {
   const resources = readResources(data, guestCache)
@@ -58,8 +58,8 @@ function parseResourcesAndCacheGuests(data: unknown, guestCache: Map<string, Gue
 const HA_STATUS_PATH = '/cluster/ha/status/current'
 
 /**
- * Reads the current HA status and the HA manager's status, which is the only source of each node's HA state. If the
- * manager's status cannot be read, the current status is still reported.
+ * Reads the current HA status and the HA manager's status. Only the manager's status contains the HA state of each
+ * node. If it cannot be read, the current status is still reported.
  */
 const haSection: SectionReader<'ha'> = {
   section: 'ha',

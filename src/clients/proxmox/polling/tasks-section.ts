@@ -5,10 +5,7 @@ import { type PollContext, type SectionOutcome, type SectionReader, unexpectedFo
 
 const TASK_LIST_PATH = '/cluster/tasks'
 const TASK_LOG_PATH = '/nodes/{node}/tasks/{upid}/log'
-/**
- * Logs are read in pages of this many lines. Each poll reads a limited number of pages and leaves the rest for the
- * next.
- */
+/** The number of lines per page of a task log. A long log is read over several polls. */
 const PAGE_LINES = 2_000
 const MAX_PAGES_PER_POLL = 5
 /** The maximum number of log lines to read. A backup of a hundred guests writes about ten thousand. */
@@ -24,7 +21,7 @@ const MAX_TRACKED_TASKS = 500
 type TrackedTask = {
   task: Task
   log?: TaskLog
-  /** The relevant lines collected so far from a log that is being read. `read` counts all lines read. */
+  /** The relevant log lines found so far. The `read` field counts all lines, including the irrelevant ones. */
   lines: string[]
   read: number
   tries: number
@@ -32,8 +29,8 @@ type TrackedTask = {
 
 /**
  * Reads and caches the logs of a cluster's backup and `startall` tasks. Each log is read once, regardless of which
- * endpoint listed the task. Older tasks are cached too, because Proxmox lists only 25 per node, with running tasks
- * first.
+ * endpoint listed the task. Tasks stay in the cache after they drop out of Proxmox's task list. That list holds only 25
+ * tasks per node, with running tasks first.
  */
 export class TaskLogs {
   readonly #trackedTasks = new Map<string, TrackedTask>()
@@ -76,7 +73,7 @@ export class TaskLogs {
     for (const tracked of [...this.#trackedTasks.values()].sort((a, b) => b.task.startS - a.task.startS)) {
       const { task } = tracked
       const unreachableSince = this.#unreachableSince.get(task.node)
-      // A running task that is no longer listed may have ended, in which case its log contains the result.
+      // If a running task has disappeared from the task list, it may have finished. Read its log to get the result.
       const hasEnded = task.endS !== undefined || (!listedTasks.has(task.upid) && tracked.tries < MAX_ATTEMPTS)
       if (!hasEnded || tracked.log !== undefined) continue
       if (unreachableSince !== undefined && elapsedMs(unreachableSince, context.now()) < UNREACHABLE_BACKOFF_MS)
@@ -118,8 +115,8 @@ export class TaskLogs {
     if (task.endS !== undefined) {
       tracked.log = log
     } else if (log.end === undefined) {
-      // The log has no result line, so the task is still running. It was missing from the task list only because the
-      // node that returned the list has not learned of it yet.
+      // The log has no result line, so the task is still running. The task list came from a node that does not know
+      // about the task yet.
       tracked.tries += 1
     } else {
       tracked.log = log
@@ -137,8 +134,8 @@ export class TaskLogs {
 }
 
 /**
- * Reports whether the log of a task is needed. This is the case for `startall`, which starts the guests when a node
- * boots, and for backups, whose target storage appears only in the log.
+ * Reports whether a task's log should be read. The logs of backups are needed because the target storage appears
+ * nowhere else. The logs of `startall`, which starts the guests when a node boots, are also read.
  */
 function isTracked({ type }: Task): boolean {
   return type === 'vzdump' || type === 'startall'

@@ -40,8 +40,8 @@ export function readGuestConfig(data: unknown): GuestConfig | undefined {
 
 const DISK_KEY_PATTERN = /^(?:ide|sata|scsi|virtio|efidisk|tpmstate|mp)\d+$|^rootfs$/
 /**
- * Captures the storage name in a volume ID such as `local-lvm:vm-100-disk-0`, which may have a `file=` prefix in a VM.
- * It does not match `none`, device paths or bind mounts.
+ * Captures the storage name in a volume ID such as `local-lvm:vm-100-disk-0`. In a VM's configuration, the ID may have
+ * a `file=` prefix. The pattern does not match `none`, device paths or bind mounts.
  */
 const VOLUME_STORAGE_PATTERN = /^(?:(?:file|volume)=)?([A-Za-z][A-Za-z0-9._-]*):/
 

@@ -14,8 +14,8 @@ const HA_ARMED_STATES = ['armed', 'standby', 'disarming', 'disarmed'] as const
 
 /**
  * Parses `GET /cluster/ha/status/current` and, if available, `GET /cluster/ha/status/manager_status`. The manager
- * status is needed because it contains the HA state of each node, and because the current status describes the local
- * resource managers (LRMs) only in display text.
+ * status adds the HA state of each node. It also has structured data on the local resource managers (LRMs), for which
+ * the current status has only display text.
  */
 export function readHa(current: unknown, manager: unknown): HaStatus | undefined {
   const items = asRows(current)
@@ -67,14 +67,14 @@ function readLrm(item: Row, lrmStatus: Row | undefined, isBusy: boolean): LrmSta
 }
 
 /**
- * Infers from the state of a local resource manager (LRM) whether it holds its watchdog open. An LRM opens the watchdog
- * when it acquires the agent lock. It closes the watchdog when it goes idle, when it is disarmed, or when it is in
- * maintenance and has no services left (PVE/HA/LRM.pm, pve-ha-manager 3.6.1 to 5.2.0).
+ * Infers whether a local resource manager (LRM) has its watchdog open, based on the LRM's state. An LRM opens the
+ * watchdog when it acquires the agent lock. It closes the watchdog when it goes idle, is disarmed, or is in maintenance
+ * with no services left (PVE/HA/LRM.pm, pve-ha-manager 3.6.1 to 5.2.0).
  *
- * The display text (PVE/API2/HA/Status.pm, since 5.1.3) shows `active`, `standby`, or, while HA is disarmed,
- * `released`. That text is used only if the state is unknown, because it can be misleading: it shows `standby` or
- * `released` for an LRM that has lost its lock and is about to be reset, and `active` for an LRM in maintenance that
- * has closed its watchdog.
+ * The status text (PVE/API2/HA/Status.pm, since 5.1.3) shows the watchdog as `active`, `standby` or `released` (HA is
+ * disarmed). This text is used only if the LRM's state is unknown, because it is wrong in two cases. If an LRM has lost
+ * its lock, the text shows `standby` or `released`, although the node is about to be reset. If an LRM in maintenance
+ * has closed its watchdog, the text still shows `active`.
  */
 function inferLrmWatchdogState(
   agentState: string,
@@ -88,8 +88,8 @@ function inferLrmWatchdogState(
       return 'standby'
     case 'lost_agent_lock':
     case 'active':
-      // An LRM that was stopped cleanly still reports its last state, so that state is not trusted once its timestamp
-      // is stale.
+      // Do not trust the state if its timestamp is stale. A local resource manager that was stopped cleanly is still
+      // listed with its last state.
       return dead ? 'unknown' : 'active'
     case 'maintenance':
       return isBusy ? 'active' : 'standby'

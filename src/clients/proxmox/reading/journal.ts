@@ -5,8 +5,8 @@ import type { JournalExcerpt } from '../../../ports/cluster.ts'
 const CURSOR_PATTERN = /^s=[0-9a-f]+;i=[0-9a-f]+;b=([0-9a-f]+);/
 
 /**
- * Parses `GET /nodes/{node}/journal`, which returns `{ data: [cursor, line, ..., cursor] }`, nested in a second `data`
- * in some versions. If the start of the response was dropped, parsing begins at the first complete line.
+ * Parses `GET /nodes/{node}/journal`, which returns `{ data: [cursor, line, ..., cursor] }`. Some versions wrap the
+ * list in a second `data` field. If the start of the response was dropped, parsing begins at the first complete line.
  */
 export function readJournal(body: string, droppedBytes: number): JournalExcerpt | undefined {
   const items = droppedBytes === 0 ? parseCompleteList(body) : parseTruncatedList(body)
@@ -30,8 +30,8 @@ function parseCompleteList(body: string): readonly string[] | undefined {
 }
 
 /**
- * Parses a JSON list of strings whose beginning was cut off. Parsing starts after the first element separator, which is
- * a `","` whose first quote is not escaped.
+ * Parses a JSON list of strings whose beginning was cut off. Everything up to the first unescaped `","` separator is
+ * skipped.
  */
 function parseTruncatedList(body: string): readonly string[] | undefined {
   const end = body.lastIndexOf('"]')
@@ -40,7 +40,8 @@ function parseTruncatedList(body: string): readonly string[] | undefined {
     try {
       return filterStrings(JSON.parse(`[${body.slice(separator.index + separator[0].length, end + 1)}]`))
     } catch {
-      // The match was an escaped quote whose backslash had been cut off, not a separator. Try the next match.
+      // This match was not a separator. It was an escaped quote that lost its backslash in the truncation. Try the next
+      // match.
     }
   }
   return []

@@ -5,8 +5,8 @@ import { readGuestConfig } from './guest-config.ts'
 
 /**
  * Parses a guest's configuration and its migration precheck, `GET .../migrate` (`migrate_vm_precondition` in
- * qemu-server 9.2.6 and pve-container 6.1.10). For a container, the precheck covers only HA rules and does not exist in
- * older versions.
+ * qemu-server 9.2.6 and pve-container 6.1.10). The container precheck covers only HA rules. Older versions have no
+ * container precheck.
  */
 export function readMigrationConstraints(config: unknown, precheck: unknown): MigrationConstraints | undefined {
   const [rawConfig, check, guestConfig] = [asRow(config), asRow(precheck), readGuestConfig(config)]
@@ -98,8 +98,9 @@ function listDiskBlockers(disk: Row): readonly string[] {
 }
 
 /**
- * Lists the reasons why a guest cannot migrate to a node. Node affinity conflicts are left out and evaluated
- * separately, because the precheck also rejects lower-priority nodes, which HA does use during maintenance.
+ * Lists the reasons why a guest cannot migrate to a node. Node affinity conflicts are left out, because Proxmox's
+ * migration precheck is too strict about them. It rejects lower-priority nodes, although HA uses those nodes during
+ * maintenance. Node affinity is evaluated separately.
  */
 function listTargetNodeBlockers(reasons: Row): readonly string[] {
   const conflictingResources = (asRows(reasons['blocking-ha-resources']) ?? []).filter(

@@ -1,8 +1,8 @@
 import { asBoolean, asRow } from '../../../core/lenient-parse.ts'
 
 /**
- * Parses `GET /access/permissions`. Every listed privilege is granted. Its value of 0 or 1 only indicates whether the
- * privilege propagates to child paths.
+ * Parses `GET /access/permissions`. Every listed privilege is granted, even if its value is 0. The value indicates
+ * whether the privilege propagates to child paths.
  */
 export function readPermissions(data: unknown): Readonly<Record<string, readonly string[]>> | undefined {
   const privilegesByPath = asRow(data)

@@ -11,10 +11,10 @@ import {
 } from '../../../core/lenient-parse.ts'
 
 /**
- * Parses `GET /cluster/resources`. Rows for nodes that the responding node cannot reach keep their last values and are
- * not marked as stale. After some minutes, Proxmox omits the name and the template flag of the guests on those nodes,
- * but still reports their tags and lock (pve-manager, PVE/API2Tools.pm, extract_vm_stats). The name and the template
- * flag are then taken from `previousGuests`, which is keyed by guest ID.
+ * Parses `GET /cluster/resources`. If a node is unreachable, Proxmox keeps returning its last values without marking
+ * them as stale. After some minutes, Proxmox omits the name and template flag of that node's guests, but still reports
+ * their tags and lock (pve-manager, PVE/API2Tools.pm, extract_vm_stats). The omitted fields are filled in from
+ * `previousGuests`, which is keyed by guest ID.
  */
 export function readResources(
   data: unknown,

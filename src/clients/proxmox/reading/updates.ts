@@ -24,8 +24,8 @@ export function readKernels(data: unknown): Pick<NodeUpdates, 'runningKernel' | 
 }
 
 /**
- * Returns the release of an installed kernel such as `proxmox-kernel-6.8.12-4-pve-signed` or
- * `pve-kernel-5.15.102-1-pve`, and ignores metapackages.
+ * Extracts the kernel release from an installed package such as `proxmox-kernel-6.8.12-4-pve-signed` or
+ * `pve-kernel-5.15.102-1-pve`. Returns an empty list for other packages, including kernel metapackages.
  */
 function parseInstalledKernel(row: Row): string[] {
   if (row.CurrentState !== 'Installed') return []
