@@ -36,9 +36,9 @@ export type ViewComparison = {
    */
   readonly splitBrain?: string
   /**
-   * The reason why the cluster state from `trustedNode` may be wrong: another node with quorum lists different members,
-   * or a node without quorum sees a member that the nodes with quorum do not. A report from a node without quorum can
-   * block an action but never permit one.
+   * Explains why the cluster state from `trustedNode` may be wrong. It is set if two nodes with quorum list different
+   * members. It is also set if a node without quorum sees a member that the nodes with quorum do not see. A report from
+   * a node without quorum can thus block an action, but never permit one.
    */
   readonly uncertaintyReason?: string
 }

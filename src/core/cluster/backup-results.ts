@@ -44,8 +44,8 @@ export function findBackupRunStorage({ log, status = '' }: BackupRun): string | 
 }
 
 /**
- * Reports whether a backup job failed as a whole. The failure of a job with a single guest is attributed to that guest
- * instead.
+ * Reports whether a backup job failed as a whole, rather than for individual guests. If a job has only one guest, its
+ * failure is reported as a failure of that guest.
  */
 export function isAbortedBackupRun(run: BackupRun): boolean {
   if (isTaskSuccessful(run)) return false
@@ -57,8 +57,8 @@ export function isAbortedBackupRun(run: BackupRun): boolean {
 }
 
 /**
- * Reports whether a backup task that finished after `sinceS` has a log that has not been read yet. Such a log may
- * change the known backup results. If `node` is given, only that node's tasks are considered.
+ * Reports whether any backup task that finished after `sinceS` still has an unread log. If so, the backup results may
+ * be incomplete. If `node` is given, tasks on other nodes are ignored.
  */
 export function hasUnreadBackupLog(tasks: readonly Task[], sinceS = 0, node?: string): boolean {
   return tasks.some(

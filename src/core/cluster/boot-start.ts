@@ -15,7 +15,10 @@ export type BootStartVerdict =
 
 /** The tolerated difference between the clocks of the nodes and the watchdog. */
 const CLOCK_TOLERANCE_S = 60
-/** A node lists its running tasks and the newest finished ones, 25 in total (pve-common, PVE/RESTEnvironment.pm). */
+/**
+ * The length of a node's task list, which holds its running and most recently finished tasks (pve-common,
+ * PVE/RESTEnvironment.pm).
+ */
 const TASK_LIST_LENGTH = 25
 /** The console and backup task types, which do not change the state of a stopped guest. */
 const CONSOLE_AND_BACKUP_TASKS = new Set(['vzdump', 'vncproxy', 'spiceproxy'])
@@ -31,10 +34,13 @@ const BULK_STOP_TASKS = new Set([
 type GuestRef = Pick<GuestModel, 'id' | 'vmid' | 'node' | 'createdS'>
 
 /**
- * Decides whether a guest should have started when its node booted but did not. At boot each node runs `startall` as
- * root@pam (pve-manager 7.4 to 9.2, services/pve-guests.service and PVE/API2/Nodes.pm), and the task's log names every
- * guest that was due to start. If a user has since created, moved, stopped or tried to start the guest, the verdict is
- * `unwanted`. `isComplete` means that `tasks` contains all tasks of the guest's node.
+ * Decides whether a guest missed its automatic start when its node booted.
+ *
+ * At boot, each node runs the `startall` task as root@pam (pve-manager 7.4 to 9.2, services/pve-guests.service and
+ * PVE/API2/Nodes.pm). The task's log names every guest that was due to start. The verdict is `unwanted` if a user has
+ * created, moved, stopped or tried to start the guest since the boot.
+ *
+ * Set `isComplete` if `tasks` contains all tasks of the guest's node.
  */
 export function evaluateBootStart(
   guest: GuestRef,
@@ -105,9 +111,9 @@ export function wasOperatedSince(guest: GuestRef, sinceS: number, tasks: readonl
 }
 
 /**
- * Reports whether a guest was created or restored after its node booted, or was not due to start at that boot. Call it
- * only for guests that are not known to have been started. Returns false if the node's task list does not go back far
- * enough to show that the guest was never started.
+ * Reports whether a guest was added after its node booted or was not due to start at boot. Returns false if the node's
+ * task list is too short to prove that the guest was never started. Do not call this for a guest that is known to have
+ * been started.
  */
 export function isNewSinceBoot(guest: GuestRef, boot: NodeBoot, tasks: readonly Task[]): boolean {
   const startallTask = findStartallTask(guest.node, boot, tasks)
@@ -182,8 +188,8 @@ export type NodeBoot = {
   readonly uptimeS: number
   readonly at: Instant
   /**
-   * True if the watchdog polled the node soon enough after it booted to be sure that any guest it has not seen running
-   * was never started.
+   * True if the watchdog began polling the node soon after the boot. In that case, a guest that was never seen running
+   * is assumed never to have started.
    */
   readonly isWatchedSinceBoot: boolean
   /** True if the node has finished starting its guests. */

@@ -6,8 +6,8 @@ import { isRunning } from './tasks.ts'
 export type BootsByNode = Readonly<Record<string, NodeBoot>>
 
 /**
- * If a node has been up longer than this when it is first polled, its guests may have been started and stopped without
- * the watchdog noticing.
+ * The watchdog must first poll a node within this many seconds of its boot to trust its own record of guest starts.
+ * After a longer gap, a guest may have been started and stopped unnoticed.
  */
 const MAX_UPTIME_AT_FIRST_POLL_S = 1_800
 /**
@@ -64,16 +64,16 @@ function updateBootRecord(before: BootsByNode, node: NodeModel, model: ClusterMo
 }
 
 /**
- * Reports whether a stopped guest is still waiting for its first start, because it was added or set to `onboot` after
- * its node booted.
+ * Reports whether a stopped guest has yet to be started for the first time. This applies to guests that were added, or
+ * had `onboot` enabled, after their node booted.
  */
 export function waitsForFirstStart({ id }: GuestModel, { onbootGuestIds, usedGuestIds }: NodeBoot): boolean {
   return !onbootGuestIds.includes(id) && !usedGuestIds.includes(id)
 }
 
 /**
- * Removes the guests that are new since the boot from `onbootGuestIds`. The result is kept in the boot record, because
- * Proxmox soon drops the tasks that show that a guest is new.
+ * Removes guests from `onbootGuestIds` if they were not due to start at boot, for example because they were created
+ * later. This must be saved in the boot record, because Proxmox soon drops the relevant tasks from its task list.
  */
 function withoutNewGuests(boot: NodeBoot, name: string, { guests, tasks }: ClusterModel): NodeBoot {
   const isNew = (guest: GuestModel) =>

@@ -2,7 +2,10 @@ import type { QDevice } from '../state/features/update-observation.ts'
 import { elapsedMs, type Instant } from '../time.ts'
 import type { ClusterStatus, HaStatus, Section, TimedReading } from './types.ts'
 
-/** For each kind of polled data, a function that extracts the values on which nodes can disagree. */
+/**
+ * Functions that extract the values to compare between nodes, such as quorum and membership. There is at most one
+ * function per section (kind of polled data).
+ */
 const FACT_EXTRACTORS: Readonly<Partial<Record<Section, (value: never) => Readonly<Record<string, unknown>>>>> = {
   status: ({ quorate, configVersion, members }: ClusterStatus) => ({
     quorum: quorate,
@@ -26,8 +29,8 @@ export function memberFactKey(node: string): string {
 }
 
 /**
- * Returns a copy of `reading` whose `since` map records when each value from `FACT_EXTRACTORS` last changed. Changes
- * are detected by comparing with the previous reading, `before`.
+ * Returns `reading` with change times added in its `since` map. Each value from `FACT_EXTRACTORS` is compared with the
+ * previous reading, `before`. If the value differs, its change time is set to the time of `reading`.
  */
 export function withChangeTimes<T>(
   section: Section,
@@ -48,15 +51,15 @@ export function withChangeTimes<T>(
   }
 }
 
-/** The maximum time between two nodes reporting the same change. */
+/** After one node reports a change, the other nodes may take this long to report it too. */
 const MAX_REPORTING_LAG_MS = 5_000
 
 type ReadingTimes = Pick<TimedReading<unknown>, 'at' | 'since'>
 
 /**
- * Reports whether two nodes' readings of `factKey` can be compared, which requires that neither value changed after or
- * shortly before the earlier reading. Nodes are polled at different times, so a reading from before a change does not
- * contradict one from after it.
+ * Reports whether two nodes' readings of `factKey` can be compared. Nodes are polled at different times, so their
+ * readings may differ just because the value changed between the polls. Both values must therefore have been stable
+ * since at least `MAX_REPORTING_LAG_MS` before the earlier poll.
  */
 export function areReadingsConcurrent(a: ReadingTimes, b: ReadingTimes, factKey: string): boolean {
   const earlierReadAt = elapsedMs(a.at, b.at) < 0 ? b.at : a.at

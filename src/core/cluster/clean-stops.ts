@@ -26,8 +26,8 @@ export type CleanStopIndicators = Readonly<
 export const CLEAN_SHUTDOWN_GRACE_MS = 3_600_000
 
 /**
- * How long to keep a suspected shutdown on record while the node stays up. After that, it is discarded, because a user
- * probably just stopped all guests on the node.
+ * A suspected shutdown is discarded if the node is still up after this long. Most likely, a user only stopped the
+ * guests and did not shut down the node.
  */
 const UNCONFIRMED_STOP_TIMEOUT_MS = 300_000
 /**
@@ -53,7 +53,7 @@ export function updateCleanStopIndicators(before: CleanStopIndicators, model: Cl
     const isBack = previous?.isDown === true && node.isPresent === true && detectedKind === undefined
     const isExpired = ageMs > (isDown ? CLEAN_STOP_RETENTION_MS : UNCONFIRMED_STOP_TIMEOUT_MS)
     // During a reboot, the node's local resource manager (LRM) stays in maintenance mode until the node goes down. If
-    // the LRM becomes active again, the node was not rebooting but was only slow to leave an earlier maintenance.
+    // the LRM becomes active again instead, there was no reboot. The node was just slow to leave maintenance mode.
     const hasLeftMaintenance = previous?.isDueToMaintenance && node.isPresent === true && node.lrm?.mode === 'active'
     if (isBack || (detectedKind === undefined && (isExpired || hasLeftMaintenance))) continue
     const isDueToMaintenance =

@@ -17,8 +17,8 @@ export type ExternalFacts = {
   /** The nodes that are in maintenance, are being updated by the watchdog, or were switched off on purpose. */
   readonly nodesExpectedDown?: readonly string[]
   /**
-   * The reason to suppress alerts while the power failure plan is running in the cluster. Alerts about the expected
-   * outages are unnecessary, because the plan sends its own notifications.
+   * Set while the power failure plan is running in the cluster. The text is the reason shown for suppressing alerts
+   * about the resulting outages. The plan sends its own notifications instead.
    */
   readonly powerFailure?: string
   /** The configured hosts of the cluster. */

@@ -6,12 +6,12 @@ import type { Section, TimedReading } from './types.ts'
 export const DEFAULT_POLL_MS = 15_000
 
 /**
- * The age beyond which frequently polled cluster data is stale, unless a long poll interval extends the limit (see
- * `maxSectionAgeMs`). The safety guards use the same value, `MAX_CLUSTER_VIEW_AGE_MS`.
+ * Frequently polled cluster data becomes stale at this age. The limit is higher if the poll interval is long (see
+ * `maxSectionAgeMs`). The safety guards' `MAX_CLUSTER_VIEW_AGE_MS` has the same value.
  */
 export const MAX_VIEW_AGE_MS = 60_000
 
-/** Returns the age in milliseconds up to which a reading of `section` is fresh. */
+/** Returns how many milliseconds a reading of `section` stays fresh. */
 export function maxSectionAgeMs(section: Section, pollMs = DEFAULT_POLL_MS): number {
   const limit = SECTION_TABLE[section].maxAge
   return 'minutes' in limit ? limit.minutes * 60_000 : Math.max(MAX_VIEW_AGE_MS, limit.polls * pollMs)

@@ -33,8 +33,7 @@ export function buildGuestModels(sources: GuestModelInputs): readonly GuestModel
       const configEntry = configs.get(id)
       const hasProcess = isGuestRunning(row, sources)
       const backupJob = backups && (idsWithoutBackupJob?.has(id) ? 'none' : getBackupJobState(row, backups.value))
-      // The fields are listed explicitly because this code runs for hundreds of guests per second, and object spread
-      // would dominate its running time.
+      // Object spread is avoided here because it is too slow. This code runs for hundreds of guests per second.
       return {
         id,
         vmid,

@@ -3,10 +3,13 @@ import type { ClusterModel } from './model-types.ts'
 import type { HaService, HaStatus } from './types.ts'
 
 export type HaTransition = {
-  /** Describes the HA activity that cutting power would disturb. Undefined if HA is idle. */
+  /**
+   * The reason why cutting power now could interfere with HA. Undefined if HA is known to be idle or unavailable in
+   * this Proxmox version.
+   */
   readonly busy?: string
   /**
-   * The offline nodes that HA is fencing or whose services it is recovering. Cutting their power does not interfere
+   * The offline nodes that HA is fencing or moving services away from. Cutting power to these nodes does not interfere
    * with HA.
    */
   readonly fenced: readonly string[]

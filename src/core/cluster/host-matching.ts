@@ -81,8 +81,8 @@ export function listNodeNamesForHosts(
 }
 
 /**
- * Returns the hosts of a cluster, with `node` filled in from the node matches that are already recorded in `state`.
- * This lets callers that cannot resolve host names reuse those matches.
+ * Returns the hosts of a cluster. Each host's `node` is filled in from the host-to-node mapping stored in `state`, so
+ * the caller does not need to resolve host names.
  */
 export function listHostsWithNodes(state: State, cluster: string): readonly ClusterHost[] {
   const { nodeNames = {} } = getClusterFeeds(state).peers[cluster] ?? {}
@@ -91,9 +91,11 @@ export function listHostsWithNodes(state: State, cluster: string): readonly Clus
 }
 
 /**
- * Finds the hosts that may be nodes of this cluster but are not matched to any node. Returns a map from host name to a
- * message that explains how to fix the configuration. `externalHosts` are the hosts whose `cluster` has no entry under
- * `proxmox`, perhaps because their `cluster` setting was omitted by mistake.
+ * Finds hosts that may belong to this cluster but match none of its nodes. Returns a map from host name to a message
+ * that explains how to fix the configuration.
+ *
+ * `externalHosts` are hosts that are not assigned to any cluster under `proxmox`. They are checked too, because the
+ * user may have forgotten their `cluster` setting.
  */
 export function findUnmatchedHosts(
   { cluster, nodes }: { readonly cluster: string; readonly nodes: readonly Node[] },

@@ -16,7 +16,7 @@ type StartAttempts = {
   /** The sequence number of the node boot that these start attempts belong to. */
   readonly bootNumber: number
   readonly attemptedGuestIds: readonly string[]
-  /** The time when the startup delay of the last started guest ends. */
+  /** The earliest time to start the next guest. It is determined by the startup delay of the previous guest. */
   readonly nextAt?: Instant
 }
 
@@ -80,9 +80,8 @@ export function planNextGuestStart(
 }
 
 /**
- * Returns the node's `onboot` guests that have not run since the node booted, in start order. Guests that are known to
- * be stopped for a reason other than a missed start are omitted. The caller must check whether each guest may be
- * started.
+ * Returns the node's `onboot` guests that may have missed their start at boot, in start order. Guests that are known to
+ * be stopped for another reason are omitted. The caller must still check whether it is safe to start each guest.
  */
 export function guestsNotStartedAtBoot(node: string, boot: NodeBoot, model: ClusterModel): readonly GuestModel[] {
   return model.guests

@@ -127,8 +127,8 @@ export type GuestModel = {
    */
   readonly running?: boolean
   /**
-   * QEMU's run state, such as `io-error` or `paused`, if the VM's process exists but is not executing. `running` is
-   * then still true, because such a VM has to be stopped or moved like any other.
+   * Set if the VM's process exists but the VM is not executing. The value is QEMU's run state, such as `io-error` or
+   * `paused`. `running` stays true, because a frozen VM must be stopped or migrated like a running one.
    */
   readonly frozen?: string
   /** The guest's latest entry in the cluster resource list. */

@@ -80,8 +80,8 @@ export function buildClusterModel(views: ClusterViews, now: Instant, pollMs = DE
 }
 
 /**
- * Returns the QDevice state that each online node reports. Offline nodes are ignored, because their QDevice daemon was
- * already stopped when they were last polled.
+ * Returns the QDevice state that each online node reports. Offline nodes are ignored, because their last report may
+ * show a QDevice daemon that was stopped for the shutdown.
  */
 function listQdeviceReadings(
   context: TrustedViewContext,

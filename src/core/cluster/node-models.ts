@@ -86,8 +86,8 @@ function isNodePresent(name: string, { views, viewComparison }: TrustedViewConte
 }
 
 /**
- * Reports whether a node is in HA maintenance mode. If it is unknown who requested it, an operator is assumed to have
- * done so.
+ * Reports whether a node is in HA maintenance mode. If the list of maintenance requests is unavailable, the maintenance
+ * is assumed to have been requested by an operator.
  */
 function isInHaMaintenance(name: string, ha: HaStatus | undefined, isPresent: boolean | undefined): boolean {
   if (ha === undefined) return false

@@ -38,9 +38,9 @@ export function summarizePeerReports(
 }
 
 /**
- * Counts the votes of the unreachable nodes when no responding node has quorum. If the unreachable nodes also have too
- * few votes for quorum, no part of the cluster has quorum until a node returns. If they have enough votes, the
- * responding nodes may be the minority side of a network partition.
+ * Counts the votes of the unreachable nodes. This is used when none of the responding nodes has quorum. If the
+ * unreachable nodes have enough votes, they may have quorum on the other side of a network partition. Otherwise, no
+ * part of the cluster has quorum until a node returns.
  */
 function countUnreachableVotes(
   node: string,
@@ -82,8 +82,8 @@ function countUnreachableVotes(
     else if (!wasOff) others[name] = votesOf(name)
     if (host !== undefined && wasOff) awayBefore.push(host)
   }
-  // Omit the QDevice's votes if, according to their last reports, none of the nodes that may still be running is
-  // connected to the QDevice.
+  // Count the QDevice's votes only if a running node could still be connected to it. For unreachable nodes, use their
+  // last reported QDevice state.
   const possiblyRunningNodes = missingNodes.filter((name) => name === node || !isOff(name))
   const isQdeviceLost = [...respondingNodeViews, ...possiblyRunningNodes.map((name) => views[name])].every(hasNoQdevice)
   if (device !== undefined && !isQdeviceLost) others['the QDevice'] = qdeviceVotes
@@ -103,8 +103,8 @@ function hasNoQdevice(view: NodeView | undefined): boolean {
 }
 
 /**
- * Reports whether, according to the polled node, node `name` had already been offline for at least
- * `ASSUME_OFFLINE_AFTER_MS` when the polled node lost quorum.
+ * Reports whether node `name` went offline at least `ASSUME_OFFLINE_AFTER_MS` before quorum was lost. Both times are
+ * taken from the given view.
  */
 function wasOfflineBeforeQuorumLoss({ status }: NodeView, name: string): boolean {
   const quorumLostAt = status?.since?.quorum

@@ -100,8 +100,7 @@ function computeBootTimes(nodes: readonly NodeModel[]): NonNullable<ClusterPeerS
 }
 
 /**
- * Removes the recorded shutdowns and reboots of nodes that are online, because those nodes have either not stopped yet
- * or are already back.
+ * Returns `stops` without the nodes that are online. Such a node has either not gone down yet or has already come back.
  */
 function excludePresentNodes(stops: Readonly<Record<string, CleanStop>>, nodes: readonly NodeModel[]) {
   const presentNodes = new Set(nodes.filter(({ isPresent }) => isPresent === true).map(({ name }) => name))

@@ -20,8 +20,8 @@ export function mergeQdeviceReadings<W extends QDeviceReading>(readings: readonl
   if (failed !== undefined) return failed
   const readingsWithDevice = readings.filter(({ value }) => value.state !== 'none')
   for (const emptyReading of readings.filter(({ value }) => value.state === 'none')) {
-    // Compare only reports from the same time, because some nodes may not have been polled since the QDevice was added
-    // or removed.
+    // Skip pairs of readings taken around the time when the QDevice was added or removed. They may differ just because
+    // one node has not been polled again yet.
     const deviceReading = readingsWithDevice.find((other) => areReadingsConcurrent(emptyReading, other, 'qdevice'))
     if (deviceReading === undefined) continue
     return { ...emptyReading, value: { ...deviceReading.value, state: 'failed', words: QDEVICE_STOPPED_MESSAGE } }

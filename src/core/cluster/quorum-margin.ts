@@ -2,8 +2,8 @@ import type { QDevice, QuorumMargin } from '../state/features/update-observation
 import type { ClusterStatus, NodeVotes } from './types.ts'
 
 /**
- * Returns the quorum margin that is shown in alerts, metrics and the user interface. If only some nodes have lost
- * contact with the QDevice, this is the margin of the nodes that are still connected to it.
+ * Returns the quorum margin (spare votes) to show in alerts, metrics and the user interface. If some nodes have lost
+ * the QDevice but others have not, returns the margin as seen by the connected nodes.
  */
 export function clusterWideMargin({ margin }: { readonly margin?: QuorumMargin }): QuorumMargin | undefined {
   return margin?.withQdevice ?? margin
@@ -20,8 +20,8 @@ export function marginWithPartialQdevice(
   connectedCount: number,
 ): QuorumMargin {
   const margin = computeQuorumMargin(status, votes, qdevice)
-  // If only one node is connected to the QDevice, the QDevice's votes are lost when that node fails, so they do not
-  // help the cluster survive a failure.
+  // The QDevice's votes are counted only if at least two nodes are connected to it. With a single connected node, one
+  // failure would remove both that node's votes and the QDevice's votes.
   if (qdevice?.state !== 'failed' || connectedCount < 2) return margin
   const connectedMargin = computeQuorumMargin(status, votes, { ...qdevice, state: 'connected' })
   const survivesFailures = Math.max(

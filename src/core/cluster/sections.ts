@@ -6,7 +6,10 @@ export type RequiredPrivilege = {
    * list.
    */
   readonly anyOf: readonly string[]
-  /** True if the privilege is also needed on subpaths, because the token would otherwise see only some objects. */
+  /**
+   * True if the privilege must also be granted on subpaths, such as `/vms/100`. Without that, the API token sees only
+   * some of the objects.
+   */
   readonly below: boolean
   /**
    * `from` is the first major version of Proxmox VE that requires the privilege, and `until` is the first version that
@@ -144,8 +147,8 @@ const SECTION_DECLARATIONS = {
     staggered: true,
     requiredPrivileges: [],
   },
-  // The interval is 0 so that this section is polled on every pass, but only guests whose cached settings are out of
-  // date are read again.
+  // The interval is 0, so this section is polled on every pass of the polling loop. Each poll fetches only the guests
+  // whose cached settings are out of date.
   guests: {
     description: 'the guest settings',
     dataScope: 'node',
@@ -164,9 +167,10 @@ const SECTION_DECLARATIONS = {
 export type Section = keyof typeof SECTION_DECLARATIONS
 
 /**
- * The kinds of data, called sections, that make up the cluster model on which safety decisions are based. The age and
- * last error are tracked per section, so a failure to read one section does not affect the others. Data that is needed
- * only by health checks is declared as a `Reading` (see checks/frame/reading.ts) instead.
+ * The definitions of all sections. A section is one kind of polled data in the cluster model, which the safety
+ * decisions rely on. Each section has its own age and last error, so one failing section does not affect the others.
+ *
+ * If data is needed only by health checks, declare it as a `Reading` instead (see checks/frame/reading.ts).
  */
 export const SECTION_TABLE: Readonly<Record<Section, SectionDeclaration>> = SECTION_DECLARATIONS
 

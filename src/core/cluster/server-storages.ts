@@ -1,8 +1,8 @@
 import type { BackupServerStorage } from './types.ts'
 
 /**
- * Identifies which storages belong to a Backup Server, by the server's host name, its pinned fingerprint, or an
- * explicit list of storage names.
+ * The settings that are used to find a Backup Server's storages. If `storages` is set, it lists them by name. Otherwise
+ * they are matched by the server's host name or pinned fingerprint.
  */
 export type BackupServerIdentity = {
   readonly host: string

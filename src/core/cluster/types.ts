@@ -7,8 +7,8 @@ export type TimedReading<T> = {
   readonly at: Instant
   readonly value: T
   /**
-   * For each value that is compared between nodes, the time of its last change (see change-times.ts). A missing entry
-   * means that no change was observed.
+   * The time at which each tracked value, such as quorum, last changed (see change-times.ts). A value has no entry if
+   * no change was observed.
    */
   readonly since?: Readonly<Record<string, Instant>>
 }
@@ -224,8 +224,8 @@ export type TaskLog = {
   readonly guests: Readonly<Record<string, { readonly ok: boolean; readonly why?: string }>>
   readonly command?: BackupCommand
   /**
-   * The guests on the node that the backup job listed but did not process. Undefined if the job has no explicit guest
-   * list or the log is incomplete.
+   * The guests on this node that the backup job should have backed up but never got to. Undefined if the job has no
+   * explicit guest list or the log is incomplete.
    */
   readonly unreached?: readonly string[]
   /** The final status, taken from the last line of the log. */
@@ -240,7 +240,8 @@ export type BackupCommand = Pick<BackupJob, 'vmids' | 'exclude' | 'pool' | 'stor
 }
 
 /**
- * A finished backup task that is not waiting for its log to be fetched. `log` is undefined if the log will not be read.
+ * A finished backup task. Its log has either been parsed already or will never be read, in which case `log` is
+ * undefined.
  */
 export type BackupRun = Task & { readonly endS: number; readonly log?: TaskLog }
 
@@ -260,7 +261,7 @@ export type BackupJob = {
   readonly storage?: string
 }
 
-/** A storage that refers to a namespace of a datastore on a Backup Server. `namespace` is empty for the root. */
+/** A Proxmox VE storage that is backed by a Backup Server datastore. `namespace` is empty for the root namespace. */
 export type BackupServerStorage = {
   readonly storage: string
   readonly server: string

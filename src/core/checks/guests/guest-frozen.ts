@@ -36,7 +36,8 @@ function findPauseTask({ frozen, vmid }: GuestModel, { tasks }: ClusterModel): T
 }
 
 /**
- * Reports whether a user recently paused the VM, or the guest OS suspended itself and the VM is not required to run.
+ * Reports whether the VM is paused on purpose. A pause by a user is accepted for up to `thresholds.guestPaused`. A
+ * suspend by the guest OS is accepted if the VM is not required to run.
  */
 function isPausedOnPurpose(guest: GuestModel, context: ClusterContext): boolean {
   if (guest.frozen === 'suspended') return shouldRun(guest) === false
@@ -60,8 +61,9 @@ function describeFrozenGuest(guest: GuestModel, model: ClusterModel): string {
 }
 
 /**
- * Returns a reason to suppress the alert if a task is running on the VM or the task list is unavailable. Backups,
- * snapshots and migrations take a VM through states such as `paused`, `prelaunch` and `inmigrate`.
+ * Returns the reason to suppress the alert, if any. Backups, snapshots and migrations put a VM in states such as
+ * `paused`, `prelaunch` and `inmigrate`. The alert is therefore suppressed while a task is running on the VM or the
+ * task list is unavailable. Fault states such as `io-error` are never suppressed here.
  */
 function suppressionReason(
   { frozen = '', vmid, node }: GuestModel,

@@ -27,8 +27,8 @@ const stuckLock: CheckAlert = {
       .map((guest) => ({
         subject: guest.id,
         sentence: `${formatGuestName(guest)} on ${guest.node} is locked (${guest.lock}), but no task is running on it. If nothing else is using it, run ${guest.type === 'lxc' ? 'pct' : 'qm'} unlock ${guest.vmid}.`,
-        // While a task is running, suppress the finding instead of dropping it, so that a firing alert does not
-        // resolve. A later task, such as the nightly backup, does not remove a stale lock.
+        // A new task, such as the nightly backup, does not remove a stale lock. Suppress the finding while a task runs,
+        // because dropping the finding would resolve the alert.
         suppressedBy: guest.task && `A ${guest.task.type} task is running on it.`,
       })),
   isKnown: (context) => isGuestListFresh(context) && context.model.sections.tasks?.fresh === true,

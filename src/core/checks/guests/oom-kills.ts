@@ -12,7 +12,10 @@ type OomKill = {
   readonly guest: string
   /** Whether the whole node ran out of memory, rather than the guest reaching its own limit. */
   readonly isGlobal: boolean
-  /** True if the kill stops the whole guest. False if the killed process was in a container that may keep running. */
+  /**
+   * True if the kill stops the whole guest. False if it hit a container process other than init, so the container may
+   * still be running.
+   */
   readonly isFatal: boolean
   readonly at: Instant
   readonly loggedMs: number
@@ -21,8 +24,8 @@ type OomKill = {
 const MAX_KILLS = 50
 const STOP_TASKS = new Set(['vzstop', 'vzshutdown', 'vzreboot'])
 /**
- * How long after an OOM kill was seen it can still trigger an alert. After that, the state of the guest determines when
- * the alert resolves.
+ * An OOM kill triggers an alert only if it was seen within this time. Once the alert has fired, the guest's state
+ * determines when it resolves.
  */
 const RECENT_KILL_WINDOW_MS = 5 * MINUTE
 /**

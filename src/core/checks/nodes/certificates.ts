@@ -4,8 +4,8 @@ import { buildMetricSamples, nodeResolutionMessage, requireFreshField } from '..
 import type { Threshold } from '../frame/thresholds.ts'
 
 /**
- * The default is below 14 days, because a daily Proxmox job renews Proxmox's own certificates when less than two weeks
- * are left.
+ * A daily Proxmox job renews the built-in certificates when less than 14 days are left. The default is lower, so that
+ * the job can run before the alert fires.
  */
 const CERTIFICATE_DAYS_LEFT: Threshold = {
   key: 'certificateDaysLeft',

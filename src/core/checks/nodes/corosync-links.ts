@@ -37,8 +37,8 @@ type LinkStates = { readonly links: readonly Link[]; readonly configured?: reado
 const MAX_LINKS = 256
 const MAX_FLAPS = 100
 /**
- * If all links to a peer were down for longer than this, the outage is not counted as a flap, because the peer may have
- * rebooted.
+ * The longest outage of all links to a peer that is still counted as a flap. A longer outage may be a reboot of the
+ * peer.
  */
 const MAX_FLAP_MS = 30_000
 
@@ -56,8 +56,8 @@ const linkStatesReading: JournalReading<LinkStates> = {
     if (identifier !== 'corosync') return before
     const configured = /Configured link number (\d+)/.exec(message)?.[1]
     if (configured !== undefined) {
-      // corosync logs its links in ascending order at each start and reload, so stored link numbers that are not lower
-      // than this one are from the previous listing and are dropped.
+      // corosync lists its links in ascending order at each start and reload. Any stored link number that is equal or
+      // higher must be from the previous listing, so drop it.
       return { ...before, configured: [...(before.configured ?? []).filter((entry) => entry < configured), configured] }
     }
     const lostPeerId = Number(/host: (\d+) has no active links/.exec(message)?.[1])
@@ -80,8 +80,8 @@ function applyLinkChange(links: readonly Link[], change: Omit<Link, 'isPeerLost'
   const others = links.flatMap((entry) => {
     if (entry === last) return []
     if (entry.peerId !== peerId || !entry.isPeerLost) return [entry]
-    // The peer was marked as lost but is reachable again. If this line reports a link going down, the watchdog missed
-    // the lines about the peer reconnecting, so drop the outdated states of the peer's other links.
+    // This is another link to a peer that was marked as lost. If a link just came up, the peer is reachable again. If a
+    // link just went down, the watchdog missed the peer reconnecting, so drop this outdated entry.
     return isUp ? [{ ...entry, isPeerLost: false }] : []
   })
   return [...others, { ...change, isPeerLost: false, flaps }].slice(-MAX_LINKS)
@@ -107,7 +107,10 @@ function isLinkRemoved(context: ClusterContext, link: string): boolean {
   return nodes.some(({ name }) => context.journal(linkStatesReading, name)?.configured?.includes(link) === false)
 }
 
-/** Returns one finding for each link number, because one bad cable shows up in the journal of every node. */
+/**
+ * Merges the affected links into one finding per link number. One bad cable shows up in the journal of every node, but
+ * should raise only one alert.
+ */
 function findingsPerLink(
   context: ClusterContext,
   affected: readonly NodeLink[],

@@ -19,7 +19,10 @@ export function keepFiringUntil(
   }
 }
 
-/** Returns the subjects of an alert that are failing now or are not yet known to have recovered. */
+/**
+ * Returns the subjects (such as disks or pools) that the alert applies to. A subject is included if it is failing now,
+ * or if its alert is open and its state is unknown.
+ */
 export function affectedSubjects(context: ClusterContext, name: CheckAlertName, alert: CheckAlert): string[] {
   const unresolved = context.open(name).filter(({ subject }) => alert.isKnown?.(context, subject) === false)
   return [...new Set([...alert.findProblems(context), ...unresolved].map(({ subject }) => subject))]

@@ -7,7 +7,7 @@ import { splitNodeSubject } from './persistent-faults.ts'
 
 const CLOCK_DRIFT_IMPACT = 'its clock will drift'
 
-/** The essential services, each with the consequence for a node if it is not running. */
+/** Maps each essential service to a description of what breaks on a node when the service is down. */
 const IMPACT_BY_SERVICE: ReadonlyMap<string, string> = new Map([
   ['pve-cluster', 'its configuration in /etc/pve is unavailable'],
   ['pvedaemon', 'its guests cannot be managed'],
@@ -28,8 +28,8 @@ const IMPACT_BY_SERVICE: ReadonlyMap<string, string> = new Map([
 /** Matches the states of a systemd unit that is not installed or was disabled on purpose. */
 const DISABLED_UNIT_STATE = /^(?:not-found|masked|disabled)/
 /**
- * The alert is suppressed if the service list was read this soon after a boot, because some services may not have
- * started yet.
+ * How long services may take to start after a boot. The alert is suppressed if the service list was read during this
+ * time.
  */
 const STARTUP_GRACE_MS = 3 * MINUTE
 
@@ -64,8 +64,8 @@ const serviceDown: CheckAlert = {
   subjectKind: ['node', 'service'],
   description: 'An essential service, such as pvescheduler or pvestatd, is enabled on a node but is not running.',
   firstStep: 'Run systemctl status on the node to see why, then start the service.',
-  // The delay is longer than the five-minute polling interval, so that a service that restarts during an update does
-  // not trigger the alert.
+  // Services are polled every five minutes. Wait longer than one interval, so that a brief restart during an update
+  // does not trigger the alert.
   forMs: 7 * MINUTE,
   keepFiringMs: 0,
   expectedInPowerFailure: true,

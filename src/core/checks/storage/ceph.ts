@@ -16,7 +16,7 @@ const EXPECTED_WHILE_NODE_DOWN =
   /^(?:MON_DOWN|MON_CLOCK_SKEW|MGR_DOWN|OSD_(?:\w+_)?DOWN|OSD_FLAGS|OSDMAP_FLAGS|OSD_SLOW_PING_TIME_\w+|PG_AVAILABILITY|PG_DEGRADED|OBJECT_MISPLACED|SLOW_OPS|FS_DEGRADED|FS_WITH_FAILED_MDS|MDS_INSUFFICIENT_STANDBY|MDS_SLOW_METADATA_IO)\b/
 const NOOUT_FLAG_WARNING = 'OSDMAP_FLAGS: noout flag(s) set'
 
-/** Reports whether the node that is polled for cluster-wide data does not have Ceph installed. */
+/** Reports whether the regular Ceph status poll fails because Ceph is not installed on the polled node. */
 function isCephUnsupported({ trusted, ceph, nodes }: ClusterModel): boolean {
   const codes = nodes.flatMap(({ online, errors }) => (online === true && errors.ceph?.code) || [])
   return trusted && ceph?.fresh !== true && codes.length > 0 && codes.every((code) => code === 'not-supported')
@@ -25,14 +25,14 @@ function isCephUnsupported({ trusted, ceph, nodes }: ClusterModel): boolean {
 const usesCeph = ({ storages }: ClusterModel) => storages.some(({ type }) => type === 'rbd' || type === 'cephfs')
 
 /**
- * The Ceph status and the node that reported it. If all nodes were queried and none had Ceph installed, for example
- * because the Ceph cluster is external, only `searchedAt` is set, to the time of that search.
+ * The Ceph status and the node that reported it. If no node has Ceph installed (as with an external Ceph cluster), both
+ * are undefined. In that case, `searchedAt` records when all nodes were last tried.
  */
 type CephOnNode = { readonly node?: string; readonly ceph?: CephStatus; readonly searchedAt?: Instant }
 
 /**
- * Reads Ceph's health from another node if the node that is normally polled does not have Ceph installed. Only nodes
- * with Ceph installed report its health.
+ * Reads Ceph's health from any online node that has Ceph installed. This fallback is used when the regular poll goes to
+ * a node without Ceph, which cannot report the health.
  */
 export const cephFallbackReading: Reading<CephOnNode> = {
   name: 'ceph-on-other-node',
@@ -57,8 +57,8 @@ export const cephFallbackReading: Reading<CephOnNode> = {
 type CephHealth = { readonly status: CephStatus['health']; readonly reasons: readonly string[] }
 
 /**
- * Returns Ceph's health, ignoring muted health checks and the `noout` flag if the watchdog set it. Returns undefined if
- * no current status is available.
+ * Returns Ceph's health, or undefined if no current status is available. Muted health checks are ignored. The `noout`
+ * warning is also ignored if the watchdog set that flag itself.
  */
 function getEffectiveHealth(context: ClusterContext): CephHealth | undefined {
   const { model, evidence } = context

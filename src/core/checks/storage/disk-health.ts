@@ -41,8 +41,8 @@ type SmartdReport = {
 }
 
 /**
- * For each kind of fault, the message that reports it and the message that clears it, if any (smartmontools,
- * smartd.cpp).
+ * The smartd messages to watch for (smartmontools, smartd.cpp). Each entry has a fault kind, a pattern for the fault
+ * message, and optionally a pattern for the recovery message.
  */
 const SMARTD_MESSAGES = [
   [
@@ -61,13 +61,13 @@ const SMARTD_MESSAGES = [
 const TEMPERATURE_WARNING = /^Critical Warning \(0x02\)|^(?!Critical).*temperature/i
 const MAX_REPORTS = 128
 /**
- * A report about a disk that Proxmox does not list expires after this long unless smartd repeats it, because the
- * watchdog cannot detect that such a disk was replaced.
+ * How long a smartd report stays valid for a disk that Proxmox does not list. The watchdog cannot detect the
+ * replacement of such a disk, so the report expires unless smartd repeats it.
  */
 const UNLISTED_REPORT_TTL_MS = 7 * DAY
 /**
- * The minimum time between a smartd report and a later disk list for the list to show that the disk was removed. The
- * margin ensures that the request for the list started after the report.
+ * A disk that is missing from the disk list is treated as removed only if the list is this much newer than the smartd
+ * report. The margin ensures that the list was requested after smartd logged the report.
  */
 const LIST_MARGIN_MS = 2 * MINUTE
 
@@ -126,7 +126,7 @@ function hasSmartStatusSince(context: ClusterContext, node: string, name: string
   return disk !== undefined && isSsd(disk) && disk.misses === 0 && elapsedMs(at, smartAt) > 0
 }
 
-/** Returns a finding for each disk that has smartd reports accepted by `matches`. */
+/** Returns one finding per disk with smartd faults. The `matches` function selects which smartd reports to include. */
 function listSmartdFindings(
   context: ClusterContext,
   matches: (report: SmartdReport, node: string) => boolean,
@@ -201,8 +201,8 @@ const badSectors: CheckAlert = {
     const reports = context
       .journal(smartdReportsReading, node)
       ?.filter(({ disk, kind }) => disk === name && kind !== 'health')
-    // Recover the original faults from the smartd messages that the alert's description quotes. After the watchdog
-    // restarts, the description is the only record of which faults smartd has yet to report as cleared.
+    // Parse the original smartd messages out of the alert's description. After a watchdog restart, the description is
+    // the only record of the faults that triggered the alert.
     const quotedMessages = (sentence ?? '').split(/"|; /)
     const areFaultsCleared = SMARTD_MESSAGES.every(
       ([kind, faultPattern]) =>

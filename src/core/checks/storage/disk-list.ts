@@ -18,7 +18,7 @@ export type Disk = {
   readonly serial: string
   /** The World Wide Name. It is `unknown` for most virtual disks and for disks in USB enclosures. */
   readonly wwn: string
-  /** When this disk replaced another disk with the same name. */
+  /** The time at which this disk replaced an earlier disk with the same device name. */
   readonly replacedAt?: Instant
   /** The SMART status, or undefined if it was not read. */
   readonly health?: string
@@ -54,8 +54,8 @@ const REMAINING_LIFE_ATTRIBUTES = [
   /Life(?:time)?_(?:Remain|Left)|Remaining_Lifetime|Life(?:time)?_Used|Write\/Erase_Ct_BC/,
 ]
 /**
- * The ID of a SMART attribute that is ignored. WD and SanDisk name it Media_Wearout_Indicator, but on some of their
- * models it counts up instead of down.
+ * This SMART attribute is ignored when estimating wear. WD and SanDisk call it Media_Wearout_Indicator, but on some of
+ * their models it counts up instead of down.
  */
 const AMBIGUOUS_ATTRIBUTE_ID = 230
 
@@ -65,8 +65,8 @@ export const disksReading: Reading<DiskList> = {
   name: 'disks',
   description: 'the disks',
   scope: 'node',
-  // Most polls return the previous value without sending a request. The interval is short only so that a bad or missing
-  // SMART status is confirmed quickly.
+  // The short interval allows a bad or missing SMART status to be rechecked quickly. Most polls just return the
+  // previous value without sending a request.
   intervalMs: 5 * MINUTE,
   isSlow: true,
   // The value is stored so that the disks are not listed again every time the watchdog starts.
@@ -106,8 +106,8 @@ export const diskChangesReading: JournalReading<Instant> = {
 }
 
 /**
- * Returns the time of a boot or a disk change that happened after the disks were last listed, if any. Either event can
- * change the disk names.
+ * If the node booted or a disk was added or removed since the disks were last listed, returns the time of that event.
+ * Either event can change the device names.
  */
 function findChangeSinceListing({ clusters, node, previous, journal }: ReadContext<DiskList>): Instant | undefined {
   const nodeStatus = clusters[0]?.nodes.find(({ name }) => name === node)?.own
@@ -188,8 +188,8 @@ export function diskLabel(context: ClusterContext, node: string, name: string): 
 }
 
 /**
- * Reports whether a different disk now has this name: either the disk was replaced after `at`, or its serial number
- * differs from the one in the alert's description.
+ * Reports whether the device name now belongs to a different disk. This is true if the disk was replaced after `at`, or
+ * if the alert description (`sentence`) has a different serial number. Also returns true if the node was removed.
  */
 export function isDiskReplaced(
   context: ClusterContext,

@@ -37,7 +37,10 @@ const IO_ERROR_PATTERN =
  * Unlike block layer errors, this is reported for every kind of device.
  */
 const READ_ONLY_REMOUNT_PATTERN = /^EXT4-fs \(([\w-]+)\): Remounting filesystem read-only/
-/** Matches commands that disks need not support. Their errors are ignored, because a healthy disk may reject them. */
+/**
+ * Matches optional disk commands such as DISCARD. Their errors are ignored, because a healthy disk may not support
+ * them.
+ */
 const OPTIONAL_COMMAND = /\((?:DISCARD|WRITE_ZEROES|WRITE_SAME|SECURE_ERASE)\)/
 
 const ioErrorsReading: JournalReading<readonly LastDiskError[]> = {

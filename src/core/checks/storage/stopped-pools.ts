@@ -19,8 +19,8 @@ type PoolMode = { readonly pool: string; readonly mode: string; readonly at: Ins
 
 const MAX_POOLS = 32
 /**
- * The minimum time between the kernel suspending a ZFS pool and a later reading for that reading to show that the pool
- * has resumed. The margin ensures that the request started after the pool was suspended.
+ * After a ZFS pool is suspended, its polled state is ignored unless it was read at least this much later. An earlier
+ * response may still show the pool's state from before the suspension.
  */
 const READING_MARGIN_MS = 2 * MINUTE
 

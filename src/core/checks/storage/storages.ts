@@ -35,8 +35,8 @@ export function isActiveOrRemoved(model: ClusterModel, subject: string): boolean
 }
 
 /**
- * Returns the labels of one metric series for each node that reports the storage's state. Prometheus therefore raises
- * one alert per node for a shared storage.
+ * Returns one set of metric labels for each node that reports the storage's state. A shared storage thus has several
+ * series, and Prometheus raises one alert per node.
  */
 export function listStorageSeries(model: ClusterModel, subject: string): readonly Labels[] {
   return findStoragesBySubject(model, subject).flatMap(({ node, active }) => (active === undefined ? [] : [{ node }]))

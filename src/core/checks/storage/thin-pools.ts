@@ -19,8 +19,9 @@ const THIN_METADATA_FULL: Threshold = {
 }
 
 /**
- * Reports whether the node has an LVM storage, in which case Proxmox already runs LVM commands every ten seconds. On
- * other nodes, an additional LVM command could wake a disk, because LVM reads the label of each physical volume.
+ * Reports whether the node has an LVM storage. If it does, Proxmox already runs LVM commands there every ten seconds,
+ * so one more is harmless. Otherwise an LVM command could wake a disk, because LVM reads the label of each physical
+ * volume.
  */
 export function hasLvmStorage(clusters: readonly ClusterModel[], node: string): boolean {
   return clusters.some(({ storages }) =>

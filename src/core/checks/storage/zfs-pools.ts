@@ -32,8 +32,8 @@ export type ZfsPool = {
   readonly health: string
   readonly usedRatio?: number
   /**
-   * Undefined if only the list of pools could be read. `detailsError` then gives the reason, unless the node does not
-   * support the request for details.
+   * The output of `zpool status`, or undefined if it could not be read. `detailsError` holds the error, except when the
+   * node does not support the request.
    */
   readonly details?: PoolDetails
   readonly detailsError?: string
@@ -171,8 +171,8 @@ const findPool = (context: ClusterContext, subject: string) =>
   listZfsPools(context).find((pool) => pool.subject === subject)
 
 /**
- * Reports whether the pool's state is known: either it was read completely, or the pool was removed. A pool that is no
- * longer listed may have failed to import, so it is treated as removed only if all ZFS storages on its node are active.
+ * Reports whether the pool was read successfully or is known to have been removed. A pool that is missing from the list
+ * may just have failed to import. It is therefore treated as removed only if all ZFS storages on its node are active.
  */
 function isPoolKnown(context: ClusterContext, subject: string): boolean {
   const { model } = context

@@ -71,8 +71,8 @@ export function runReadingWithResponses<T>(
 export type CheckScenario = {
   readonly cluster?: TestClusterSpec
   /**
-   * Each entry holds a reading, its node (empty for the whole source), its value or a `FailedRequest`, and its age in
-   * seconds.
+   * The poll results that the checks see. `node` is empty if the reading covers a whole cluster or Backup Server.
+   * `value` may be a `FailedRequest`.
    */
   readonly readings?: readonly (readonly [reading: Reading, node: string, value: unknown, ageS?: number])[]
   /** The journal lines that each node has just logged. */
@@ -111,8 +111,8 @@ export function runCheckScenario(checks: readonly AnyCheck[], scenario: CheckSce
 }
 
 /**
- * Runs one check, along with the blind-spot check that alerts when its data cannot be read. The entries of `failing`
- * and `resolved` have the form `NAME SUBJECT`.
+ * Runs one check against a test scenario. Also runs the blind-spot check, which alerts on data that cannot be read. The
+ * returned `failing` and `resolved` lists hold strings of the form `NAME SUBJECT`.
  */
 export function evaluateCheck(check: AnyCheck, scenario: CheckScenario = {}) {
   const results = runCheckScenario([check, createBlindSpotCheck(check.source ?? 'cluster', [check])], scenario)

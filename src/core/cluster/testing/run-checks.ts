@@ -49,7 +49,7 @@ export function evaluateClusterFindings(
   return evaluateClusterRules(buildClusterFacts(buildClusterViews(spec), externalFacts), open, occurrenceIds).findings
 }
 
-/** Returns the alert name and subject, separated by a space, of each finding whose alert condition is true. */
+/** Returns a `NAME SUBJECT` string for each finding whose alert condition is true. */
 export function activeAlertKeys(findings: readonly AlertObservation[]): string[] {
   return findings.filter(({ holds }) => holds).map(({ name, subject }) => `${name} ${subject}`)
 }
