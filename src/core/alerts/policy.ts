@@ -6,8 +6,8 @@ export type AlertPolicy = {
   readonly channels: readonly ChannelPolicy[]
   readonly receivers: readonly ReceiverPolicy[]
   /**
-   * The routes, in order. An alert takes the first matching route, and is also matched against later routes if that
-   * route has `goOn` set. The last route matches every alert.
+   * The routes, in order. An alert takes the first route that matches. If that route has `goOn` set, matching continues
+   * with the next route. The last route matches every alert.
    */
   readonly routes: readonly RoutePolicy[]
   readonly inhibitions: readonly InhibitionPolicy[]
@@ -20,8 +20,8 @@ export type AlertPolicy = {
   readonly expireAfterMs: number
   readonly quietHours?: QuietHours
   /**
-   * If two watchdogs relay the same alerts, how long this one waits for the primary to deliver a message. It is 0 on
-   * the primary, and undefined if there is only one watchdog.
+   * How long the secondary watchdog waits for the primary to deliver an alert that both of them relay. It is 0 on the
+   * primary, and undefined if there is only one watchdog.
    */
   readonly relayWaitMs?: number
   /** The names of the built-in alerts that are disabled. */
@@ -73,8 +73,8 @@ export type RoutePolicy = {
 }
 
 /**
- * An inhibition rule. While an incident that matches `source` is firing, it inhibits the incidents that match `target`
- * and whose labels agree with its own, as specified by `equal`.
+ * An inhibition rule. A firing incident that matches `source` inhibits the incidents that match `target`. `equal` lists
+ * the labels on which the two incidents are compared.
  */
 export type InhibitionPolicy = {
   readonly source: readonly string[]

@@ -6,8 +6,8 @@ import type { AuditedCluster, AuditFinding } from './types.ts'
 const REARM_OVERDUE_MS = 900_000
 
 /**
- * Returns findings for a cluster whose HA is disarmed, regardless of who disarmed it, and for nodes that should already
- * have been re-armed.
+ * Returns a finding if HA is disarmed in the cluster, whether or not the watchdog disarmed it. Also returns a finding
+ * for each node that is overdue to be re-armed.
  */
 export function disarmFindings({ cluster, model, disarmed }: AuditedCluster): readonly AuditFinding[] {
   const scope = { cluster }

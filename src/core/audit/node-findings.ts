@@ -9,7 +9,7 @@ import {
 } from './node-watchdog-state.ts'
 import type { AuditedCluster, AuditFinding, NodeFacts } from './types.ts'
 
-/** Returns findings for an imminent reset of a node, and for conditions that could reset the node by accident. */
+/** Returns findings if a node is about to be reset or could be reset by accident. */
 export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFacts): readonly AuditFinding[] {
   const { node, online } = facts
   if (online === false) return []
@@ -50,9 +50,9 @@ export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFact
 type NodeRef = { readonly cluster: string; readonly node: string }
 
 /**
- * Returns the finding for a watchdog device that is open although HA is not active on the node. If the cluster has HA
- * services, the device will be used again. Otherwise the open device is an unnecessary risk, although it is the default
- * on a new Proxmox installation. Because HA is not active on the node, `hasClient` can only refer to the HA manager.
+ * Returns the finding for a node that has its watchdog device open while HA is not active on it. If the cluster has HA
+ * services, HA will use the device again. Otherwise the open device is an unnecessary risk, although it is the Proxmox
+ * default. `hasClient` refers to the HA manager, the only possible watchdog-mux client on such a node.
  */
 function openDeviceFinding(
   facts: NodeFacts,

@@ -13,8 +13,8 @@ export function isWatchdogDeviceOpen({ inside, journal }: NodeFacts): boolean | 
 }
 
 /**
- * Reports whether the node resets itself when it loses quorum, which happens if its local resource manager (LRM) feeds
- * the watchdog. The HA manager alone does not cause a reset, because it closes its watchdog when it loses its lock
+ * Reports whether the node resets itself when it loses quorum. It does so if its local resource manager (LRM) feeds the
+ * watchdog. The HA manager alone does not cause a reset, because it closes the watchdog after losing the manager lock
  * (pve-ha-manager 5.2.0, src/PVE/HA/CRM.pm, lost_manager_lock).
  */
 export function isSelfFencingActive(facts: NodeFacts): boolean | undefined {

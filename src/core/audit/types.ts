@@ -41,8 +41,8 @@ export type AuditedEndpoint = {
 }
 
 /**
- * A shutdown stage of the power failure plan, with the nodes that are off by the end of the stage and whether HA can be
- * disarmed first.
+ * A shutdown stage of the power failure plan. `stoppedNodes` lists the nodes that are off by the end of the stage.
+ * `disarmsHa` is true if HA can be disarmed before they shut down.
  */
 export type UpsStage = {
   readonly name: string

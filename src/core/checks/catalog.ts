@@ -14,7 +14,7 @@ function listChecksByKind(kind: SourceKind): readonly AnyCheck[] {
   return [...checks, createBlindSpotCheck(kind, checks)]
 }
 
-/** The checks of each kind of source, in the order in which they are shown. */
+/** The checks for clusters and for Backup Servers, in display order. */
 export const CHECKS = {
   cluster: listChecksByKind('cluster'),
   'backup-server': listChecksByKind('backup-server'),
@@ -57,7 +57,7 @@ export function findAlertDefinition(name: string): AlertDefinition | undefined {
   return Object.hasOwn(BUILT_IN_ALERTS, name) ? BUILT_IN_ALERTS[name as BuiltInAlertName] : undefined
 }
 
-/** Returns the labels derived from the subject of a check's alert. An example of a subject is `home/pve1/tank`. */
+/** Derives an alert's labels from its subject, such as `home/pve1/tank`. */
 export function checkAlertLabels(name: string, subject: string): Labels {
   const alert = CHECK_ALERTS.get(name)
   return alert === undefined ? {} : subjectLabels(alert.subjectKind, subject, alert.source)

@@ -13,8 +13,8 @@ export const updateConditions = {
 }
 
 /**
- * Builds a condition that is true while the active update run is paused and satisfies `predicate`. `summary` receives
- * the name of the run if the run is a test.
+ * Builds a condition that is true while the active rolling update is paused and satisfies `predicate`. For a test run,
+ * `summary` is called with the run's display name.
  */
 function pausedUpdateCondition(
   summary: (testName?: string) => string,

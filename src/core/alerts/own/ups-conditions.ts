@@ -27,7 +27,8 @@ const upsChanged: Condition['hasInputChanged'] = (before, after) =>
   before.upsUnits !== after.upsUnits || before.liveUps !== after.liveUps
 const outagesChanged: Condition['hasInputChanged'] = (before, after) => before.powerOutages !== after.powerOutages
 /**
- * Evaluating the power failure plan is expensive, so it is done only when a cluster changes and not on every UPS poll.
+ * Re-evaluates a condition only when a cluster changes. Evaluating the power failure plan is too expensive to do on
+ * every UPS poll.
  */
 const powerSitesChanged: Condition['hasInputChanged'] = (before, after) => before.powerSites !== after.powerSites
 

@@ -13,7 +13,10 @@ export type Matcher = {
 export type ParsedMatcher = Result<{ matcher: Matcher }>
 
 const MATCHER_SYNTAX = /^\s*([^\s=!~"'{},]+)\s*(=~|!~|!=|=)\s*([\s\S]*?)\s*$/
-/** Longer values are truncated before matching, so that an untrusted label cannot make a pattern run for long. */
+/**
+ * Label values are truncated to this length before matching. This limits the time that a regular expression can spend
+ * on untrusted input.
+ */
 const MAX_MATCHED_VALUE_LENGTH = 4_096
 
 /**
@@ -55,7 +58,7 @@ export function matchesAll(matchers: readonly Matcher[], labels: Labels): boolea
   return matchers.every((matcher) => matches(matcher, labels))
 }
 
-/** Returns the labels to match an alert by, adding `severity` if the source did not provide it. */
+/** Returns the alert's labels for use with matchers. Adds a `severity` label if the alert has none. */
 export function getMatchLabels({ labels, severity }: { labels: Labels; severity: AlertSeverity }): Labels {
   return Object.hasOwn(labels, 'severity') ? labels : { ...labels, severity }
 }

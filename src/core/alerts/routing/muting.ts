@@ -10,10 +10,9 @@ const DEAD_HOST_RULE_BASE = {
 }
 
 /**
- * The rules by which an alert about a dead host inhibits the alerts of its guests and services, whichever label they
- * use for the host. Alerts about the host's power are not inhibited, because they report the progress of the recovery.
- * If the dead host's alert is silenced, it no longer inhibits the cluster alerts (`Pve*`), but it still inhibits the
- * others.
+ * While a host is dead, these rules inhibit the alerts about its guests and services, whichever label names the host.
+ * Alerts about the host's power are not inhibited, because they report the progress of the recovery. Silencing the dead
+ * host's alert lifts the inhibition for cluster alerts (`Pve*`) only.
  */
 export const DEAD_HOST_INHIBITIONS: readonly InhibitionPolicy[] = [
   { ...DEAD_HOST_RULE_BASE, target: ['alertname!~"Proxmox.*|Outlet.*|PowerDevice.*|Watchdog.*|Pve.*"'] },
@@ -26,7 +25,8 @@ export type MuteCause =
   | { readonly kind: 'inhibition'; readonly source: Incident }
 
 /**
- * Mutes an incident for the given cause, or unmutes it if there is none. Returns the same object if nothing changes.
+ * Mutes an incident for the given cause, or unmutes it if the cause is undefined. Returns the same object if nothing
+ * changes.
  */
 export function applyMuteCause<I extends Incident | NewIncident>(
   incident: I,
@@ -70,9 +70,9 @@ export function describeMuteCause(cause: MuteCause): string {
 }
 
 /**
- * Filters `events` to those that may be sent for an incident. A muted incident sends only updates and its resolution,
- * and only if a notification was sent for it earlier. For a silenced incident, the resolution is turned into an update,
- * which only edits the existing messages.
+ * Returns the events that may be sent for an incident. A muted incident sends nothing unless a notification was already
+ * sent for it. In that case, it can still send updates and its resolution. A silenced incident sends its resolution as
+ * an update, which only edits the existing messages.
  */
 export function notifiableEvents(
   incident: Incident | NewIncident,
@@ -121,9 +121,9 @@ type MatchableAlert = { readonly labels: Labels; readonly severity: AlertSeverit
 const SEPARATOR = '\u0000'
 
 /**
- * Returns the lookup keys of an alert as the source of an inhibition. The alert inhibits any alert whose
- * `inhibitionTargetKeys` include one of these keys. Using keys keeps the lookup cost constant, even with thousands of
- * source alerts.
+ * Returns the keys used to match an alert with the alerts that it inhibits. It inhibits any alert whose
+ * `inhibitionTargetKeys` include one of these keys. Lookups by key take constant time, even with thousands of source
+ * alerts.
  */
 export function inhibitionSourceKeys(routing: Routing, alert: MatchableAlert): readonly string[] {
   const labels = getMatchLabels(alert)
@@ -135,7 +135,7 @@ export function inhibitionSourceKeys(routing: Routing, alert: MatchableAlert): r
 }
 
 /**
- * Returns the lookup keys of an alert as the target of an inhibition. Emergencies are never inhibited. A rule is
+ * Returns the keys used to look up the alerts that inhibit this alert. Emergencies are never inhibited. A rule is
  * skipped if the alert also matches the rule's source, because two dead hosts could otherwise inhibit each other.
  */
 export function inhibitionTargetKeys(routing: Routing, alert: MatchableAlert): readonly string[] {
@@ -147,7 +147,10 @@ export function inhibitionTargetKeys(routing: Routing, alert: MatchableAlert): r
   })
 }
 
-/** Returns a lookup key for each compared label that the alert has. A rule that compares no labels has a single key. */
+/**
+ * Returns one lookup key for each entry in the rule's `equal` list, skipping labels that the alert lacks. If `equal` is
+ * empty, it returns a single key for the rule.
+ */
 function buildInhibitionKeys(
   inhibition: Inhibition,
   ruleIndex: number,

@@ -67,8 +67,8 @@ function parseInhibitionRule({ source, target, equal, ...rest }: InhibitionPolic
 }
 
 /**
- * Returns the key by which a receiver's alerts are grouped. Besides the `groupBy` labels, the key includes the severity
- * and `holdReason`, so that alerts deferred by quiet hours do not delay other alerts.
+ * Returns the key that groups a receiver's alerts. It consists of the `groupBy` labels, the severity and `holdReason`.
+ * Alerts deferred by quiet hours thus get their own group and do not delay other alerts.
  */
 export function buildGroupKey(
   holdReason: HeldEvent['why'],
@@ -95,8 +95,8 @@ export function isDeferredByQuietHours(
 }
 
 /**
- * Returns the Unix time in milliseconds at which the local time of day is next `toMinute` minutes after midnight. The
- * result can be an hour off across a daylight saving change, so the caller must check quiet hours again at that time.
+ * Returns the next occurrence of a local time of day, in Unix milliseconds. `toMinute` is in minutes since midnight. A
+ * daylight saving change can make the result an hour off, so the caller must check quiet hours again at that time.
  */
 export function nextTimeOfDayMs(toMinute: number, minuteOfDay: number, nowMs: number): number {
   const minutes = (toMinute - minuteOfDay + MINUTES_PER_DAY) % MINUTES_PER_DAY || MINUTES_PER_DAY

@@ -7,9 +7,9 @@ export type Permissions = Readonly<Record<string, readonly string[]>>
 export type MissingPrivilege = { readonly path: string; readonly privilege: string }
 
 /**
- * Returns the privileges that a feature lacks, with their paths. An unlisted path inherits from its nearest parent. A
- * deeper entry replaces inherited privileges (pveum(1)), so a single node or guest can lack what the others have.
- * `major` is the major version of Proxmox VE.
+ * Returns the privileges that a feature needs but `permissions` do not grant, with their paths. An unlisted path
+ * inherits from its nearest parent. An entry for a subpath replaces the inherited privileges (pveum(1)), so a privilege
+ * can be missing on just one node or guest. `major` is the major version of Proxmox VE.
  */
 export function findMissingPrivileges(
   feature: ProxmoxFeature,
@@ -26,8 +26,8 @@ export function findMissingPrivileges(
 }
 
 /**
- * Reports whether `permissions` grant, on the given guest, every privilege that a feature needs. Use it only for
- * features that need nothing but guest privileges.
+ * Reports whether `permissions` allow a feature to be used on the given guest. Do not use it for features that also
+ * need privileges on other paths.
  */
 export function hasPrivilegesOnGuest(
   feature: ProxmoxFeature,
@@ -68,9 +68,8 @@ const PATCHING_PRIVILEGES: readonly RequiredPrivilege[] = [
 ]
 
 /**
- * Reports whether the token appears to be set up for patching, which means that it has VM.Snapshot on some path other
- * than `/`. The patching guide grants nothing on `/`, so a token with VM.Snapshot there is assumed to be an
- * administrator's.
+ * Reports whether the token appears to be set up for patching: it has VM.Snapshot on some path, but not on `/`. The
+ * patching guide grants nothing on `/`, so a token with VM.Snapshot there is assumed to belong to an administrator.
  */
 function isPatchingToken(permissions: Permissions): boolean {
   const inherits = getGrantedPrivileges('/', permissions).includes('VM.Snapshot')

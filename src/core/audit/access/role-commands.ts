@@ -21,10 +21,10 @@ export type ProxmoxRole = {
 }
 
 /**
- * Returns shell commands that create or update the user, token and roles with the minimum privileges for the features.
- * Both `pveum role add` and `role modify` are needed, because the first fails if the role exists and the second if it
- * does not. A privilege-separated token has only the privileges that its user also has, so both get the same roles. The
- * token's secret is shown only once.
+ * Returns shell commands that create or update the user, token and roles. The roles grant only what the features need.
+ * `pveum role add` fails if the role exists and `role modify` fails if it does not, so both are used. The user and the
+ * token get the same roles, because a privilege-separated token is limited to its user's privileges. The token's secret
+ * is shown only once.
  */
 export function buildRoleCommands(request: RoleRequest): readonly string[] {
   const { user, token, major } = request
@@ -56,7 +56,10 @@ export function buildRoleCommands(request: RoleRequest): readonly string[] {
   ]
 }
 
-/** Creates the user and token if they are missing. Listing a user's tokens fails if the user does not exist. */
+/**
+ * Returns the commands that create the user and token if they are missing. The commands detect a missing user by
+ * listing the user's tokens, which fails in that case.
+ */
 function userCommands({ user, token }: RoleRequest): readonly string[] {
   const addUserCommand = `pveum user token list ${user} >/dev/null 2>&1 || pveum user add ${user} --comment "proxmox-watchdog"`
   if (token === undefined) return ['# Create the user. Set its password with pveum passwd.', addUserCommand]

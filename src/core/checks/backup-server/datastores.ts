@@ -74,8 +74,8 @@ const TIME_TO_FULL_THRESHOLD: Threshold = {
 }
 
 /**
- * The server's estimate of when a datastore will be full is used only above this usage ratio, because a new datastore
- * grows quickly until its first backups are pruned.
+ * The minimum usage ratio at which the server's "estimated full" date is trusted. A new datastore grows quickly until
+ * its first backups are pruned, so early estimates are misleading.
  */
 const MIN_RATIO_FOR_ESTIMATE = 0.5
 

@@ -26,14 +26,14 @@ export type ServerJob = {
   readonly dueS?: number
   /** When the job was read from the server. */
   readonly readAtS: number
-  /** True if the previous reading was recent and had the same due time. */
+  /** True if the due time is unchanged since the previous poll, and that poll was recent. */
   readonly isDueTimeStable: boolean
 }
 
 const POLL_INTERVAL_MS = 5 * MINUTE
 /**
- * The longest gap between two readings for which `isDueTimeStable` can be true. After a longer gap, the server may have
- * been off and may not yet have had time to run its jobs.
+ * If two polls are further apart than this, `isDueTimeStable` is false. The server may have been off in between, and
+ * may need time to catch up on its jobs.
  */
 const MAX_STEADY_GAP_S = (3 * POLL_INTERVAL_MS) / 1000
 
@@ -43,8 +43,9 @@ function parseJob(kind: JobKind, job: Row, previous: readonly ServerJob[], readA
   const status = maybeText(job['last-run-state'])
   const schedule = maybeText(job.schedule)
   const nextS = maybeNumber(job['next-run'])
-  // Until a garbage collection has succeeded once, the server reports no last run and calculates the next run from the
-  // current time (proxmox-backup 3.2.4, src/api2/admin/datastore.rs, garbage_collection_status).
+  // Keep the previous due time for a garbage collection that has never succeeded. The server reports no last run for
+  // such a job, and calculates the next run from the current time (proxmox-backup 3.2.4, src/api2/admin/datastore.rs,
+  // garbage_collection_status).
   const hasNeverSucceeded = kind === 'gc' && job.upid == null && schedule === previousJob?.schedule
   const dueS = hasNeverSucceeded ? (previousJob?.dueS ?? nextS) : nextS
   return {

@@ -21,15 +21,15 @@ export type GuestSnapshots = {
   readonly newestS?: number
   readonly count: number
   /**
-   * Set if at least one job backs the guest up to this storage. `gapS` is the longest gap between runs of the most
-   * frequent of these jobs, and `sinceS` is when the watchdog first saw the guest in one of them.
+   * Set if at least one job backs the guest up to this storage. `gapS` is the longest gap between runs; if there are
+   * several jobs, the most frequent one is used. `sinceS` is when the watchdog first saw the guest in one of the jobs.
    */
   readonly expectedSchedule?: {
     readonly gapS: number
     readonly sinceS: number
     /**
-     * True if the guest was added to the job after the watchdog first read this storage. Snapshots from before `sinceS`
-     * were then not made by that job.
+     * True if the guest was added to the job after the watchdog first read this storage. In that case, the job did not
+     * make any snapshot older than `sinceS`.
      */
     readonly isNew: boolean
   }
@@ -52,8 +52,8 @@ export type Snapshots = {
   readonly atS: number
   readonly guests: readonly GuestSnapshots[]
   /**
-   * The clusters, storages and guests whose snapshots could not be read, each identified by a prefix of the alert
-   * subject. `reason` is omitted if another alert already reports the failure.
+   * The clusters, storages and guests whose snapshots could not be read. `prefix` is the start of the affected alert
+   * subjects, such as `home/` for a whole cluster. `reason` is omitted if another alert already reports the failure.
    */
   readonly gaps: readonly { readonly prefix: string; readonly datastore?: string; readonly reason?: string }[]
 }
@@ -217,8 +217,8 @@ const SNAPSHOT_OVERDUE_THRESHOLD: Threshold = {
 }
 
 /**
- * How much earlier than the start of its backup task a snapshot's timestamp may be. The node sets the timestamp shortly
- * after the task starts, so this only needs to allow for clock differences.
+ * The allowance for clock differences when comparing a snapshot's timestamp with the start of its backup task. Normally
+ * the timestamp is slightly later than the start of the task.
  */
 const CLOCK_TOLERANCE_S = 300
 
@@ -243,7 +243,7 @@ function describeIfMissing(entry: GuestSnapshots, atS: number, context: BackupSe
   return atS - fromS > limitS ? `${statusText}, although the guest is scheduled to be backed up there.` : undefined
 }
 
-/** Reports whether the guest's newest finished snapshot is known, or the guest is known to have none. */
+/** Reports whether enough has been read to identify the guest's newest finished snapshot, if it has one. */
 const isNewestSnapshotKnown = ({ count, newestS, listing }: GuestSnapshots) =>
   count === 0 || newestS !== undefined || listing !== undefined
 
@@ -260,8 +260,8 @@ function collectFindings(
 }
 
 /**
- * Builds an `isKnown` function that lets an alert resolve once the guest satisfies `isResolved`, or is missing from a
- * storage that could be read.
+ * Builds an `isKnown` function that lets an alert resolve once the guest satisfies `isResolved`. The alert also
+ * resolves if the storage was read successfully and the guest is no longer listed.
  */
 function buildIsKnown(isResolved: (guest: GuestSnapshots) => boolean) {
   return (context: BackupServerContext, subject: string) =>

@@ -13,9 +13,12 @@ import { findGuestById, guestResolutionMessage, nodeResolutionMessage } from '..
 import { listEnabledJobs } from './jobs.ts'
 import { backupHistory, formatNodeTime, getBackupIndex, maybeSameStorage } from './runs.ts'
 
-/** How long a backup failure is reported if no job will retry the backup, as with a manual backup. */
+/** How long to keep reporting a failed backup that no job will retry, such as a manual backup. */
 const MANUAL_BACKUP_ALERT_S = 86_400
-/** How long an aborted backup job is reported if it missed no guests and never runs on the same node again. */
+/**
+ * How long to keep reporting an aborted backup job that missed no guests. A later run on the same node resolves the
+ * alert sooner.
+ */
 const EMPTY_ABORT_ALERT_S = 8 * 86_400
 const BACKUP_LOOKBACK_S = 25 * 3600
 
@@ -56,9 +59,10 @@ export function describeFailedBackup(guest: GuestModel, backup: GuestBackup, con
 
 /**
  * Reports whether every guest that an aborted job missed has been backed up since. A job aborts if, for example, its
- * storage is missing. The log names the missed guests only if the job lists its guests explicitly. Otherwise they are
- * assumed to be the guests that were backed up on that node the day before. If there were none, they are assumed to be
- * all guests on the node that are in a backup job.
+ * storage is missing. The missed guests are taken from the first of these that is available:
+ * 1. The task log, which names them only if the job lists its guests explicitly.
+ * 2. The guests that were backed up on the node the day before.
+ * 3. All guests on the node that are in a backup job.
  */
 function areMissedGuestsBackedUp(run: BackupRun, context: ClusterContext): boolean {
   const { node, startS, endS, log } = run
@@ -96,9 +100,9 @@ function listAbortedJobs(context: ClusterContext): readonly BackupRun[] {
 }
 
 /**
- * Reports whether a backup failure may be missing from `backups` because a node's task history has not been read yet.
- * After the watchdog restarts, the recent tasks may show a successful backup to one storage while only the history
- * shows a failed backup to another.
+ * Reports whether `backups` may be missing a failure because a node's task history has not been read yet. This can
+ * happen after the watchdog restarts. For example, the recent tasks show a successful backup to one storage, but an
+ * older backup to another storage failed.
  */
 function mayHideFailure(backups: readonly Pick<GuestBackup, 'ok' | 'storage'>[], context: ClusterContext): boolean {
   const isUnread = context.model.nodes.some(
@@ -142,8 +146,8 @@ const backupFailedAlert: CheckAlert = {
   isKnown(context, subject) {
     const { model } = context
     if (!model.trusted || model.sections.tasks?.fresh !== true || hasUnreadBackupLog(model.tasks)) return false
-    // Proxmox lists only recent tasks, so a failure that is no longer listed does not resolve the alert unless the
-    // guest or node was removed.
+    // Proxmox lists only recent tasks, so a failed task eventually drops off the list. That alone must not resolve the
+    // alert, unless the guest or node was removed.
     const { runs, byGuest } = getBackupIndex(context)
     if (!subject.includes('/')) {
       const nodeRuns = runs.filter(({ node }) => node === subject)

@@ -66,7 +66,10 @@ function groupIntoFindings(
   )
 }
 
-/** Builds an `isKnown` function that reports whether the state of every backup belonging to a subject is known. */
+/**
+ * Builds an `isKnown` function that keeps an alert open while any of its backups is in the `unknown` state.
+ * `getSubject` maps a backup to its alert subject.
+ */
 function areBackupStatesKnown(getSubject: (backup: ExpectedBackup) => string): NonNullable<CheckAlert['isKnown']> {
   return (context, subject) =>
     isGuestListFresh(context) &&

@@ -4,7 +4,7 @@
  */
 
 const DAY_S = 86_400
-/** How far back to search for a due time. A job that was last due earlier than this is not expected to run. */
+/** How far back to search for a job's last due time. If none is found, no backup is expected from the job. */
 const MAX_DAYS_BACK = 400
 
 type FieldMatcher = (value: number) => boolean
@@ -32,7 +32,9 @@ const WEEKDAYS = ['monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'satur
 const CALENDAR_EVENT_PATTERN =
   /^([a-z][a-z,.]*)? *(?:(?:([^ :-]+)-)?([^ :-]+)-([^ :-]+)(?: +|$))?(?:(?:([^ :]+):)?([^ :]+)(?::[^ :]+)?)?$/i
 
-/** Parses a schedule such as `mon..fri 21:00`, `*\/2:30` or `sat *-1..7 03:00`. Returns undefined if it is not valid. */
+/**
+ * Parses a schedule such as `mon..fri 21:00`, `*\/2:30` or `sat *-1..7 03:00`. Returns undefined if it is not valid.
+ */
 export function parseCalendar(schedule: string): Calendar | undefined {
   const text = schedule.trim().replace(/ *UTC$/, '')
   const parts = text === '' ? null : CALENDAR_EVENT_PATTERN.exec(SCHEDULE_SHORTHANDS.get(text) ?? text)

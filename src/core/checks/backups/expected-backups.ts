@@ -18,8 +18,8 @@ export const BACKUP_OVERDUE_THRESHOLD: Threshold = {
 }
 
 /**
- * A run that started up to this long before a due time is accepted as the run for that due time, because the UTC offset
- * may since have changed by an hour. This does not apply to jobs that run at least hourly.
+ * How early a run may start and still be treated as the scheduled run. This allows for a one-hour change in the UTC
+ * offset since the run. It does not apply to jobs that run at least hourly.
  */
 const EARLY_START_TOLERANCE_S = 3_900
 /**
@@ -54,7 +54,7 @@ export type MissedBackupDetails = {
   readonly hasJobRun: boolean
   /** When the missed run was due. Undefined if the node's time zone is unknown. */
   readonly dueS?: number
-  /** Describes the watchdog action, if any, that kept the guest's node (`nodeAtDueTime`) down when the run was due. */
+  /** Set if the watchdog caused `nodeAtDueTime` to be down when the run was due. Describes what the watchdog did. */
   readonly watchdogCause?: string
   readonly nodeAtDueTime: string
   /** True while the watchdog's own action is the only reason why the backup is missing. */
@@ -65,7 +65,7 @@ export type MissedBackupDetails = {
 /** The most recent time at which a job was due on a node, and the runs since then. */
 type ScheduleSlot = {
   readonly dueS: number
-  /** The earliest time at which a run may have started to be accepted as the run for `dueS`. */
+  /** Runs that started at or after this time are treated as the run that was due at `dueS`. */
   readonly fromS: number
   readonly isExact: boolean
   /** The tasks on all nodes that are, or may be, runs of the job. */
@@ -133,8 +133,8 @@ export const listExpectedBackups = memoizeByIdentity((context: ClusterContext): 
       if (!canEvaluate || history === undefined) return withState('unknown')
       if (slot === undefined) return withState('waiting')
 
-      // Editing a job resets the time at which its guests were first seen. Ignore that time if an overdue alert is
-      // already firing, so that the edit does not resolve the alert.
+      // Editing a job makes its guests appear newly added. Ignore this if an overdue alert is already firing, so that
+      // the edit does not resolve the alert.
       const isFiring = firingSubjects.has(`${job.id}/${node}`) || firingSubjects.has(guest.id)
       const seenS = sinceS?.[vmid] ?? nowS
       const memberSinceS = Math.max(seenS === membership.firstS || isFiring ? 0 : seenS, guest.createdS ?? 0)
@@ -213,8 +213,8 @@ export function mayBelongToJob(job: BackupJob, task: Task, dueS = 0): boolean {
 const getBackupCommand = ({ log }: Task) => (typeof log === 'object' ? log.command : undefined)
 
 /**
- * Determines why the runs since a due time contain no backup of a guest. `existed` is true if the guest is known to
- * have existed at that time.
+ * Determines why a guest has not been backed up since the job was last due. `existed` is true if the guest is known to
+ * have existed at the due time.
  */
 function classifyMissingBackup({ runs }: ScheduleSlot, { node, vmid }: GuestModel, existed: boolean) {
   // Consider unread logs on all nodes, because the guest may have been on another node at the time.

@@ -24,9 +24,9 @@ export function listEnabledJobs({ backups }: ClusterModel): readonly BackupJob[]
 }
 
 /**
- * Returns the guests that a job is known to back up, excluding templates. If the token cannot see a guest's pool, the
- * guest is included in a pool job only if `isInPool` returns true, or if Proxmox reports that the guest is in a job and
- * no other job could cover it.
+ * Returns the guests that a job is known to back up, excluding templates. The token may be unable to see a guest's
+ * pool. A pool job includes such a guest if `isInPool` returns true. It also includes the guest if Proxmox reports it
+ * as being in some job and no other job could cover it.
  */
 export function listJobGuests(model: ClusterModel, job: BackupJob, isInPool?: (guest: GuestModel) => boolean) {
   const otherJobs = model.backups?.value.jobs.filter((other) => other !== job) ?? []

@@ -20,8 +20,7 @@ function replicatedGuestName({ guest: vmid }: ReplicationStatus, { model }: Clus
 }
 
 /**
- * Builds the function that describes how a replication alert ended. `recoveredText` is the text for a job that is still
- * enabled.
+ * Returns a `describeResolution` function for a replication alert. `recoveredText` is used if the job is still enabled.
  */
 function replicationResolutionMessage(recoveredText: string): CheckAlert['describeResolution'] {
   return (id, { model }) => {

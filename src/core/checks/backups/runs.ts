@@ -24,7 +24,7 @@ const TASKS_PATH = '/nodes/{node}/tasks'
  * PVE/RESTEnvironment.pm).
  */
 const FULL_TASK_LIST_LIMIT = 5_000
-/** A task archive with fewer entries than this has not lost any to rotation. */
+/** If a node lists at least this many tasks, log rotation may have removed older ones. */
 const MIN_TASKS_AFTER_ROTATION = 400
 /** At least this many runs are kept, regardless of the schedules, so that the last successful backup can be found. */
 const MIN_RUNS = 20
@@ -108,7 +108,7 @@ function* readUtcOffsetS(node: string): ReadSteps<number | undefined> {
   return Math.round((localS - utcS) / QUARTER_HOUR_S) * QUARTER_HOUR_S
 }
 
-/** Returns a node's backup history even if it is stale, because the cluster's task list covers the time since then. */
+/** Returns a node's backup history, even if it is stale. Newer backups can be found in the cluster's task list. */
 export function getBackupHistory(context: ClusterContext, node: string): BackupHistory | undefined {
   const result = context.read(backupHistory, node)
   if (result.state === 'not-applicable') return undefined
@@ -120,9 +120,7 @@ export function formatNodeTime(context: ClusterContext, node: string, atS: numbe
   return formatTimestamp(atS, getBackupHistory(context, node)?.offsetS)
 }
 
-/**
- * Reports whether the task list is current and every online node's history has been read, so no backup was overlooked.
- */
+/** Reports whether the cluster's task list is current and the backup history of every online node has been read. */
 export function isHistoryComplete(context: ClusterContext): boolean {
   const { trusted, sections, nodes } = context.model
   const isRead = ({ name, online }: ClusterModel['nodes'][number]) => online !== true || getBackupHistory(context, name)

@@ -54,11 +54,14 @@ const clusterSettingsReading: Reading<ClusterSettings> = {
   },
 }
 
-/** A Ceph storage belongs to the cluster's own Ceph unless it names its monitors (PVE/Storage/RBDPlugin.pm). */
+/**
+ * Returns the Ceph pool or the server behind a storage. A Ceph storage without `monhost` uses the cluster's own Ceph
+ * (PVE/Storage/RBDPlugin.pm).
+ */
 function parseStorageBackend({ type, server, portal, monhost, pool, 'fs-name': fileSystem }: Row) {
   if (type === 'rbd' && monhost === undefined) return { cephPool: maybeText(pool) ?? 'rbd' }
   if (type === 'cephfs' && monhost === undefined) return { cephPool: `${maybeText(fileSystem) ?? 'cephfs'}_data` }
-  // An iSCSI portal may have a port, and an IPv6 address is then in brackets.
+  // Strip the port that an iSCSI portal may have, and the brackets around an IPv6 address.
   const address = maybeText(server ?? portal)?.replace(/^\[(.*)\](?::\d+)?$|^([^:]*):\d+$/, '$1$2')
   return { server: address?.toLowerCase() }
 }
@@ -82,9 +85,8 @@ const bridgesReading: Reading<readonly string[]> = {
 }
 
 /**
- * The polling interval of the readings of resource mappings and Ceph. These readings depend on which features the
- * cluster uses, which may be unknown at first and may change. They therefore run often, but repeat their requests only
- * every REFRESH_INTERVAL_MS.
+ * How often the resource mapping and Ceph readings run. The interval is short so that they soon notice when the cluster
+ * uses these features. If nothing has changed, they send requests only every REFRESH_INTERVAL_MS.
  */
 const FEATURE_POLL_MS = 2 * MINUTE
 const isRecent = (at: Instant, now: Instant) => elapsedMs(at, now) < REFRESH_INTERVAL_MS

@@ -81,7 +81,7 @@ const haFence: CheckAlert = {
  */
 const EXPECTED_STATES = new Set([...SERVICE_STATES.filter((state) => state !== 'recovery'), 'disabled'])
 
-/** Explains why HA does not act on a service, or returns undefined if it does. */
+/** Explains why HA cannot manage a service. Returns undefined if the service is not stuck. */
 function explainStuckService({ state, node }: HaService, { model }: ClusterContext): string | undefined {
   if (state === 'recovery') return 'No node is available to run it.'
   if (!EXPECTED_STATES.has(state)) return `Its HA state is ${state}, which the watchdog does not recognize.`
@@ -130,13 +130,12 @@ const fenceCountdown: CheckAlert = {
     Object.entries(evidence.imminentFences ?? {})
       .filter(([, { at }]) => elapsedMs(at, model.at) <= FENCE_COUNTDOWN_MS)
       .map(([subject, { sentence }]) => ({ subject, sentence })),
-  // If the caller provides no data on fence countdowns, this check cannot tell whether one is over, so it leaves the
-  // alert open.
+  // Without data on imminent fencing, the check cannot tell whether the countdown has stopped, so the alert stays open.
   isKnown: ({ evidence }) => evidence.imminentFences !== undefined,
   describeResolution: nodeResolutionMessage(({ name, online, own }) => {
     const prefix = `The HA watchdog on ${name} is no longer counting down to a reset`
     if (online === false) return `${prefix}, and the node is offline.`
-    // Mention the uptime, which shows whether the node was reset, only if the node's status is up to date.
+    // The uptime shows whether the node was reset. Omit it if the node's status is stale.
     if (online !== true || own?.fresh !== true) return `${prefix}.`
     return `${prefix}. The node is online, and has been up for ${formatDurationText(own.value.uptimeS * 1000)}.`
   }),

@@ -43,8 +43,8 @@ const nodeJoined: CheckAlert = {
       sentence: `${node} is a member of cluster ${context.source}, but ${effect}.`,
     }))
   },
-  // While the node has no host entry, keep the alert open until the node name of every endpoint is known, because an
-  // endpoint that has not responded yet could belong to this node.
+  // An endpoint's node name is unknown until the endpoint responds, so such an endpoint could belong to this node. Keep
+  // the alert open until all endpoints have responded or the node has a host entry.
   isKnown(context, node) {
     const { endpoints, withoutHost } = compareWithConfiguration(context)
     return (

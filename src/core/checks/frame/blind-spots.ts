@@ -125,7 +125,10 @@ const SOURCE_TEXTS = {
   'backup-server': { prefix: 'Pbs', noun: 'Backup Server', firstStep: 'Check that the server is up and reachable.' },
 } as const
 
-/** Builds the check that raises an alert when any other check of a source cannot read its data. */
+/**
+ * Builds a check that monitors the other checks of a cluster or Backup Server. It raises an alert if any of them cannot
+ * read its data.
+ */
 export function createBlindSpotCheck(kind: SourceKind, checks: readonly AnyCheck[]): AnyCheck {
   const { prefix, noun, firstStep } = SOURCE_TEXTS[kind]
   const getBlindSpots = memoizeByIdentity((context: CheckContext) =>

@@ -33,27 +33,27 @@ export type OpenAlert = {
   readonly labels?: Labels
 }
 
-/** The inputs available to every check, regardless of its source. */
+/** The inputs available to every check, whether it runs on a cluster or a Backup Server. */
 export type CheckContext = {
   /** The configured name of the cluster or Backup Server. */
   readonly source: string
   readonly now: Instant
-  /** Returns the state of a reading. Omit `node` for a reading that is polled once per source. */
+  /** Returns the state of a reading. Omit `node` if the reading is polled once for the whole cluster or server. */
   read<T>(reading: Reading<T>, node?: string): ReadingState<T>
-  /** Returns the current values of a reading, leaving out the nodes for which it is unknown or does not apply. */
+  /** Returns a reading's current value for each node. Skips nodes whose value is unknown or not applicable. */
   listKnownValues<T>(reading: Reading<T>): readonly { readonly node: string; readonly value: T; readonly at: Instant }[]
   threshold(threshold: Threshold, target?: ThresholdTarget): number
-  /** Returns the open alerts with this name. Their subjects do not include the source. */
+  /** Returns the open alerts with this name. Their subjects omit the cluster or server name. */
   open(alert: CheckAlertName): readonly OpenAlert[]
   /** The errors thrown by checks during this evaluation, keyed by check name. */
   readonly internalErrors: Map<string, string>
-  /** True if the source is sometimes switched off on purpose. */
+  /** True if the cluster or server is sometimes switched off on purpose. */
   readonly mayBeOff: boolean
   /** Returns a sentence with the command that grants these privileges to the watchdog's token. */
   readonly grantCommand?: (needs: readonly RequiredPrivilege[]) => string
 }
 
-/** The facts about a cluster that are available without polling any reading. */
+/** The cluster data that checks can use without declaring a reading. */
 export type ClusterFacts = {
   readonly model: ClusterModel
   readonly boots: BootsByNode
@@ -117,9 +117,9 @@ export type CheckAlert<Context = ClusterContext> = {
   /** Returns all current problems. It is called every few seconds. */
   findProblems(context: Context): readonly Finding[]
   /**
-   * Called for an open alert that `findProblems` no longer returns. Reports whether current data confirms that the
-   * problem has ended; until then, the alert stays open. By default, all sections and readings of the check must be
-   * current for the subject's node.
+   * Reports whether current data confirms that a problem has ended. It is called for each open alert that
+   * `findProblems` no longer returns. The alert stays open until the result is true. The default requires all of the
+   * check's sections and readings to be current for the subject's node.
    */
   isKnown?(context: Context, subject: string): boolean
   /** Describes how the alert ended: either the subject has recovered, or the check no longer applies to it. */
@@ -144,8 +144,8 @@ export type RowValue = { readonly label: string } & (
 )
 
 /**
- * A table row for one object that a check examines. The row's state is derived from the findings for its subject and
- * for any subject nested under it.
+ * A table row for one object that a check examines. The row's state reflects the findings for its subject and for
+ * nested subjects. For example, the row for `pve1` includes the findings for `pve1/tank`.
  */
 export type CheckRow = {
   readonly subject: string
@@ -175,8 +175,8 @@ type BaseCheck<Context> = {
   readonly alerts: Readonly<Record<CheckAlertName, CheckAlert<Context>>>
   readonly metrics?: Readonly<Record<string, CheckMetric<Context>>>
   /**
-   * Reports whether there is anything to check. By default, a check applies unless all of its readings are inapplicable
-   * on every node.
+   * Reports whether there is anything to check. By default, a check is skipped if all of its readings return
+   * `NOT_APPLICABLE` on every node.
    */
   applies?(context: Context): boolean
   /**
@@ -198,6 +198,6 @@ export type Check = BaseCheck<ClusterContext> & {
 
 export type BackupServerCheck = BaseCheck<BackupServerContext> & { readonly source: 'backup-server' }
 
-/** A check of any kind of source, for code that passes the context through without inspecting it. */
+/** A cluster check or a Backup Server check. Use this type in code that passes the context on without inspecting it. */
 export type AnyCheck = BaseCheck<CheckContext> & Pick<Check, 'sections' | 'journals'> & { readonly source?: SourceKind }
 export type SourceKind = 'cluster' | 'backup-server'

@@ -41,8 +41,8 @@ export function runChecks(kind: SourceKind, checks: readonly AnyCheck[], context
       try {
         alerts.push(evaluateCheckAlert(check, name, alert, context))
       } catch (error) {
-        // The safety guards for power cycles are computed in the same evaluation of the cluster, so record the error
-        // and continue instead of letting a bug in one check abort the evaluation.
+        // Record the error and continue. A bug in one check must not abort the cluster evaluation, which also computes
+        // the safety guards for power cycles.
         context.internalErrors.set(check.name, String(error))
         alerts.push({ check, name, alert, findings: [], ended: [], unconfirmedAlerts: context.open(name) })
       }
@@ -113,8 +113,9 @@ function areSectionsCurrent({ sections = [] }: AnyCheck, { model }: ClusterConte
 }
 
 /**
- * Returns the active problems: findings that are not suppressed or are already firing, and open alerts that are not
- * known to have ended. Views and metrics use this list so that they agree with the alerts.
+ * Returns the active problems. A suppressed finding is included only if its alert is already firing. Open alerts are
+ * included until their problem is confirmed to be gone. Views and metrics use this list so that they agree with the
+ * alerts.
  */
 export function listActiveFindings(
   { name, findings, unconfirmedAlerts }: EvaluatedCheckAlert,
@@ -127,7 +128,7 @@ export function listActiveFindings(
   ]
 }
 
-/** The ID of the latest occurrence, by alert and subject, for alerts that are reported again on each occurrence. */
+/** The latest `occurrenceId` of each alert, keyed by `NAME/SUBJECT`. An alert fires again when its ID changes. */
 export type OccurrenceIds = Readonly<Record<string, string>>
 
 export type Observations = { readonly findings: readonly AlertObservation[]; readonly occurrenceIds: OccurrenceIds }

@@ -1,7 +1,7 @@
 import type { Labels } from '../../alert-catalog/types.ts'
 import type { CheckAlert, CheckContext, SourceKind } from './check.ts'
 
-/** The label that names the source in alerts and metrics. */
+/** The label that identifies the cluster or Backup Server in alerts and metrics. */
 export const SOURCE_LABELS = { cluster: 'cluster', 'backup-server': 'server' } as const
 
 /**

@@ -131,7 +131,7 @@ function isFatalForReading(code: ApiFailure): boolean {
   return mayStillBeRunning(code) || code === 'aborted'
 }
 
-/** The current state of one reading of one node. */
+/** The current state of a reading on one node. */
 export type ReadingState<T> =
   | { readonly state: 'known'; readonly value: T; readonly at: Instant }
   | { readonly state: 'not-applicable' }
@@ -142,7 +142,7 @@ export type ReadingState<T> =
       readonly error?: ReadError
     }
 
-/** The last value and the last error of one reading for one node. */
+/** The result of polling a reading on one node: the last value and the last error. */
 export type ReadingRecord = {
   readonly last?: { readonly value: unknown; readonly at: Instant }
   readonly error?: ReadError
@@ -156,7 +156,10 @@ export function maxReadingAgeMs({ maxAgeMs, intervalMs }: Reading): number {
   return maxAgeMs ?? 2 * intervalMs + 300_000
 }
 
-/** Builds a value for each node from the new lines of its journal. The value is lost when the watchdog restarts. */
+/**
+ * A reading that derives a per-node value from journal lines as they arrive. The value is lost when the watchdog
+ * restarts.
+ */
 export type JournalReading<T = unknown> = {
   readonly name: string
   /** Only lines that match this pattern are parsed. The pattern must not have the `g` flag. */

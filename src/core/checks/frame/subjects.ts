@@ -14,7 +14,8 @@ export function findGuestById({ guests }: ClusterModel, id: string): GuestModel 
 }
 
 /**
- * Reports whether the guest list is current and from a quorate node, so that an unlisted guest must have been removed.
+ * Reports whether the guest list is current and comes from a node with quorum. If so, any guest missing from the list
+ * has been removed.
  */
 export function isGuestListFresh({ model }: ClusterContext): boolean {
   return model.trusted && model.sections.resources?.fresh === true

@@ -74,8 +74,8 @@ function isHibernated(guest: GuestModel): boolean {
 }
 
 /**
- * Reports whether a guest is waiting for its first start. A node starts `onboot` guests only when it boots, so a guest
- * that is added later stays stopped until then. This does not apply to HA guests, which are started immediately.
+ * Reports whether a guest is waiting for its first start. A node starts `onboot` guests only when it boots, so a newly
+ * added guest stays stopped until the next boot. This does not apply to HA guests, which are started immediately.
  */
 function isAwaitingFirstStart(guest: GuestModel, { boots }: ClusterContext): boolean {
   const boot = boots[guest.node]
@@ -110,8 +110,8 @@ function suppressionReason(
 const TRANSITIONAL_HA_STATES = new Set(['migrate', 'relocate', 'recovery', 'fence', 'request_stop'])
 
 /**
- * Reports every guest that has the `maintenance` tag. The time at which the tag was set need not be stored, because
- * `forMs` keeps the alert pending for a day.
+ * Fires for a guest that has had the `maintenance` tag for a day. Every tagged guest is a finding, and `forMs` provides
+ * the delay, so the time of tagging need not be stored.
  */
 const maintenanceTagStale: CheckAlert = {
   severity: 'warning',
