@@ -5,7 +5,7 @@ import type { ClusterStatus, TimedReading } from './types.ts'
 /** A current disagreement between nodes about the state of the cluster. */
 export type ViewDifference = {
   readonly kind: 'membership' | 'quorum' | 'configuration'
-  /** If the nodes disagree about membership, the node that only some of them list as a member. */
+  /** The node whose membership is disputed. Set only if `kind` is `membership`. */
   readonly node?: string
   readonly sentence: string
 }
@@ -19,8 +19,8 @@ export type ComparableView = {
 }
 
 /**
- * Describes how the nodes' views of the cluster differ. `uncertaintyReason` describes the first disagreement about
- * membership that suggests that a node with quorum may be wrong.
+ * Describes how the nodes' views of the cluster differ. `uncertaintyReason` is set if a node with quorum may be wrong
+ * about which nodes are members. It describes the first such disagreement.
  */
 export function findViewDifferences(views: readonly ComparableView[]): {
   differences: readonly ViewDifference[]
@@ -85,8 +85,8 @@ function findConfigDifferences(views: readonly ComparableView[]): ClassifiedDiff
 }
 
 /**
- * Splits the views that disagree about a value into those for which `predicate` is true and those for which it is
- * false. A view is omitted if it differs only because its node was polled before the value changed.
+ * Splits conflicting views into two lists: the views that satisfy `predicate`, and the rest. Two views do not conflict
+ * if one node was polled before the value changed and the other afterwards.
  */
 function partitionConflictingViews(
   views: readonly ComparableView[],

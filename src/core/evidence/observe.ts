@@ -12,7 +12,7 @@ import type { LiveHostState, State } from '../state/types.ts'
 import { elapsedMs, type Instant, isReached } from '../time.ts'
 import { classifyRound, type RoundResult } from './classify-round.ts'
 
-/** The maximum time by which the membership that a cluster reports may lag behind reality. */
+/** Allows for the delay before a cluster reports that a node has joined or left. */
 const MAX_MEMBERSHIP_LAG_MS = 30_000
 const PEER_CONFLICT_TIMEOUT_MS = 900_000
 
@@ -20,8 +20,8 @@ const PEER_CONFLICT_TIMEOUT_MS = 900_000
 export const REFERENCE_PREFIX = 'reference:'
 
 /**
- * Discards all probe results if the process was stalled since its last tick. A stall shows as a gap in the monotonic
- * clock or, after a suspend, as a wall clock that advanced further than the monotonic one.
+ * Discards all probe results if the watchdog process has stalled since `lastTickAt`. An ordinary stall leaves a gap in
+ * the monotonic clock. A system suspend makes the wall clock advance further than the monotonic clock.
  */
 export function discardEvidenceAfterStall(draft: Draft): void {
   const round = getRoundState(draft.state)
@@ -50,8 +50,8 @@ export function discardEvidenceAfterStall(draft: Draft): void {
 }
 
 /**
- * Returns the results of the probes that were sent within the last two probe intervals and after the watchdog last
- * started or resumed from a stall.
+ * Filters out stale probe results. A result is stale if its probe was sent more than two probe intervals ago, or before
+ * the watchdog last started or resumed.
  */
 export function filterFreshEvidence(draft: Draft, evidence: readonly Evidence[]): readonly Evidence[] {
   const { graceFrom } = getRoundState(draft.state)
@@ -156,9 +156,8 @@ function computeVerdict(before: Verdict, roundResult: RoundResult, isDead: boole
 }
 
 /**
- * Returns the send times of the latest probe that got a reply and of the latest probe that got a reply from the host's
- * services. Send times are used because a delayed reply does not prove that the host was still alive when the reply
- * arrived.
+ * Returns when the host last replied to any probe, and when its services last replied. Both are the times at which the
+ * probes were sent, because the host may have died before a delayed reply arrived.
  */
 function lastReplyTimes(
   results: readonly Evidence[],
@@ -242,9 +241,9 @@ export function describeEvidence(results: readonly Evidence[]): string {
  * Determines whether the watchdog's own network works, based on the replies from the reference targets. The result is
  * unknown if there are no probe results.
  *
- * If no reference target is configured, a reply from any host shows that the network works. The default gateway is then
- * also used, but only if at most one host is not known to be off. With more hosts, a reply from the gateway is not
- * enough, because the network between the gateway and those hosts may have failed.
+ * If no reference target is configured, a reply from any host shows that the network works. A reply from the default
+ * gateway is accepted too, unless two or more hosts may be running. If several hosts are all unreachable, the network
+ * between them and the gateway may have failed.
  */
 export function observeReferences(draft: Draft, roundNumber: number, byHost: EvidenceByHost): void {
   const round = getRoundState(draft.state)
@@ -259,8 +258,8 @@ export function observeReferences(draft: Draft, roundNumber: number, byHost: Evi
     referenceResults.length === 0 || (!hasReferences && referenceResults.length === 1 && !hasReply)
       ? undefined
       : hasReply
-  // If no reference target could be probed, the broken probe is reported instead of a network failure. Power cycles are
-  // still blocked.
+  // If the probes themselves are broken, do not report a network failure, because `observeBrokenProbes` reports them.
+  // Power cycles are blocked in either case.
   const isolationStart = couldProbe ? draft.now : undefined
   const isolatedSince = referencesAnswer === false ? (round.isolatedSince ?? isolationStart) : undefined
   if (isolatedSince !== undefined && round.isolatedSince === undefined) {

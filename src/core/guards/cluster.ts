@@ -13,9 +13,9 @@ import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
 export const MAX_CLUSTER_VIEW_AGE_MS = 60_000
 
 /**
- * The purposes for which cutting power can disrupt a running cluster. The power failure plan (`ups`) is excluded,
- * because it only switches hosts that are confirmed to be off. The cluster is degraded only because those hosts are
- * down, so its state must not block starting them.
+ * The request purposes whose power cuts can disrupt a running cluster. The power failure plan (`ups`) is excluded,
+ * because it only switches hosts that are confirmed to be off. A degraded cluster must not block the plan from starting
+ * those hosts, since the cluster needs them to recover.
  */
 const DISRUPTIVE_PURPOSES: readonly RequestPurpose[] = ['recovery', 'update']
 
@@ -123,8 +123,8 @@ function findPeerView(context: GuardContext): PeerViewSource {
 }
 
 /**
- * Reports whether the host is the only node of its cluster, according to the last reported cluster size, which survives
- * restarts. If no size was ever reported, it checks that no other node is configured.
+ * Reports whether the host is the only node of its cluster. It uses the last reported cluster size, which is stored
+ * across restarts. If no size was ever reported, it returns true if no other node is configured.
  */
 function isSingleNode({ state, host: { cluster } }: GuardContext): boolean {
   const size = getMeta(state).clusterSizes?.[cluster]
@@ -199,8 +199,8 @@ function withQuorateView(check: ViewCheck): Guard['check'] {
 }
 
 /**
- * Wraps a check that uses data which the host reported before it stopped responding. Unlike `withPeerView`, it also
- * runs the check for a standalone node.
+ * Like `withPeerView`, but also runs `check` for a standalone node. Use it for checks that rely on what the host itself
+ * reported before it stopped responding.
  */
 function withAnyView(check: ViewCheck): Guard['check'] {
   return (context) => {

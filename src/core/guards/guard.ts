@@ -23,9 +23,8 @@ export type GuardContext = {
 }
 
 /**
- * A safety check that can block a power cut. `check` returns a message if the guard blocks, and `purposes` lists the
- * kinds of request that the guard applies to. Operator requests bypass most guards, except those that enforce a safety
- * guarantee.
+ * A safety check that can block a power cut. `check` returns a message if the guard blocks. `purposes` lists the kinds
+ * of request that the guard applies to. Most guards do not apply to operator requests.
  */
 export type Guard = {
   readonly code: GuardCode

@@ -32,8 +32,8 @@ function checkFormerLeader({ state, host, ownOperation, now }: GuardContext): st
 
 function checkSeenByOtherInstance({ state, host, purpose }: GuardContext): string | undefined {
   const isResponding = (observation: SharedVerdict | undefined) => {
-    // The power failure plan has just shut the host down, and other instances need a few probe rounds to declare it
-    // down. So check only whether the host replied in their latest probe round.
+    // The power failure plan has just shut the host down. Other instances need several probe rounds to declare a host
+    // down, so use the result of their latest round instead.
     if (purpose === 'ups') return observation?.answerMs !== undefined
     // During an update, ignore replies that come only from the kernel, because a host that hangs while rebooting may
     // still send them.

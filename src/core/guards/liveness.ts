@@ -36,7 +36,8 @@ function hasUserlandProbe(host: GuardContext['host']): boolean {
 }
 
 /**
- * Blocks unless every probe that could prove the host alive has a fresh result, and the failure threshold is reached.
+ * Blocks a power cut until the host has reached the failure threshold. Every probe that could prove the host alive must
+ * also have a fresh result.
  */
 function checkEvidenceMissing({ state, now, host, liveHostState }: GuardContext): string | undefined {
   const { intervalMs, failureThreshold } = state.policy
@@ -81,8 +82,8 @@ function checkBootGrace({ state, now, host, record }: GuardContext): string | un
   const until = record.bootGraceUntil
   if (until === undefined) return undefined
   if (isReached(until, now)) return undefined
-  // A deadline stored before the watchdog's machine last booted is unreliable, because the clock may have been set
-  // back. In that case, measure the grace period from the start of this process.
+  // If the watchdog's machine has rebooted, the clock may have been set back, so the stored deadline is unreliable. In
+  // that case, measure the grace period from the start of this process.
   const remainingMs =
     until.bootId === now.bootId ? elapsedMs(now, until) : host.bootGraceMs - processUptimeMs(state, now)
   if (remainingMs <= 0) return undefined
@@ -104,9 +105,8 @@ function checkBootingAfterBlackout({ state, now, host, liveHostState }: GuardCon
 }
 
 /**
- * Delays recovery so that the node's network rescue service has time to restore a lost IP address. There is no delay if
- * the host's kernel still replies, because the host then still has its address, or if the power cycle is already in
- * progress.
+ * Delays recovery so that the node's network rescue service has time to restore a lost IP address. A host whose kernel
+ * replies still has its address, so its recovery is not delayed. Neither is a power cycle that has already started.
  */
 function checkNetworkRescue({ now, host, liveHostState, ownOperation }: GuardContext): string | undefined {
   if (host.rescueWaitMs === undefined || liveHostState?.verdict !== 'down' || ownOperation !== undefined)

@@ -5,7 +5,7 @@ import { isRecoveryTestCut } from '../state/features/power.ts'
 import { getMeta } from '../state/initial.ts'
 import type { Guard, GuardContext } from './guard.ts'
 
-/** The time for which an operator's request to cut power stays valid. */
+/** An operator's request to cut power expires after this time. */
 const MAX_OPERATOR_REQUEST_AGE_MS = 120_000
 
 /** The guards that check operator requests. Pauses and maintenance are checked in actions/holds.ts. */

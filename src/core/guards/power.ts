@@ -48,8 +48,8 @@ export const powerGuards: readonly Guard[] = [
 ]
 
 /**
- * Blocks the power cut if a host that was confirmed to be off during a power failure is drawing power again, which
- * means that it is already booting.
+ * Blocks the power cut if the host is already booting after a power failure. A host is considered to be booting if it
+ * was confirmed off and now draws more than standby power.
  */
 function checkAlreadyBooting({ state, host }: GuardContext): string | undefined {
   if (activePowerOutage(state)?.hosts[host.name]?.offAt === undefined || state.policy.standbyWatts === 0)
@@ -81,8 +81,8 @@ function checkProtectedOutlet({ state, host, ownOperation }: GuardContext): stri
 }
 
 function checkRunsWatchdog({ state, host, purpose }: GuardContext): string | undefined {
-  // A host that is not matched to a node could be the node that runs the watchdog. The `peers-unknown` guard blocks
-  // automatic power cycles of such a host, but operator requests bypass that guard, so they are checked here.
+  // The watchdog may be running on any host that is not matched to a Proxmox node. The `peers-unknown` guard blocks
+  // automatic power cycles of such hosts. Operator requests bypass that guard, so they are checked here.
   for (const { unmatched, ownNodeWithoutHost: node } of purpose === 'operator'
     ? Object.values(getClusterFeeds(state).peers)
     : []) {
@@ -134,9 +134,9 @@ function checkCycleInFlight({ state, now, host, ownOperation, purpose }: GuardCo
 }
 
 /**
- * Reports whether the host with the outlets `refs` may be started while the given operation is turning its own outlets
- * on. This is allowed if they use different power devices, or if the shared device has already accepted the operation's
- * ON commands.
+ * Reports whether another host may be started while this operation is turning its outlets on. `refs` are the other
+ * host's outlets. If the two hosts share a power device, that device must already have accepted the operation's ON
+ * commands.
  */
 export function allowsConcurrentStart(
   { phase, aborted, outlets }: PowerOperation,
@@ -164,8 +164,8 @@ function checkMappingSuspect({ record }: GuardContext): string | undefined {
 }
 
 /**
- * Returns the message for an outlet conflict of type `code`, but only if the host has no usable power device (primary
- * or fallback) without a conflict. For a running operation, only the outlets that it uses are checked.
+ * Returns the message for an outlet conflict of type `code`. Returns undefined if any usable power device of the host
+ * (primary or fallback) is free of conflicts. For a running operation, only that operation's outlets are checked.
  */
 function outletConflictMessage(
   { state, host, purpose, ownOperation }: GuardContext,

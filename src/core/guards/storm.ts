@@ -83,8 +83,8 @@ function describeUnresponsive({ names, limit }: UnresponsiveSummary): string {
 }
 
 /**
- * Reports whether this host is the canary. If many hosts stay down for a long time although the network and mains power
- * are fine, one of them, the canary, is power-cycled as a test.
+ * Reports whether this host is the canary, the one host that is power-cycled as a test during a mass failure. A canary
+ * is chosen if the failure persists even though the network and mains power are fine.
  */
 function isCanary(context: GuardContext): boolean {
   const round = getRoundState(context.state)

@@ -10,15 +10,12 @@ const MINUTE_MS = 60_000
 const ROUTINE_AGENT_POLL_MS = 5 * MINUTE_MS
 const MIN_MISSED_PINGS = 3
 /**
- * If a VM still shows activity after its guest agent has been unresponsive for this long, the agent is assumed to have
- * stopped, and the VM is not considered hung.
+ * How long a guest agent may be unresponsive in an active VM before the agent is assumed to have stopped. Such a VM is
+ * not considered hung.
  */
 const AGENT_STOPPED_AFTER_MS = 10 * MINUTE_MS
 
-/**
- * Records a status sample of a VM. If the previous sample is older than `maxGapMs`, everything derived from that older
- * sample is discarded.
- */
+/** Records a status sample of a VM. Earlier observations are discarded if the last sample is older than `maxGapMs`. */
 export function recordSample(
   before: GuestMonitorState,
   sample: VmSample,

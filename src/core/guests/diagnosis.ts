@@ -91,7 +91,7 @@ export function restartAdvice(guest: GuestModel, { current, next }: WatchdogSett
   )
 }
 
-/** Returns the reason why a VM must not be hung on purpose to test its watchdog, if there is one. */
+/** Checks whether it is safe to test a VM's watchdog by hanging the VM. If not, returns the reason. */
 export function explainUnsafeHangTest(facts: WatchdogFacts): string | undefined {
   const { verdict, sentence } = diagnoseVmWatchdog(facts)
   if (verdict !== 'fed') return sentence

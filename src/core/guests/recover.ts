@@ -32,7 +32,7 @@ export type RecoveryContext = {
 export type RecoveryDecision =
   | { readonly action: 'nothing'; readonly monitorState: GuestMonitorState }
   | { readonly action: 'hold'; readonly monitorState: GuestMonitorState; readonly hold: Hold }
-  /** The reset is already counted in `monitorState`, which must be stored before the reset is sent. */
+  /** `monitorState` already includes this reset. The caller must store it before resetting the VM. */
   | { readonly action: 'reset'; readonly monitorState: GuestMonitorState }
 
 export function isExcludedFromRecovery({ tags }: GuestModel): boolean {
@@ -77,7 +77,7 @@ export function findExternalHold(guest: GuestModel, model: ClusterModel, lock = 
   return storageProblem === undefined ? undefined : { code: 'storage', sentence: storageProblem }
 }
 
-/** Returns the reason why a guest cannot rely on its storage, if there is one. */
+/** Describes a problem with the guest's storage, such as an inactive storage. Returns undefined if there is none. */
 export function findGuestStorageProblem(
   { node, needs = [] }: GuestModel,
   { storages, ceph }: ClusterModel,
@@ -173,8 +173,8 @@ export function wasResetInLastDay({ record }: GuestMonitorState, now: Instant): 
 }
 
 /**
- * Returns the watchdog-wide condition that blocks resetting a hung VM, if any. Dry-run mode is checked last, so that it
- * is reported only if the VM would otherwise have been reset.
+ * Returns the reason why the watchdog may not reset a hung VM, such as a failure of its own network. Dry-run mode is
+ * checked last, so that it is reported only if nothing else blocks the reset.
  */
 export function findGlobalHold(state: State, target: HoldTarget, now: Instant): Hold | undefined {
   const [hold] = listActiveHolds(state, 'guest-recovery', target, now)

@@ -20,11 +20,11 @@ import { elapsedMs, type Instant } from '../time.ts'
 export type GuestMonitorUpdate = GuestMonitorState & { readonly resetSource?: ResetSource }
 
 /**
- * How long to wait for the journal or the guest agent to explain a VM restart before the restart is treated as a
- * probable watchdog reset.
+ * How long to wait for the journal or the guest agent to explain a VM restart. After this time, the restart may be
+ * classified as a probable watchdog reset.
  */
 export const RESET_EVIDENCE_WAIT_MS = 180_000
-/** How long after another source has reported a watchdog expiry the same expiry may still appear in the journal. */
+/** The maximum delay between the first report of a watchdog expiry and its appearance in the journal. */
 const JOURNAL_LAG_MS = 3_600_000
 const MAX_STORED_JOURNAL_LINES = 20
 
@@ -102,8 +102,8 @@ export function recordPageFaults(monitor: GuestMonitorState, { faults }: VmSampl
 }
 
 /**
- * Records the boot information that the guest agent reports. The watchdog driver's `bootstatus` flag stays set until
- * the next boot, so a watchdog reset is counted only if the guest is known to have rebooted since it was last checked.
+ * Records the boot information that the guest agent reports. A watchdog reset is counted only if the guest has rebooted
+ * since the last check. This avoids duplicates, because the driver's `bootstatus` flag stays set until the next boot.
  */
 export function recordGuestBoot(
   { record, observations }: GuestMonitorState,
@@ -152,8 +152,8 @@ export function classifyUnexplainedRestart(
 }
 
 /**
- * Records that a VM's watchdog expired. If another source has already reported an expiry that this source has not, the
- * two reports are counted as one expiry.
+ * Records that a VM's watchdog expired. Several sources, such as the journal and the guest agent, can report the same
+ * expiry, but it is counted only once.
  */
 function recordExpiry(monitor: GuestMonitorState, source: ResetSource, now: Instant): GuestMonitorUpdate {
   return isAwaitingSourceReport(monitor, source)

@@ -1,7 +1,7 @@
 /**
- * The possible results of an image check. An image is `missing` if the registry does not have it or the reference is
- * invalid. It is `unknown` if the registry gave no clear response, or if the image is missing but it is not certain
- * that it will ever be pulled.
+ * The possible results of an image check. `missing` means that the registry does not have the image, or that the
+ * reference is invalid. `unknown` means that the registry gave no clear response. A missing image is also reported as
+ * `unknown` if it might never be pulled.
  */
 export const IMAGE_STATES = ['exists', 'missing', 'unknown'] as const
 
@@ -19,7 +19,7 @@ export type CheckedImage = {
   /** True if the reference has the form `TAG@DIGEST` and the tag now points to a different digest. */
   readonly isPinOutdated?: boolean
   readonly newerTag?: string
-  /** Tags that are smaller upgrades than `newerTag`, such as the newest one with the same minor or major version. */
+  /** More conservative upgrades than `newerTag`, such as the newest tag with the current minor or major version. */
   readonly closerTags?: readonly string[]
   /** The reason why the check could not determine whether an update exists. */
   readonly updatesUnknown?: string

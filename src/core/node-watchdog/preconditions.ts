@@ -13,7 +13,7 @@ export function needsHaDisarm({ armedState, services }: DisarmObservation): bool
   return armedState === 'armed' || armedState === 'disarming' || services.length > 0
 }
 
-/** Reports whether HA is disarmed or being disarmed without proxmox-watchdog having requested it. */
+/** Reports whether someone other than proxmox-watchdog has disarmed HA or is disarming it. */
 export function isDisarmedManually({ armedState, owners }: DisarmObservation): boolean {
   return (armedState === 'disarmed' || armedState === 'disarming') && !owners.some(({ mustUndo }) => mustUndo)
 }
@@ -101,8 +101,9 @@ function stillHeldRefusal(cluster: string, { nodesHoldingWatchdog }: DisarmObser
 }
 
 /**
- * Returns the refusal for pve-ha-manager before 5.1.3, which explains how to disarm HA manually by setting every
- * service to `ignored`. The HA manager drops such services, and an LRM without services releases its watchdog.
+ * Builds the refusal message for pve-ha-manager versions before 5.1.3. The message tells the user to disarm HA by
+ * setting every service to `ignored`. This works because the HA manager drops ignored services, and an LRM without
+ * services releases its watchdog.
  */
 function haTooOldRefusal(services: readonly string[]): Hold<DisarmRefusal> {
   const commands = services.map((sid) => `ha-manager set ${sid} --state ignored`)

@@ -4,10 +4,7 @@ import type { Command, CommandOp, OutletProgress, PowerOperation } from '../stat
 import { getMeta } from '../state/initial.ts'
 import { addMs } from '../time.ts'
 
-/**
- * A device command that cannot be sent within this time is dropped, because the observations that led to it are out of
- * date by then.
- */
+/** A device command is dropped if it cannot be sent within this time, because it would be based on stale data. */
 const COMMAND_SEND_DEADLINE_MS = 5_000
 const DEFAULT_MAX_COMMAND_MS = 60_000
 /**

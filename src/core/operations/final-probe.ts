@@ -12,8 +12,8 @@ const PROBE_INTERVAL_MS = 2_000
 const FINAL_PROBE_PREFIX = 'last look: '
 
 /**
- * Returns how long after the final probe, or the operator's request, an OFF command may still be sent. The policy
- * overrides the default only if the watchdog runs on an accelerated clock while the devices run in real time.
+ * Returns the time limit for sending an OFF command, measured from the final probe or the operator's request. The
+ * policy overrides the default only when the watchdog runs on an accelerated clock but the devices run in real time.
  */
 function offSendDeadlineMs({ state }: Draft): number {
   return state.policy.offLeavesWithinMs ?? OFF_SEND_DEADLINE_MS
@@ -61,8 +61,8 @@ export function issueOffCommand(draft: Draft, operation: PowerOperation, index: 
 }
 
 /**
- * Reports whether a probe reply from the host should cancel the operation, which is the case if the operation was
- * started because the host appeared to be dead.
+ * Reports whether a probe reply from the host should cancel the operation. This applies to operations that were started
+ * because the host appeared to be dead.
  */
 const isCancelledByReply = ({ finalProbe, verifiesMapping }: PowerOperation): boolean =>
   finalProbe !== undefined && verifiesMapping !== true
@@ -144,9 +144,9 @@ function lastReceivedAt(results: readonly Evidence[]): Instant {
 }
 
 /**
- * Reports whether a probe result proves that the host is alive. If the host has a userland probe, kernel-only replies
- * such as pings are ignored in two cases: if `onWedged` is `cycle`, and during an update, because a host that hangs
- * while rebooting often still replies to pings.
+ * Reports whether a probe result proves that the host is alive. If `onWedged` is `cycle` and the host has a userland
+ * probe, kernel-only replies such as pings are ignored. Updates always behave as if `onWedged` were `cycle`, because a
+ * host that hangs while rebooting often still replies to pings.
  */
 function provesAlive({ purpose }: PowerOperation, host: HostPolicy, { says, proves }: Evidence): boolean {
   const cyclesWhenWedged = host.onWedged === 'cycle' || purpose === 'update'

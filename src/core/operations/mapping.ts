@@ -10,8 +10,7 @@ import { updateOperation } from './command.ts'
 import { applyProbeResults } from './final-probe.ts'
 
 /**
- * If a host replies to a probe that was sent this long after its outlet was confirmed off, the host must be powered by
- * another outlet.
+ * If a host still replies to probes this long after its outlet was confirmed off, another outlet must be powering it.
  */
 const STILL_ALIVE_AFTER_MS = 10_000
 /**
@@ -104,9 +103,8 @@ function mayHaveFencedItself({ state }: Draft, { target, purpose }: PowerOperati
 }
 
 /**
- * Aborts the operation and restores power immediately, in case the wrong outlet was turned off. The outlet mapping is
- * not marked as suspect yet. That happens only if the target fails to come back, because a target that boots shows that
- * the outlet was correct.
+ * Aborts the operation and restores power immediately, in case the wrong outlet was turned off. If the target host then
+ * boots, the outlet was correct. The outlet mapping is therefore marked as suspect only if the host stays down.
  */
 function abortForUncertainMapping(draft: Draft, operation: PowerOperation, observation: string): void {
   draft.updateHostRecord(operation.target, { mappingDoubt: `${observation} ${operation.target} did not come back.` })

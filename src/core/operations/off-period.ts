@@ -12,10 +12,7 @@ import { abortAndRestorePower, abortReasonIfBackOn, startTurningOn } from './tur
  * was turned off.
  */
 export const MAPPING_PROBE_DELAYS_MS: readonly number[] = [10_000, 20_000]
-/**
- * A recovery test probes sooner and more often, so that if it has cut the wrong outlet, the affected host gets its
- * power back quickly.
- */
+/** A recovery test probes sooner and more often, so that it can restore power quickly if it cut the wrong outlet. */
 const RECOVERY_TEST_PROBE_DELAYS_MS: readonly number[] = [1_000, 5_000, ...MAPPING_PROBE_DELAYS_MS]
 
 /**
@@ -46,9 +43,9 @@ function endOffPeriod(draft: Draft, operation: PowerOperation): void {
 }
 
 /**
- * Returns the time at which the off period of a power cycle ends. It is measured on the monotonic clock, unless the
- * watchdog's machine has rebooted since power was cut. In that case the wall clock is used, but because it may be
- * wrong, the period ends no later than `holdMs` after this process started.
+ * Returns the time at which the off period of a power cycle ends. It normally uses the monotonic clock. If the
+ * watchdog's machine has rebooted since power was cut, it uses the wall clock instead. The wall clock may be wrong, so
+ * the result is then capped at `holdMs` after the start of this process.
  */
 export function offPeriodEnd(draft: Draft, operation: PowerOperation): Instant {
   const allOffAt = operation.allOffAt ?? draft.now

@@ -25,7 +25,7 @@ const MAX_IDENTIFY_ATTEMPTS = 3
  * The number of power cycle timestamps to keep per host. It is higher than any reasonable daily limit on power cycles.
  */
 const MAX_STORED_CYCLE_TIMES = 32
-/** The margin between the end of the off time and the deadline for the outlet to be on. */
+/** Extra time added to `mustBeOnBy`, the deadline for restoring power during a power cycle. */
 const POWER_ON_DEADLINE_MARGIN_MS = 60_000
 const MAPPING_CHANGED_MESSAGE = 'The host’s outlet configuration has changed.'
 
@@ -224,8 +224,8 @@ function fallBackOrCancel(draft: Draft, operation: PowerOperation, reason: strin
 }
 
 /**
- * Restarts the operation on the host's next fallback power device, and returns false if there is none. The old
- * operation must not have left any outlet off.
+ * Restarts the operation on the host's next fallback power device, and returns false if there is none. The caller must
+ * ensure that the operation has not left any outlet off.
  */
 export function tryFallbackDevice(draft: Draft, operation: PowerOperation, reason: string): boolean {
   const host = findHostPolicy(draft.state, operation.target)
@@ -233,8 +233,7 @@ export function tryFallbackDevice(draft: Draft, operation: PowerOperation, reaso
   const level =
     host === undefined ? undefined : firstUsableDeviceLevel(draft.state, host, operation.level + 1, operation.purpose)
   const refs = level === undefined ? undefined : host?.levels[level]
-  // A recovery test never uses a fallback device, because the evidence that it has collected applies only to the
-  // outlets it started with.
+  // A recovery test never uses a fallback device, because it has checked only the outlets of the primary device.
   if (request === undefined || level === undefined || refs === undefined || isRecoveryTestCut(operation)) return false
   draft.put('operations', operation.id, undefined)
   draft.report(

@@ -4,8 +4,8 @@ import { isRecoveryTestCut, type PowerOperation } from '../state/features/power.
 import type { RecoveryTestCut } from '../state/features/proofs.ts'
 
 /**
- * Copies the progress of a power operation into the state of its recovery test, so that the test still has it after the
- * finished operation is deleted. Does nothing for operations that are not part of a test.
+ * Copies the progress of a power operation into the state of its recovery test, because operations are deleted when
+ * they finish. Does nothing if the operation is not part of a test.
  */
 export function recordRecoveryTestCut(draft: Draft, operation: PowerOperation, patch: Partial<RecoveryTestCut>): void {
   const test = isRecoveryTestCut(operation) ? findActiveProof(draft.state) : undefined

@@ -18,8 +18,7 @@ const MAX_POWER_OFF_ATTEMPTS = 3
 export const REREAD_INTERVAL_MS = 2_000
 
 /**
- * Turns all outlets of an operation off and verifies that they are off. The safety guards are rechecked before each OFF
- * command is sent.
+ * Turns off the operation's outlets and verifies their state. The safety guards are rechecked before each OFF command.
  */
 export function stepTurningOff(draft: Draft, operation: PowerOperation): void {
   if (operation.aborted !== undefined) return abortAndRestorePower(draft, operation)
@@ -85,8 +84,8 @@ function isPreparingForOff({ step, identityOk }: OutletProgress): boolean {
 }
 
 /**
- * Handles an OFF command that has definitely had no effect. Before a retry, the device is identified and the host is
- * probed again.
+ * Handles an OFF command that is known to have had no effect. Before the command is retried, the device's identity is
+ * verified and the host is probed again.
  */
 export function handleIneffectiveOff(
   draft: Draft,
@@ -115,8 +114,8 @@ export function handleIneffectiveOff(
 }
 
 /**
- * Handles an outlet state that was read while the outlet is being turned off. `off` is accepted immediately, but `on`
- * is accepted only once the OFF command can no longer take effect.
+ * Handles the result of reading an outlet that is being turned off. If the outlet is off, the power cut is confirmed.
+ * If it is still on, it is read again until the OFF command can no longer take effect.
  */
 export function handleReadDuringOff(
   draft: Draft,

@@ -31,8 +31,8 @@ const ALERT_AFTER_ATTEMPTS = 3
 const MAX_TIMER_DISARM_ATTEMPTS = 2
 
 /**
- * Turns all outlets of an operation on and verifies that they are on, retrying indefinitely. The device's identity is
- * checked first, but the safety guards are not.
+ * Turns on the operation's outlets and verifies their state, retrying indefinitely. It checks the device's identity
+ * first, but does not check the safety guards.
  */
 export function stepTurningOn(draft: Draft, operation: PowerOperation): void {
   const since = operation.turningOnSince ?? draft.now
@@ -140,8 +140,8 @@ function reportPowerOnFailure(draft: Draft, operation: PowerOperation, since: In
 }
 
 /**
- * Completes an operation once every outlet that had to be turned on is confirmed on, both by the response to the ON
- * command and by a later read.
+ * Completes an operation after its outlets have been turned on. Each ON command has been both acknowledged by the
+ * device and verified by a later read.
  */
 function finishOperation(draft: Draft, operation: PowerOperation): void {
   const wasPowerCut = operation.outlets.some(({ offCommittedAt }) => offCommittedAt !== undefined)
@@ -189,8 +189,8 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
           }
         : {}),
     })
-    // A recovery test sends Wake-on-LAN packets in the same cases as a real recovery. It uses the purpose `operator`,
-    // because the update run that performs the test holds a lease on the host, which would otherwise block the packets.
+    // A recovery test sends Wake-on-LAN packets just as a real recovery would. The test is part of an update run, whose
+    // lease on the host would block the packets. The purpose `operator` overrides that lease.
     startWakeOnLan(
       draft,
       host,
@@ -201,9 +201,9 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
 }
 
 /**
- * Returns the host's outage record, updated with the outlets that a recovery power cycle switched. If the host then
- * comes back, that proves that these outlets power it. Other kinds of operation prove nothing, so their outlets are not
- * recorded.
+ * Returns the host's outage record, updated with the outlets that recovery has power-cycled. If the host comes back,
+ * those outlets are known to power it. Only a completed recovery power cycle proves this, so other operations record no
+ * outlets.
  */
 function outageWithCycledOutlets(draft: Draft, operation: PowerOperation): Pick<HostRecord, 'outage'> {
   const { target, purpose, kind, aborted, outlets } = operation
@@ -222,9 +222,7 @@ function poweredOnAt({ outlets }: PowerOperation): Instant | undefined {
   return outlets[0]?.onSentAt
 }
 
-/**
- * Returns the latest time at which a device's auto-on timer can fire, for cases in which the time of arming is unknown.
- */
+/** Returns an upper bound on when a device's auto-on timer fires. It is used if the actual time is unknown. */
 function latestTimerExpiry(draft: Draft, operation: PowerOperation): Instant {
   return addMs(draft.now, operation.holdMs + 2 * AUTO_ON_TIMER_MARGIN_MS)
 }
