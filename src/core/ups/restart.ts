@@ -5,8 +5,10 @@ import type { OutageEditor } from './outage-editor.ts'
 
 /**
  * Resumes the power failure plan after the watchdog has restarted. Actions that were in flight are resent, because
- * their results are lost. If the watchdog's machine has rebooted, forced shutdown signals from before the reboot are
- * ignored, and a shutdown of that machine that was in progress is treated as complete.
+ * their results are lost.
+ *
+ * If the watchdog's machine has rebooted too, forced shutdown signals from before the reboot are ignored. If that
+ * machine was shutting down, it is marked as off.
  */
 export function resumeOutageAfterRestart(edit: OutageEditor): void {
   const { now } = edit
@@ -66,7 +68,7 @@ function hostProgressAfterRestart(edit: OutageEditor, host: HostProgress): Parti
   const isWatchdogHost = state.policy.hosts.find(({ name }) => name === host.host)?.runsHere === true
   const isSameBoot = host.since.bootId === now.bootId
   const isShuttingDown = host.step === 'preparing' || host.step === 'stopping-guests' || host.step === 'shutting-down'
-  // The watchdog is running in a new boot, so its own host must have completed the shutdown.
+  // The watchdog's own host has rebooted, so its shutdown must have completed.
   if (isWatchdogHost && !isSameBoot && isShuttingDown)
     return { ...patch, step: 'off', offAt: clampToNow(host.since, now) }
   return patch
@@ -91,8 +93,8 @@ function resetForRetry(attempt: ActionAttempt): ActionAttempt {
 }
 
 /**
- * Limits a time from an earlier boot to the current time, because such a time appears to be in the future if the clock
- * was set back.
+ * Returns `at`, or `now` if `at` was recorded before a reboot and lies in the future. This happens when the clock is
+ * set back.
  */
 function clampToNow(at: Instant, now: Instant): Instant {
   return at.bootId !== now.bootId && at.wallMs > now.wallMs ? now : at

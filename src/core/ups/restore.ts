@@ -13,11 +13,14 @@ import type { OutageEditor } from './outage-editor.ts'
 import { endOutage } from './report.ts'
 
 /**
- * The maximum duration of the restore phase. After that, the power failure plan ends, and hosts and guests that are
- * still down are left to automatic recovery and to the operators, who were notified long before.
+ * The maximum duration of the restore phase. After that, the power failure plan ends even if hosts or guests are still
+ * down. Automatic recovery or an operator must then bring them back. Operators are notified long before this limit.
  */
 const MAX_RESTORE_MS = 24 * 3_600_000
-/** After this multiple of the boot timeout, HA is armed and guests are started even if a node is missing. */
+/**
+ * Limits the wait for missing nodes to the boot timeout times this factor. After that, HA is armed and guests are
+ * started anyway.
+ */
 const BOOT_TIMEOUT_MULTIPLE = 3
 
 const REPLICATE_TIMEOUT_MS = 20_000
@@ -120,8 +123,8 @@ function handleRepeatedMainsFailure(edit: OutageEditor): void {
 }
 
 /**
- * Resets each UPS's time on battery, which triggers the shutdown stages, after mains power fails again. The battery has
- * been charging in the meantime, and its remaining runtime is checked separately.
+ * Resets each UPS's time on battery after mains power fails again, so that the shutdown stage timers start over. This
+ * is safe because the battery has been charging, and its remaining runtime is checked separately.
  */
 function resetTimeOnBattery({ outage, state, now }: OutageEditor): Record<string, UpsOutageUsage> {
   const units: Record<string, UpsOutageUsage> = {}
@@ -163,7 +166,7 @@ export function stepRestore(edit: OutageEditor): void {
   if (isWithinBootTimeout)
     edit.draft.scheduleWakeIn(BOOT_TIMEOUT_MULTIPLE * edit.policy.bootPatienceMs - restoreElapsedMs)
   const missing = edit.hosts().filter(({ step }) => step !== 'on' && step !== 'running')
-  // A host whose start attempts have all timed out no longer delays HA and the other guests.
+  // Wait for missing hosts before restoring HA and starting guests, unless all attempts to start them have timed out.
   if (isWithinBootTimeout && missing.some((host) => !hasStartTimedOut(edit, host))) return
   if (missing.length > 0) reportStuck(edit, missing)
   const clusters = Object.keys(edit.outage.clusters)
@@ -205,7 +208,7 @@ function catchUpReplication(edit: OutageEditor): boolean {
   return isDone
 }
 
-/** Returns the clusters in which a node was shut down, because only their replication can be behind. */
+/** Returns the clusters in which a node was shut down. Replication needs to catch up only in these clusters. */
 function clustersWithShutDownNodes(edit: OutageEditor): readonly string[] {
   const shutDownHosts = edit.hosts().filter(({ shutdownAt }) => shutdownAt !== undefined)
   return [...new Set(shutDownHosts.map(({ cluster }) => cluster))]

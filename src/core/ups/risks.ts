@@ -19,7 +19,7 @@ export type PlanRisk = {
 
 export type PlanRiskCode = 'ha-stays-armed' | 'no-access' | 'no-way-down' | 'no-way-up' | 'carries-us' | 'too-short'
 
-/** The nodes of a cluster, with the facts that decide whether they can be woken by Wake-on-LAN. */
+/** The cluster data needed to decide whether each node can be started by Wake-on-LAN. */
 export type WakeOnLanCluster = {
   readonly nodes: readonly {
     readonly node: string
@@ -47,8 +47,8 @@ export function listPlanRisks(state: State, policy: UpsPolicy): readonly PlanRis
 }
 
 /**
- * Returns a risk if HA cannot be disarmed and a shutdown stage would leave the cluster without quorum, which would make
- * the remaining nodes fence themselves.
+ * Returns a risk if HA cannot be disarmed and a shutdown stage would leave the cluster without quorum. The remaining
+ * nodes would then fence themselves.
  */
 function haRisks(site: PowerPlanCluster, policy: UpsPolicy): readonly PlanRisk[] {
   const { ha, cluster } = site
@@ -125,10 +125,11 @@ export function budgetRisk(state: State, policy: UpsPolicy, unit: string): PlanR
 const NO_START_METHOD_REMEDY = 'Set the host’s `mac` in `ups.hosts`, or assign it an outlet (`power`).'
 
 /**
- * Returns how each host of a shutdown stage would be restarted, going through the stages in reverse. Proxmox can wake a
- * node only from another running node, and only if it knows the MAC address (`POST /nodes/{node}/wakeonlan`,
- * PVE/API2/Nodes.pm in pve-manager 9.2). Proxmox therefore cannot wake the first host, whereas the watchdog can send a
- * packet itself.
+ * Returns the restart method of each host that the plan shuts down. Stages restart in reverse order.
+ *
+ * Proxmox needs a running node and the target's MAC address to send a Wake-on-LAN packet
+ * (`POST /nodes/{node}/wakeonlan`, PVE/API2/Nodes.pm in pve-manager 9.2). If all nodes are off, the watchdog must start
+ * the first one directly, for example by sending the packet itself.
  */
 export function computeRestartMethods(
   policy: UpsPolicy,

@@ -14,7 +14,10 @@ import type { OutageEditor } from './outage-editor.ts'
 import { type DueReason, stageDueReason } from './timing/due.ts'
 import { reviewPostponement } from './timing/postpone.ts'
 
-/** Advances the shutdown stages while on battery, or while a stage that can no longer be cancelled is finishing. */
+/**
+ * Advances the shutdown stages. It also runs after mains power returns, until the restore phase begins, so that
+ * shutdowns in progress can finish.
+ */
 export function runStages(edit: OutageEditor): void {
   reportUrgentShutdown(edit)
   reviewPostponement(edit)
@@ -69,7 +72,10 @@ function runStage(edit: OutageEditor, index: number): void {
   for (const { host } of dueStageHosts) markHostPreparing(edit, index, host)
 }
 
-/** Reports, once, a stage that dry-run mode blocks. The stage stays due, and begins when the mode changes to `act`. */
+/**
+ * Reports that a stage is due but blocked by dry-run mode. Each stage is reported once. The stage begins when the mode
+ * changes to `act`.
+ */
 function reportStageBlockedByDryRun(edit: OutageEditor, index: number, due: DueReason): void {
   const stage = edit.outage.stages[index]
   if (stage === undefined || stage.why !== undefined) return
@@ -79,16 +85,16 @@ function reportStageBlockedByDryRun(edit: OutageEditor, index: number, due: DueR
 }
 
 function stageDueReasonForHost(edit: OutageEditor, host: HostProgress, index: number): DueReason | undefined {
-  // Hosts in earlier stages cannot trigger this stage. A host without a stage can: it stays up, but its tagged guests
-  // may be shut down.
+  // Hosts in earlier stages cannot trigger this stage. A host without a stage stays up, but can still trigger the stage
+  // so that its tagged guests are shut down.
   if (host.stage >= 0 && host.stage < index) return undefined
   if (isBatteryStatusOutdated(edit, host)) return undefined
   return stageDueReason({ state: edit.state, policy: edit.policy, outage: edit.outage, host, now: edit.now }, index)
 }
 
 /**
- * Reports whether a stage may begin. Stages normally run in order. In an urgent shutdown, all stages begin at once, and
- * only the shutdown commands to the nodes are sent in order.
+ * Reports whether a stage may begin. Stages normally run in order. In an urgent shutdown, all stages begin at once, but
+ * the nodes still receive their shutdown commands in order.
  */
 function mayStageBegin(edit: OutageEditor, index: number): boolean {
   const { state, policy, outage, now } = edit
@@ -103,7 +109,10 @@ function mayStageBegin(edit: OutageEditor, index: number): boolean {
   )
 }
 
-/** Reports whether a host waits for later stages, because its stage was deferred or it runs the watchdog. */
+/**
+ * Reports whether a host's shutdown must wait for later stages. This applies if the host runs the watchdog or its stage
+ * was deferred.
+ */
 function waitsForLaterStages({ state, outage }: OutageEditor, host: HostProgress): boolean {
   return host.step === 'preparing' && (runsWatchdog(state, host) || outage.stages[host.stage]?.deferred !== undefined)
 }

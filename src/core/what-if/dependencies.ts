@@ -67,8 +67,8 @@ function describeWatchdogFailure(
 }
 
 /**
- * Describes which guests on other nodes would lose access to their disks because their storage is served by the failed
- * host or one of its guests.
+ * Describes the impact on storage that the failed host or its guests serve. Guests on other nodes that use this storage
+ * would lose access to their disks.
  */
 export function describeServedStorages(
   facts: FailoverFacts,

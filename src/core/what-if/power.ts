@@ -26,7 +26,7 @@ export type SimulatedFailure = {
   readonly relocatesWatchdog: boolean
 }
 
-/** The safety guards whose conditions clear without intervention, so that they only delay a power cycle. */
+/** The safety guards that clear on their own. They delay a power cycle but do not prevent it. */
 const TEMPORARY_GUARDS: readonly GuardCode[] = [
   'startup-grace',
   'boot-grace',
@@ -35,7 +35,10 @@ const TEMPORARY_GUARDS: readonly GuardCode[] = [
   'former-leader',
 ]
 
-/** Predicts the recovery of a host by evaluating the guards against a copy of the state in which the host is down. */
+/**
+ * Predicts how the watchdog would recover a host. It marks the host as down in a copy of the state, then evaluates the
+ * safety guards.
+ */
 export function predictRecovery(input: WhatIfInput, failure: SimulatedFailure): RecoveryPrediction {
   const { state, now } = input
   const { host } = failure
@@ -104,7 +107,7 @@ function simulateFailure({ state, now, path }: WhatIfInput, failure: SimulatedFa
         observation === undefined ? hosts : { ...hosts, [host.name]: { ...observation, verdict: 'down' } },
       ]
     })
-    // In a watchdog pair, the follower predicts what the leader would do, so its own refusal to act is ignored.
+    // In a watchdog pair, the follower does not act. Ignore that restriction here, to predict what the leader would do.
     draft.updateProbeRound({
       pair: {
         ...round.pair,
@@ -149,7 +152,7 @@ function removeFromCluster(draft: Draft, { host, membership, relocatesWatchdog }
   const after = buildPeerView(rest, hosts, [], draft.now, { pollMs: model.pollMs })
   const view = {
     ...before,
-    // If no other node is left to report, the last report becomes stale and nothing confirms the failure.
+    // If no other node reports the cluster status, keep the old status. No peer then confirms that the host is down.
     ...(after ?? { words: { [host.name]: { quorate: false, seenBy: [] } }, tasks: {} }),
     ...{ unmatched: before.unmatched, cleanStops: before.cleanStops, inMaintenance: before.inMaintenance },
     watchdogHosts: relocatesWatchdog ? [] : before.watchdogHosts,
@@ -160,8 +163,8 @@ function removeFromCluster(draft: Draft, { host, membership, relocatesWatchdog }
 function viewsAfterNodeFailure(views: ClusterViews, node: string, keepsQuorum: boolean): ClusterViews {
   const updateView = (view: NodeView): NodeView => {
     const { status, endpoint, errors, votes, qdevice } = view
-    // The failed node's view of the cluster is dropped. Its vote data is kept, because the votes may have been read
-    // from this node only.
+    // Drop the failed node's view of the cluster, but keep its quorum vote data, which may not have been read from any
+    // other node.
     if (view.node === node) return { node, endpoint, errors, votes, qdevice }
     if (status === undefined) return view
     const members = status.value.members.map((member) => (member.name === node ? { ...member, online: false } : member))

@@ -170,8 +170,8 @@ function predictQdeviceLoss(model: ClusterModel, node: string) {
 }
 
 /**
- * Lists the nodes that would reset themselves if they lost quorum, which are those with an active local resource
- * manager (LRM) watchdog. The HA manager's watchdog is ignored, because the manager closes it on losing quorum.
+ * Lists the nodes that would reset themselves if they lost quorum. A node does so if its local resource manager (LRM)
+ * has an active watchdog. The HA manager's watchdog is ignored, because the manager closes it on losing quorum.
  */
 function selfFencingNodes({ nodes }: ClusterModel): readonly string[] {
   return nodes.filter(({ online, lrm }) => online === true && lrm?.watchdog === 'active').map(({ name }) => name)

@@ -4,9 +4,9 @@ export type EscapeFunction = (character: string, index: number, text: string) =>
 const ELLIPSIS = '…'
 
 /**
- * Escapes `text` and truncates it to size `max`, ending truncated text with an ellipsis. It never splits an escape
- * sequence. `sizeOf` measures escaped text as the channel does. The default counts UTF-16 code units, which is never
- * less than the number of characters.
+ * Escapes `text` and truncates it to size `max`, adding an ellipsis if it was truncated. It never splits an escape
+ * sequence. `sizeOf` measures escaped text in the channel's units. The default is UTF-16 code units, which is also safe
+ * for limits in characters.
  */
 export function escapeAndTruncate(
   text: string,

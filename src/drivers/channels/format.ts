@@ -54,8 +54,8 @@ export function alertLines(alert: MessageAlert, message: Pick<Message, 'timeZone
 }
 
 /**
- * Formats a runbook URL for display. If `http.url` is not configured, the runbook of a built-in alert is only a
- * relative path, so the result explains where to find it.
+ * Formats a runbook URL for display. Without `http.url`, built-in alerts have only a relative runbook path. In that
+ * case, the text points the reader to the web UI.
  */
 function describeRunbook(url: string): string {
   if (!url.startsWith(`${BUILT_IN_RUNBOOK_PATH}#`)) return url

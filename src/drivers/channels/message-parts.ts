@@ -5,8 +5,8 @@ import type { SendOutcome } from '../../ports/notifier.ts'
 import { sendFailure } from './outcome.ts'
 
 /**
- * One post of a message that is split into several posts. Each post holds whole alerts in order, so a retry can resume
- * from the number of alerts already sent, with or without formatting.
+ * One post of a message that is split into several posts. Alerts stay in order and are never split across posts. A
+ * retry can therefore skip the alerts already sent, even if it switches to plain text.
  */
 export type MessagePart<Body> = { readonly alertCount: number; readonly body: Body }
 
@@ -20,8 +20,8 @@ export type PostResult = { readonly ok: true; readonly id: string; readonly rate
 export type PostFailure = Extract<SendOutcome, { ok: false }>
 
 /**
- * The longest rate limit delay to wait for during a delivery. If the delay is longer, the message is rescheduled
- * instead.
+ * The longest time that a delivery sleeps because of a rate limit. If the service asks for a longer delay, the message
+ * is rescheduled.
  */
 const MAX_INLINE_WAIT_MS = 1_000
 

@@ -22,7 +22,7 @@ export function noResponseFailure(failure: HttpFailure): SendFailure {
 }
 
 /**
- * Maps an unsuccessful HTTP status to a failure, for statuses that the service does not document specifically.
+ * Maps an unsuccessful HTTP status to a failure. Drivers use it for statuses that need no service-specific handling.
  * Redirects are not followed, and are reported as a misconfigured URL.
  */
 export function failureFromStatus(response: HttpResponse, detail = ''): SendFailure {
@@ -56,14 +56,14 @@ export async function catchMissingSecret(send: () => Promise<SendOutcome>): Prom
   }
 }
 
-/** Makes a failure permanent if it recommends a retry in plain text but the message was already sent as plain text. */
+/** Changes the retry advice from `plain` to `never` if the failed attempt was already in plain text. */
 export function permanentIfAlreadyPlain(failure: SendFailure, plain: boolean): SendFailure {
   return plain && failure.retryAdvice === 'plain' ? { ...failure, retryAdvice: 'never' } : failure
 }
 
 /**
- * Changes the retry advice of a permanently rejected edit to `anew`, because the service may still accept a new
- * message.
+ * If an edit was permanently rejected, changes the retry advice to `anew` (send as a new message). The service may
+ * still accept a new message.
  */
 export function resendIfEditRejected<Outcome extends { readonly ok: true }>(
   outcome: Outcome | SendFailure,

@@ -3,8 +3,8 @@ import { failureWithProgress, isAllSent, type PostResult, readProgress, sendPart
 import { splitIntoTextParts, type TextLimits, type TextPart } from './text-parts.ts'
 
 /**
- * Sends a message as plain text in as many posts as needed. A retry resumes at the first unsent alert, even if it
- * splits the remaining alerts into different posts. The returned `ref` is the ID of the last post.
+ * Sends a message as plain text in as many posts as needed. A retry resumes at the first unsent alert, and may group
+ * the remaining alerts differently. The returned `ref` is the ID of the last post.
  */
 export async function sendText(
   { message, progress }: SendRequest,

@@ -13,7 +13,7 @@ import type { OutageEditor } from '../outage-editor.ts'
 const MIN_UNRESPONSIVE_MS = 15_000
 /** The maximum age of the probe results and cluster status that are used to verify that a host is off. */
 const MAX_EVIDENCE_AGE_MS = 45_000
-/** The maximum wait for a meter reading taken after the host's last reply. */
+/** How long to wait for a fresh power reading after the host's last reply, or after the watchdog starts. */
 const METER_WAIT_MS = 90_000
 
 const PROBE_INTERVAL_MS = 5_000
@@ -43,9 +43,12 @@ export function hasRepliedSince(state: State, host: string, since: Instant): boo
 }
 
 /**
- * Reports whether a host is certainly off. That is the case if all its outlets are off, or if it has not replied to any
- * probe for long enough while the watchdog's network is healthy, and neither its power meters nor its cluster show it
- * as running. Missing replies alone could also mean a hang, a network problem or a reboot.
+ * Reports whether a host is certainly off. A host is off if all its outlets are off. Otherwise, all of these must hold:
+ * - The host has not replied to any probe for `MIN_UNRESPONSIVE_MS`.
+ * - The watchdog's own network is healthy.
+ * - Neither the power meters nor the cluster show the host as running.
+ *
+ * Missing replies alone are not enough, because they could also mean a hang, a network problem or a reboot.
  */
 export function isVerifiedOff(state: State, host: string, now: Instant): boolean {
   const policy = state.policy.hosts.find(({ name }) => name === host)
@@ -63,8 +66,8 @@ export function isVerifiedOff(state: State, host: string, now: Instant): boolean
 }
 
 /**
- * Reports whether this process has just started and has not read the host's outlets yet. The power readings may show
- * that the host is hung, whereas the probes cannot distinguish a hung host from one that is off.
+ * Reports whether the watchdog has just started and has not read the host's outlets yet. Probes cannot distinguish a
+ * hung host from one that is off, but a power reading can.
  */
 function awaitsFirstReading(state: State, host: string, refs: readonly DeviceRef[], now: Instant): boolean {
   if (lastReplyAt(state, host) !== undefined || elapsedMs(getRoundState(state).startedAt, now) >= METER_WAIT_MS)
@@ -84,7 +87,10 @@ function isStillClusterMember(state: State, host: string, now: Instant): boolean
   return repliedAt === undefined || elapsedMs(repliedAt, view.at) >= MIN_UNRESPONSIVE_MS
 }
 
-/** Reports whether the host began to reboot before its shutdown command, in which case it will come back. */
+/**
+ * Reports whether the host was already rebooting before the watchdog told it to shut down. Such a host will come back
+ * up.
+ */
 function isRebooting(state: State, host: string, now: Instant): boolean {
   const stop = findPeersView(state, host)?.cleanStops[host]
   if (stop?.kind !== 'rebooting' || elapsedMs(stop.at, now) > (state.policy.ups?.bootPatienceMs ?? 0)) return false

@@ -12,9 +12,11 @@ export const HA_RELEASE_MS = 30_000
 
 export type BatteryBudget = {
   /**
-   * The time needed to run all shutdown stages for the hosts on this UPS. If HA can be disarmed only by setting its
-   * services to `ignored`, this includes about ten minutes for the local resource managers (LRMs) to become idle. That
-   * wait is omitted if the battery would not last long enough, because the stages then run together.
+   * The time needed to run all shutdown stages for the hosts on this UPS.
+   *
+   * Some clusters can disarm HA only by setting each service to `ignored`. Their local resource managers (LRMs) then
+   * need about ten minutes to become idle. Those minutes are included only if the battery lasts long enough. Otherwise
+   * the stages run together without waiting.
    */
   readonly requiredMs: number
   /** The runtime that the UPS estimates at its current load. */
@@ -61,9 +63,10 @@ function lrmWaitsByStage(site: PowerPlanCluster, { stages }: UpsPolicy): readonl
 }
 
 /**
- * Returns how long a stage must wait for the HA local resource managers (LRMs) to become idle. The wait is needed only
- * if HA has to be disarmed by setting its services to `ignored`, and the stage leaves the remaining nodes without
- * quorum.
+ * Returns how long a stage must wait for the HA local resource managers (LRMs) to become idle. Returns 0 unless both of
+ * these hold:
+ * - HA can be disarmed only by setting its services to `ignored`.
+ * - The stage would leave the remaining nodes without quorum, or their votes are unknown.
  */
 export function lrmWaitMs(
   site: PowerPlanCluster | undefined,
@@ -93,7 +96,9 @@ export type ShutdownEstimate = {
   readonly learned: boolean
 }
 
-/** Returns how long it takes to shut down a host's guests, group by group, and then the host itself. */
+/**
+ * Estimates how long it takes to shut down a host and its guests. Guests with the same shutdown order stop in parallel.
+ */
 export function estimateHostShutdown(state: State, policy: UpsPolicy, hostPlan: UpsHostPolicy): ShutdownEstimate {
   const cache = estimateCache(state.powerSites)(measuredTimesCacheKey(state.learnedTimes))(policy)
   const estimate = cache.get(hostPlan.host) ?? computeEstimate(state, policy, hostPlan)

@@ -7,9 +7,9 @@ import { type BatteryStatus, computeHostBattery, findShutdownUrgency } from '../
 import { estimateHostShutdown, HA_RELEASE_MS, lrmWaitMs, stageDurationMs } from './budget.ts'
 
 /**
- * A stage can begin early to give HA time to release the node watchdogs, but only while the battery runtime is within a
- * certain window. This is the minimum width of that window. A narrower window could be missed, because the runtime that
- * a UPS reports fluctuates.
+ * The minimum width of the early start window. When the battery runtime falls into this window, a stage begins early so
+ * that HA has time to release the node watchdogs. A narrower window could be missed, because the reported runtime
+ * fluctuates.
  */
 const MIN_EARLY_START_WINDOW_MS = 2 * 60_000
 
@@ -64,8 +64,8 @@ function budgetDueReason(input: StageDueInput, index: number, { runtimeMs }: Bat
   const { marginMs } = input.policy
   const needMs = remainingShutdownMs(input, index)
   const waitMs = remainingLrmWaitMs(input, index)
-  // A stage begins early to give HA time to release the watchdogs, but only if the battery lasts long enough for that.
-  // Otherwise the nodes shut down together without waiting.
+  // Begin the stage early so that HA has time to release the node watchdogs. If the battery is too low for that, the
+  // nodes shut down together without waiting for HA.
   const isInEarlyStartWindow =
     runtimeMs >= needMs + waitMs && runtimeMs <= needMs + waitMs + Math.max(marginMs, MIN_EARLY_START_WINDOW_MS)
   if (runtimeMs > needMs + marginMs && (waitMs === 0 || !isInEarlyStartWindow)) return undefined
@@ -93,7 +93,10 @@ function msUntilStageDue(input: StageDueInput, index: number): number | undefine
   return Math.min(byTimeMs, msUntilDueByBattery(input, index, battery))
 }
 
-/** Estimates when a stage will be due because of the charge, the runtime or the time that the shutdown needs. */
+/**
+ * Estimates the time until the battery level triggers a stage. A stage is triggered by its charge or runtime threshold,
+ * or when just enough runtime is left to finish the shutdown.
+ */
 function msUntilDueByBattery(input: StageDueInput, index: number, { chargePercent, runtimeMs }: BatteryStatus): number {
   const { outage, policy } = input
   const plan = outage.stages[index]?.plan
@@ -153,7 +156,7 @@ export function upcomingStages(state: State, outage: PowerOutage, now: Instant):
     const hosts = Object.values(outage.hosts).filter((host) =>
       shedsGuests ? host.stage < 0 || host.stage >= index : host.stage === index && host.step === 'running',
     )
-    // Hosts with the same cluster and the same UPSes reach a stage at the same time, so only one of them is evaluated.
+    // A stage becomes due at the same time for all hosts that share a cluster and UPSes. Evaluate one host per group.
     const hostByGroup = new Map(
       hosts.map((host) => [`${host.cluster} ${host.hostPlan.onBatteryWhen} ${host.hostPlan.units}`, host]),
     )
@@ -168,7 +171,10 @@ export function upcomingStages(state: State, outage: PowerOutage, now: Instant):
   })
 }
 
-/** Reports whether the remaining shutdown leaves no battery runtime to spare. */
+/**
+ * Reports whether there is no time to spare: the shutdown is urgent, or finishing it needs all the remaining battery
+ * runtime.
+ */
 export function isOutOfBudget(input: StageDueInput, index: number): boolean {
   const { state, policy, outage, host, now } = input
   if (findShutdownUrgency(state, policy, outage, host.hostPlan, now) !== undefined) return true

@@ -98,9 +98,9 @@ function refusalIfStageInProgress({ stages, dryRun }: PowerOutage): CodedFailure
 }
 
 /**
- * Returns a failure if the shutdown is urgent or too little is known about the battery and the cluster to postpone it
- * safely. A new postponement requires fresh data. An existing postponement stays in effect while a restarted process or
- * a new leader is still fetching the UPS and cluster status.
+ * Returns a failure if postponing is unsafe, because the shutdown is urgent or the UPS or cluster status is unknown. A
+ * new postponement requires fresh data. An existing postponement is kept while the watchdog fetches that data after a
+ * restart or a change of leader.
  */
 function refusalIfBatteryUnreliable(upcoming: readonly UpcomingStage[], isNew: boolean): CodedFailure | undefined {
   for (const { state, policy, outage, host, now } of upcoming.flatMap(({ queries }) => queries)) {
@@ -130,8 +130,8 @@ function refusalIfBatteryUnreliable(upcoming: readonly UpcomingStage[], isNew: b
 }
 
 /**
- * Returns the longest possible postponement, which is the minimum over all remaining stages. Otherwise a later stage
- * could be triggered by low charge and run before the postponed stage.
+ * Returns the longest possible postponement. All remaining stages are checked, because low charge could otherwise
+ * trigger a later stage before the postponed stage.
  */
 function maxDelayMs(upcoming: readonly UpcomingStage[]): number {
   return Math.min(...upcoming.flatMap(({ index, queries }) => queries.map((input) => spareRuntimeMs(input, index))))

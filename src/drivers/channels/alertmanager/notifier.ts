@@ -17,10 +17,7 @@ import { type PostableAlert, toAlertIdentity, toPostableAlerts } from './postabl
 type SendFailure = Extract<SendOutcome, { ok: false }>
 
 const RETRY_ADVICE_PRIORITY: readonly SendFailure['retryAdvice'][] = ['later', 'plain', 'anew', 'never']
-/**
- * After one server has accepted the alerts, this is how long to wait for the remaining healthy servers to accept them
- * too.
- */
+/** How long to wait for the other healthy servers after the first server has accepted the alerts. */
 const OTHER_SERVERS_WAIT_MS = 250
 
 /**
@@ -101,8 +98,8 @@ export class AlertmanagerNotifier implements Notifier {
   }
 
   /**
-   * Combines the outcomes from all servers. Returns success if any server accepted the alerts, and otherwise the
-   * failure for which a retry is most promising.
+   * Combines the outcomes from all servers. Returns success if any server accepted the alerts. Otherwise it returns one
+   * of the failures, preferring those that can be retried.
    */
   #combineOutcomes(outcomes: readonly (SendOutcome | undefined)[], ref: string): SendOutcome {
     const serverPrefix = (index: number) => (this.servers.length === 1 ? '' : `${this.servers[index]?.name}: `)
@@ -175,9 +172,10 @@ const MAX_QUEUED_REQUESTS = 2
 const CLOCK_TOLERANCE_MS = 30_000
 
 /**
- * A client for one Alertmanager. Requests are sent sequentially, because the last push for an alert wins. Timestamps
- * are adjusted to the server's clock, because the server uses it to decide whether an alert has ended. Otherwise a
- * Raspberry Pi whose clock is hours behind after booting offline would push alerts that have already expired.
+ * A client for one Alertmanager. Requests are sent sequentially, because the last push for an alert wins.
+ *
+ * Timestamps are adjusted to the server's clock, which determines when an alert expires. For example, a Raspberry Pi
+ * can be hours behind after booting offline. Without the adjustment, its alerts would expire on arrival.
  */
 class AlertmanagerServer implements StatefulServer {
   readonly name: string

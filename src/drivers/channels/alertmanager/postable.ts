@@ -15,12 +15,12 @@ export type PostableAlert = {
 }
 
 /**
- * How long a one-off informational alert stays firing. Alertmanager has no one-off alerts, so each is sent as a regular
- * alert that lasts beyond the next evaluation of its group (`group_interval`, 5 min by default) and then expires.
+ * How long a one-off informational alert stays firing. Alertmanager has no one-off alerts, so the watchdog sends a
+ * regular alert that expires after this time. It must exceed Alertmanager's `group_interval` (5 min by default).
  */
 const NOTICE_DURATION_MS = 900_000
 const MAX_PLAIN_SUMMARY_LENGTH = 200
-/** The clock skew that is tolerated for start times in the future. */
+/** How far in the future an alert's start time may be. A later start time is replaced with the current time. */
 const MAX_CLOCK_SKEW_MS = 30_000
 
 export type PostOptions = {
@@ -104,9 +104,9 @@ function toIsoTime(ms: number): string {
 
 /**
  * Sanitizes labels or annotations so that every Alertmanager version accepts them. Names are restricted to letters,
- * digits and underscores, which was required until 0.28 and is still a common default. Empty values are dropped, as
- * Alertmanager would do. Valid labels are left unchanged, so that an alert keeps its fingerprint if Alertmanager routes
- * it back to the watchdog.
+ * digits and underscores. Alertmanager required this until 0.28, and it is still a common default. Empty values are
+ * dropped, as Alertmanager would do. Valid labels are left unchanged, so that an alert keeps its fingerprint if
+ * Alertmanager routes it back to the watchdog.
  */
 export function sanitizeLabels(labels: Labels): Record<string, string> {
   const sanitized = new Map<string, string>()

@@ -53,8 +53,8 @@ export type DiscordSettings = InferSettings<typeof schema>
 export const discordDriver = {
   type: 'discord',
   schema,
-  // Discord's response headers were observed to allow 5 requests in 2 s per webhook. The client also obeys those
-  // headers, independently of the rate that is set here.
+  // In practice, Discord's rate limit headers report a limit of 5 requests in 2 s per webhook. The client obeys those
+  // headers in addition to this rate.
   rate: { burst: 5, refillMs: 1000 },
   schemes: ['discord'],
   fromUrl,

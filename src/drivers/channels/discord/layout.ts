@@ -30,9 +30,8 @@ export type LayoutOptions = {
 }
 
 /**
- * Splits the alerts from index `from` onward into posts. The more alerts there are, the more each is truncated, but
- * none is omitted. A retry that resumes at a later post groups the remaining alerts in the same way as the first
- * attempt.
+ * Splits the alerts into posts, starting at index `from`. No alert is omitted, but each gets less space if there are
+ * many. A retry that resumes partway through groups the remaining alerts as the first attempt did.
  */
 export function splitIntoPosts(from: number, layout: LayoutOptions): Iterable<MessagePart<Post>> {
   return layout.isPlainText ? plainTextPosts(from, layout) : embedPosts(from, layout)

@@ -114,9 +114,10 @@ const INVALID_WEBHOOK_MESSAGE = 'the webhook URL is not of the form https://disc
 const WEBHOOK_PATH_PATTERN = /^(.*\/api)(?:\/v\d+)?\/webhooks\/(\d+)\/([\w-]+)\/?$/
 
 /**
- * Parses a Discord webhook URL, or returns undefined if it is invalid. Request URLs specify API version 10, because the
- * URL that Discord displays defaults to version 6, where `retry_after` is in milliseconds. Any host is allowed, to
- * support proxies.
+ * Parses a Discord webhook URL, or returns undefined if it is invalid. Any host is allowed, to support proxies.
+ *
+ * Requests always specify API version 10. A URL copied from Discord has no version and defaults to version 6, which
+ * gives `retry_after` in milliseconds instead of seconds.
  */
 export function parseWebhook(text: string, thread: string | undefined): Webhook | undefined {
   const url = URL.parse(text.trim())
@@ -249,7 +250,7 @@ function failureFromResponse(response: HttpResponse, body: DiscordResponse | und
   const excerpt = redactedExcerpt(formatErrorText(body, response.text), [token])
   const sentence = `the server returned HTTP ${response.status}: ${excerpt}`
   if (code === ERROR_CODES.message) return sendFailure('not-found', 'anew', sentence)
-  // Discord strictly limits edits of messages that are older than an hour or that other servers follow.
+  // Discord strictly limits edits of messages older than an hour, and of announcements that other servers follow.
   if (code === ERROR_CODES.edits || code === ERROR_CODES.announced) return sendFailure('rate-limited', 'anew', sentence)
   if (response.status === 429) {
     return sendFailure('rate-limited', 'later', sentence, { retryAfterMs: retryDelayMs(response, body) })
@@ -264,7 +265,7 @@ function failureFromResponse(response: HttpResponse, body: DiscordResponse | und
 
 /**
  * Returns the delay before retrying a rate-limited request. `retry_after` in the body is preferred, because it has
- * fractional seconds. The `Retry-After` header has only whole seconds, but it is all that a proxy sends.
+ * fractional seconds. The fallback is the `Retry-After` header, because a response from a proxy has no `retry_after`.
  */
 function retryDelayMs(response: HttpResponse, body: DiscordResponse | undefined): number {
   const requestedMs = typeof body?.retry_after === 'number' ? secondsToMs(body.retry_after) : undefined

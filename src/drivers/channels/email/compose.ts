@@ -62,9 +62,9 @@ export type MessageIds = {
   /** The ID of the message. It is the same for every attempt, so that recipients can detect duplicates. */
   readonly messageId: string
   /**
-   * The ID that all messages of a thread reference. It is not the ID of any real message, because there is no way to
-   * know which message will arrive first. Mail clients group messages with a common reference even if the referenced
-   * message is missing (RFC 5256, REFERENCES).
+   * The ID that groups messages into a thread. Every message in the thread refers to it. No real message has this ID,
+   * because any message could arrive first. Mail clients still group messages that refer to the same missing message
+   * (RFC 5256, REFERENCES).
    */
   readonly threadId: string
 }
@@ -84,7 +84,7 @@ const MUTED_STYLE = 'margin:6px 0 0;font-size:12px;opacity:.75'
 
 /**
  * Renders the message as HTML with inline styles and no external resources. It sets no text or background colour, so
- * that it is readable in dark mode. Only a bar beside each alert shows the severity.
+ * that the mail is readable in dark mode. A coloured bar beside each alert shows the severity.
  */
 function renderHtml(message: Message): string {
   const delayNote =

@@ -37,8 +37,8 @@ export class EmailNotifier implements Notifier {
       const bytes = await composeMail(message, settings, isPlainText)
       const result = await runSmtpSession({ ...settings, to }, login, bytes, signal)
       const secrets = login === undefined ? [] : passwordEncodings(login)
-      // Rejection of every recipient is a failure only on the first delivery. On a retry for the remaining recipients,
-      // the others have already received the message.
+      // If the server rejects all recipients, the delivery fails. The exception is a retry after a partial delivery,
+      // because some recipients already have the message.
       const refused = result.ok || pendingRecipients !== undefined ? result.rejectedRecipients : undefined
       if (refused === undefined)
         return classifySmtpFailure(result as SmtpFailure, { isPlainText, timeoutMs: settings.timeout, secrets })
@@ -238,7 +238,7 @@ type SmtpFailure = {
   readonly ok: false
   readonly stage: SmtpStage
   readonly cause: 'stopped' | 'timeout' | 'untrusted' | 'broken'
-  /** Whether the whole body was sent, including the terminating dot. */
+  /** Whether sending the body had begun, in which case the mail may have arrived. */
   readonly isBodySent: boolean
   /** The error code from the system or the SMTP library, such as ECONNREFUSED or EAUTH. */
   readonly code?: string
@@ -317,8 +317,9 @@ export type SmtpAttempt = {
 }
 
 /**
- * Classifies a failed session. A 4yz reply is retried. A 5yz reply is permanent (RFC 5321, 4.2.1) only if it rejects
- * the message itself, because a login, greeting or certificate problem can be fixed while messages are queued.
+ * Classifies a failed session. A 4xx reply is retried. A 5xx reply is permanent (RFC 5321, 4.2.1) if it rejects the
+ * message itself. Login, greeting and certificate failures are retried, because the user can fix them while the message
+ * is queued.
  */
 function classifySmtpFailure(failure: SmtpFailure, attempt: SmtpAttempt): SendFailure {
   const { stage, cause, isBodySent, replyCode } = failure
@@ -385,8 +386,8 @@ function classifyReply(
     if (command === 'RCPT TO' && replyCode === 552) return sendFailure('server-error', 'later', message)
     return sendFailure('too-large', fallbackAdvice, message)
   }
-  // If the server rejects the mail after the body was sent, it objects to the content, so plain text may succeed. An
-  // earlier rejection concerns the sender or the recipients, so a retry would not help.
+  // A rejection after the body was sent is about the content, so a plain-text retry may succeed. An earlier rejection
+  // is about the sender or the recipients, so a retry would not help.
   return sendFailure('rejected', stage === 'body' ? fallbackAdvice : 'never', message)
 }
 

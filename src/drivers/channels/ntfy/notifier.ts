@@ -26,8 +26,8 @@ const QUOTA_EXCEEDED_CODE = 42_908
 const QUOTA_WAIT_MS = 15 * 60_000
 
 /**
- * The rate limit for clearing notifications. It is low enough that clear requests and messages together stay within
- * ntfy.sh's request limit.
+ * The rate limit for requests that clear notifications. It is low because these requests share ntfy.sh's rate limit
+ * with regular messages.
  */
 const CLEAR_RATE = { burst: 8, refillMs: 60_000 }
 
@@ -233,8 +233,8 @@ function toPriority({ kind, status, severity }: Message, { startIndex }: TextPar
 }
 
 /**
- * Returns a sequence ID of at most 64 letters and digits. With it, a message that is resent after a lost response
- * replaces the first copy on the phone. Servers older than ntfy 2.16 ignore it.
+ * Returns an ntfy sequence ID, which may have at most 64 letters and digits. A retry uses the same ID, so it replaces
+ * the first notification instead of duplicating it. Servers older than ntfy 2.16 ignore the ID.
  */
 function computeSequenceId({ key }: Message, { startIndex }: TextPart): string {
   return createHash('sha256').update(`${key} ${startIndex}`).digest('hex').slice(0, 32)

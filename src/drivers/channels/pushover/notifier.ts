@@ -21,7 +21,9 @@ const SERVER_ERROR_DELAY_MS = 5_000
 /** How often to retry while the monthly quota is exhausted. The user may buy more messages before the month ends. */
 const QUOTA_WAIT_MS = 3_600_000
 
-/** A receipt has 30 letters and digits, which distinguishes it from a request ID. */
+/**
+ * Matches a receipt, which is the ID that Pushover returns for an emergency message. It does not match a request ID.
+ */
 const RECEIPT_PATTERN = /^[A-Za-z0-9]{30}$/
 
 /**

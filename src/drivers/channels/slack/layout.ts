@@ -8,7 +8,10 @@ import { type MessagePart, mapLazily, packIntoGroups, sizePerAlert } from '../me
 const MAX_ALERTS_PER_POST = 15
 /** Slack has an undocumented limit of just over 13,000 characters for all blocks (`msg_blocks_too_long`). */
 const MAX_TOTAL_BLOCK_LENGTH = 9000
-/** Slack displays longer text poorly (https://docs.slack.dev/changelog/2018-truncating-really-long-messages). */
+/**
+ * Slack recommends at most this many characters per message
+ * (https://docs.slack.dev/changelog/2018-truncating-really-long-messages).
+ */
 const MAX_PLAIN_TEXT_LENGTH = 4000
 /** Slack allows 3000 characters per section. This slightly lower limit lets three alerts fit in one post. */
 const MAX_ALERT_LENGTH = 2900
@@ -28,8 +31,8 @@ export type LayoutOptions = {
 }
 
 /**
- * Splits the alerts from `startIndex` onward into posts. The more alerts there are, the more each is truncated, but
- * none is omitted. A retry that resumes after some posts were sent produces the same remaining posts.
+ * Splits the alerts into posts, starting at `startIndex`. No alert is omitted, but each gets less space if there are
+ * many. A retry that resumes partway through groups the remaining alerts as the first attempt did.
  */
 export function splitIntoSlackPosts(startIndex: number, layout: LayoutOptions): Iterable<MessagePart<Post>> {
   return layout.isPlainText ? buildPlainTextPosts(startIndex, layout) : buildBlockPosts(startIndex, layout)
