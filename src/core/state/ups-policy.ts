@@ -8,7 +8,7 @@ export type UpsPolicy = {
   readonly debounceMs: number
   /** The battery runtime that the plan keeps in reserve. */
   readonly marginMs: number
-  /** The time that a guest without its own `down=` setting gets to shut down before it is force-stopped. */
+  /** How long a guest may take to shut down before it is force-stopped. A guest's `down=` setting overrides this. */
   readonly guestDownMs: number
   /** After this time, a node is shut down even if its guests are still running. */
   readonly guestDeadlineMs: number
@@ -46,7 +46,8 @@ export type UpsHostPolicy = {
   readonly host: string
   readonly units: readonly string[]
   /**
-   * Whether a host with several UPSes is treated as on battery when any of them is on battery, or only when all are.
+   * Applies to a host with several UPSes. With `any`, the host is treated as on battery as soon as one UPS is on
+   * battery. With `all`, every UPS must be on battery.
    */
   readonly onBatteryWhen: 'any' | 'all'
   /** The shutdown methods, in order. An empty list means that the host cannot be shut down, which is reported. */

@@ -123,7 +123,8 @@ export function cephBlockers({ ceph }: UpdateClusterState): Hold[] {
  */
 export function updateStartBlockers(state: State, policy: UpdatesPolicy, context: HostContext, now: Instant): Hold[] {
   const { clusterState, node, alerts, isPatching } = context
-  // Another watchdog instance may go down with this host, which could cost etcd its majority.
+  // Wait if a watchdog instance is unhealthy. This host may run another instance, and losing both could leave etcd
+  // without a majority.
   const isDegraded = state.alerts['WatchdogPairDegraded/']?.raised?.holds === true
   const { missingPrivileges: missing, replication } = clusterState
   const staleJobs = replication.filter(({ isStale }) => isStale).map(({ job }) => job)

@@ -98,7 +98,10 @@ export function buildUpdateClusterState(
 const MIGRATION_AND_START_TASKS = ['qmigrate', 'vzmigrate', 'qmstart', 'vzstart']
 const RECENT_FAILURE_WINDOW_S = 3_600
 
-/** Returns, by VMID, the most recent migration or start task of each HA guest, if that task failed in the last hour. */
+/**
+ * Returns the last migration or start task of each HA guest, keyed by VMID. A task is included only if it failed within
+ * the last hour.
+ */
 export function findFailedHaTasks({ tasks, ha, at }: ClusterModel): ReadonlyMap<number, Task> {
   const haGuestIds = new Set(ha?.value.services.map(({ sid }) => sid.split(':')[1]))
   const finishedTasks = tasks.filter(
@@ -150,8 +153,8 @@ function listMissingPrivileges(
 }
 
 /**
- * Returns the other node of a two-node cluster that has no QDevice and would lose quorum without `node`. Returns
- * undefined for any other cluster.
+ * Returns the other node of a two-node cluster. Returns undefined if the cluster has a different size, has a QDevice,
+ * or keeps quorum without `node`.
  */
 export function findTwoNodePeer({ nodes, margin }: UpdateClusterState, node: string): string | undefined {
   if (nodes.length !== 2 || margin.qdevice !== 'none' || margin.isQuorumCritical[node] !== true) return undefined

@@ -181,8 +181,8 @@ function abortUpdate(
 }
 
 /**
- * Returns the resumed update. If the update had stopped because of a problem, its deadlines and attempt counters are
- * reset, and the hosts that it has not changed yet are checked again.
+ * Returns a resumed copy of the run. If a problem had stopped the run, its deadlines and attempt counters are reset. In
+ * that case, hosts whose update has not begun are also checked again.
  */
 function toResumedRun(run: UpdateRun, now: Instant): UpdateRun {
   const resumed = { ...run, turn: run.turn + 1, paused: undefined, waiting: undefined }

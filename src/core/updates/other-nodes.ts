@@ -8,9 +8,11 @@ import type { UpdateRunEditor } from './run-editor.ts'
 const UPTIME_TOLERANCE_S = 30
 
 /**
- * Stops the update when another node leaves the cluster. From the `booting` step on, the stop is deferred until the
- * current host is back in service. The update may have caused the failure, so it does not resume when the node returns.
- * Uptimes are compared to detect a node that fenced itself and rebooted while the cluster had no quorum.
+ * Stops the update when another node leaves the cluster. The update may have caused the failure, so it does not resume
+ * when the node returns. If the current host has reached the `booting` step, it is put back into service first.
+ *
+ * A node may also have fenced itself and rebooted while the cluster had no quorum. This is detected by a drop in its
+ * uptime.
  */
 export function watchOtherNodes(editor: UpdateRunEditor, observation: UpdateObservation): void {
   const { host, cluster, startedAt, step, uptimes } = editor.host
@@ -36,8 +38,8 @@ export function watchOtherNodes(editor: UpdateRunEditor, observation: UpdateObse
 }
 
 /**
- * Reports whether all other nodes appear offline. A node that has just booted may gain quorum through the QDevice
- * before it sees the other nodes.
+ * Reports whether all nodes except `host` appear offline. This can happen just after `host` boots, because it may gain
+ * quorum through the QDevice before it sees the other nodes.
  */
 export function areOtherNodesOffline({ nodes }: UpdateClusterState, host: string): boolean {
   return nodes.length > 1 && nodes.every((node) => node.host === host || !node.online)

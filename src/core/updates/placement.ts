@@ -62,15 +62,15 @@ export function placeGuests(policy: UpdatesPolicy, context: HostContext, willReb
       const reason = unmovableReason ?? formatList(otherNodes.map((other) => `${other.node} ${findRejection(other)}`))
       const placement = placeUnmovableGuest(policy, context, guest, reason, willReboot)
       placementByGuest.set(guest, placement)
-      // If no target was found while another node is out of service, the problem is treated as temporary, because that
-      // node may have room for the guest once it is back.
+      // A node that is out of service may have room for the guest once it is back. While there is such a node, the lack
+      // of a migration target is treated as temporary.
       const lasting = unmovableReason !== undefined || otherNodes.every(acceptsGuests)
       if (placement.handling === 'blocked')
         objections.push({ code: 'guest-unmovable', sentence: placement.sentence, lasting })
       continue
     }
-    // HA's default scheduler only counts services, and ignores memory, storage and replication. HA is therefore left to
-    // choose the target only if every node that it could choose is suitable.
+    // HA's default scheduler only counts services, and ignores memory, storage and replication. So let HA choose the
+    // target only if all allowed nodes are suitable.
     const allowedNodes = otherNodes.filter((other) => constraints.value.haAllowedNodes?.includes(other.node) !== false)
     const isSafeHaTarget = (other: UpdateNode) =>
       findRejection(other) === undefined && (initialFreeBytes.get(other) ?? 0) >= haBytes
@@ -135,8 +135,8 @@ function findTargetRejection(
   if (guest.ha && constraints.haAllowedNodes?.includes(target.node) === false) return 'is excluded by an HA rule'
   if (replicatedTo.length > 0 && !replicatedTo.includes(target.node))
     return 'is not a replication target for this guest'
-  // For a VM, Proxmox restricts the migration targets even if the replication jobs are disabled or being removed
-  // (`prepare` in PVE/QemuMigrate.pm).
+  // A VM with replication jobs can migrate only to the target of one of those jobs. Proxmox enforces this even if the
+  // jobs are disabled or being removed (`prepare` in PVE/QemuMigrate.pm).
   const jobs = guest.guest.startsWith('qemu/') ? (guest.replicationJobs ?? []) : []
   const job = jobs.find((candidate) => candidate.target === target.node)
   if (job === undefined && jobs.length > 0) return 'is not a replication target for this guest'
@@ -182,8 +182,8 @@ function placeUnmovableGuest(
     const advice = `To shut it down during the update, ${tag}set updates.unmovableGuests: shut-down`
     return createPlacement(guest, 'blocked', `cannot be moved off ${context.host}: ${reason}. ${advice}`)
   }
-  // On the watchdog's own host, the watchdog may be running in any of the guests, and could not start that guest again
-  // after shutting it down. Guests that start at boot are therefore left to stop and start with the host.
+  // Any guest on the watchdog's own host may be running the watchdog. If the watchdog shut that guest down, it could
+  // not start the guest again. So guests that start at boot are left to stop and start with the host.
   if ((guest.runsWatchdog || context.runsWatchdog) && startsOnBoot) {
     return createPlacement(guest, 'with-host', `stops and starts with the reboot: ${reason}`)
   }

@@ -112,8 +112,9 @@ export class UpdateRunEditor {
   }
 
   /**
-   * Records the result of the outlet test, and starts putting the host back into service. The step is left unchanged if
-   * it is `booting`, because the host may be without power, or `observing`, because the host is still in service.
+   * Records the result of the outlet test, and starts putting the host back into service. The `booting` step is not
+   * interrupted, because the host may be without power. The `observing` step is kept too, because the host is still in
+   * service.
    */
   finishTest(ok: boolean, code: string, reason: string): void {
     const { host, step } = this.host
@@ -124,8 +125,8 @@ export class UpdateRunEditor {
   }
 
   /**
-   * Stops the run until it is resumed. If a test is in progress, the test fails instead, and the run stops only if the
-   * host has not come back from the power cut.
+   * Stops the run until it is resumed. If an outlet test is in progress, marks the test as failed instead. If the host
+   * has not come back from the test's power cut, does both.
    */
   stop(code: string, sentence: string): void {
     const onlyFailsTest = this.isTestInProgress && this.host.step !== 'booting'
@@ -271,9 +272,9 @@ export function stopRun(draft: Draft, run: UpdateRun, code: string, reason: stri
 }
 
 /**
- * Returns advice on restoring quorum if a node of a two-node cluster is not back from its reboot, or an empty string
- * otherwise. The watchdog never forces quorum itself: if the missing node were still alive, both nodes could run the
- * same guest.
+ * Returns advice on restoring quorum when a node of a two-node cluster has not come back from its reboot. Returns an
+ * empty string in any other situation. The watchdog never forces quorum itself: if the missing node were still alive,
+ * both nodes could run the same guest.
  */
 function formatQuorumAdvice(update: HostUpdate | undefined): string {
   const survivor = update?.step === 'booting' ? update.reboot?.survivor : undefined

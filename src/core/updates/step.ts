@@ -42,9 +42,9 @@ const RESTARTED_RESULT: ActionResult = {
 }
 
 /**
- * Advances the rolling update. Only one action is in flight at a time, and each is based on an observation that began
- * after the previous action finished. In each decision, this function runs after the power failure plan and before host
- * recovery.
+ * Advances the rolling update. Only one action is in flight at a time. After an action finishes, the cluster is
+ * observed again before the next action is chosen. In each decision, this function runs after the power failure plan
+ * and before host recovery.
  */
 export function stepUpdates(draft: Draft, input: Input): void {
   if (input.kind === 'update-order') handleUpdateOrder(draft, input.order)
@@ -194,8 +194,8 @@ export function advanceHostUpdate(editor: UpdateRunEditor, observation: UpdateOb
 }
 
 /**
- * Reports whether the run may act, and makes it wait or stop otherwise. Pausing automatic actions does not block the
- * cleanup after an abort, because an operator requested the abort.
+ * Reports whether the run may act. If it may not, makes the run wait or stop. The cleanup after an abort runs even
+ * while automatic actions are paused, because an operator requested the abort.
  */
 function mayAct(editor: UpdateRunEditor): boolean {
   const { state, now } = editor.draft

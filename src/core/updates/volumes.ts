@@ -5,10 +5,12 @@ const COPYABLE_STORAGE_TYPES = ['dir', 'btrfs', 'zfspool', 'lvmthin', 'lvm']
 const SNAPSHOT_STORAGE_TYPES = ['zfspool', 'btrfs']
 
 /**
- * Returns why Proxmox would refuse to migrate a running guest with this volume to any node, or undefined if it would
- * not. The rules come from `prepare` and `scan_local_volumes` in PVE/QemuMigrate.pm, and from `prepare` and `phase1` in
- * PVE/LXC/Migrate.pm. Proxmox's migration precheck reports none of these problems, and a container migration detects
- * most of them only after it has shut the container down.
+ * Returns why this volume prevents a running guest from migrating at all, or undefined if it does not. Proxmox's
+ * migration precheck reports none of these problems. For a container, Proxmox detects most of them only after it has
+ * shut the container down.
+ *
+ * The rules come from `prepare` and `scan_local_volumes` in PVE/QemuMigrate.pm, and from `prepare` and `phase1` in
+ * PVE/LXC/Migrate.pm.
  */
 export function findVolumeMigrationBlocker(guest: UpdateGuest, volume: Volume, source: UpdateNode): string | undefined {
   const { id, storage } = volume

@@ -14,8 +14,8 @@ const MAX_RETRY_MS = 60_000
 const ACCEPTED_RETRY_MS = 60_000
 
 /**
- * Records the result of an action on the host, cluster or guest for which the action was sent. The result of a
- * superseded action is ignored.
+ * Stores an action's result in the record of the affected host, cluster or guest. The result is ignored if a newer
+ * action has replaced this one.
  */
 export function handleActionResult(editor: OutageEditor, action: string, result: ActionResult): void {
   for (const host of editor.hosts()) {
@@ -36,8 +36,8 @@ export function handleActionResult(editor: OutageEditor, action: string, result:
 }
 
 /**
- * Returns the delay before an action is retried. An action with an unclear outcome may have succeeded. Repeating it is
- * harmless, but the minimum delay is longer than after a definite failure.
+ * Returns the delay before an action is retried. The minimum delay is doubled after an unclear outcome, because the
+ * action may have succeeded. Repeating a successful action is harmless.
  */
 const backoff: Backoff = (outcome, attempts) => {
   if (outcome === 'done') return ACCEPTED_RETRY_MS

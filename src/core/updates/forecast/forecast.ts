@@ -209,8 +209,8 @@ function simulateHostUpdate(
 }
 
 /**
- * Removes the guests that block the host's update from the simulation, so that the remaining steps can still be
- * forecast. Returns the placements of the blocked guests.
+ * Removes blocking guests from the simulation, so that the rest of the host's update can still be forecast. Returns the
+ * placements of those guests.
  */
 function removeBlockingGuests(
   policy: UpdatesPolicy,

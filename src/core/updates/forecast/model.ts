@@ -132,9 +132,9 @@ export class HostSimulator {
         }
         const isHaReleased = findTwoNodePeer(this.clusterState, this.#node) !== undefined
         for (const { guest, onboot, ha, isStoppedInHa } of guestsOnNode(this.clusterState, this.#node)) {
-          // In a two-node cluster, HA is disarmed during the reboot, so Proxmox also starts HA guests that have
-          // `onboot` set. HA guests that the update shut down are not marked as running here, because they still have
-          // to be started through HA.
+          // Proxmox starts `onboot` guests at boot. In a two-node cluster this includes HA guests, because HA is
+          // disarmed during the reboot. The simulation leaves an HA guest stopped if the update shut it down, because
+          // the update still has to start it through HA.
           if (onboot && (!ha || (isStoppedInHa && isHaReleased))) this.#setGuest(guest, { running: true })
         }
         return ESTIMATED_REBOOT_MS

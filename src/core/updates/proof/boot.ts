@@ -85,8 +85,8 @@ function measureBoot(editor: UpdateRunEditor, observation: UpdateObservation, cu
   if (sinceOnMs === undefined || inspected?.ok !== true || inspected.facts.bootId === reboot?.bootId) return
   if (times.bootMs === undefined) {
     const downMs = measureElapsedMs(draft, cut.offAt ?? operation?.allOffAt)
-    // If it is unknown when the outlet was turned off, the watchdog was not running at the time. The device's timer may
-    // have turned the outlet back on in the meantime, so the boot time cannot be measured.
+    // The OFF time is missing if the watchdog was not running when the outlet turned off. The boot time cannot be
+    // measured in that case, because the device's timer may have restored power at an unknown time.
     if (downMs === undefined) return
     editor.setTestProgress({ times: { ...times, bootMs: sinceOnMs, downMs } })
   }
@@ -107,8 +107,8 @@ function handleUnstartedCut(editor: UpdateRunEditor, { attempt, failure }: Recov
 }
 
 /**
- * Reports whether all other nodes are online, and makes the run wait if they are not. If the test cut the wrong outlet,
- * another node is rebooting, and the guests that were moved to that node cannot return until it is back.
+ * Reports whether all other nodes are online, and makes the run wait if they are not. The test may have cut the power
+ * of another node by mistake. Guests that were moved to that node cannot return until it has rebooted.
  */
 function areOtherNodesReady(editor: UpdateRunEditor, { clusterStates }: UpdateObservation): boolean {
   const { liveHosts } = editor.draft.state
@@ -201,9 +201,9 @@ function concludeRecoveryTest(editor: UpdateRunEditor, observation: UpdateObserv
 }
 
 /**
- * Reports whether the host's uptime shows that it booted within `bootGrace` of the outlet being turned off or on. This
- * is needed if the watchdog was down during the boot, because the host may have been started by hand much later. The
- * OFF time is accepted too, because the device's timer may have restored power soon after it.
+ * Reports whether the host booted within `bootGrace` of the outlet's OFF or ON time, based on the host's uptime. If the
+ * watchdog was down during the boot, this check rules out a manual start much later. The OFF time is accepted because
+ * the device's timer may have restored power shortly afterwards.
  */
 function hasBootedInTime(editor: UpdateRunEditor, { clusterStates }: UpdateObservation): boolean {
   const { host, cluster } = editor.host
@@ -215,8 +215,8 @@ function hasBootedInTime(editor: UpdateRunEditor, { clusterStates }: UpdateObser
 }
 
 /**
- * Reports whether the host's outlet mapping has changed or become suspect during the test. Recording a proof would then
- * wrongly mark a replacement device or outlet as verified, although the test never switched it.
+ * Reports whether the host's outlet mapping has changed or become suspect during the test. If so, the mapping must not
+ * be marked as verified, because it may refer to an outlet that the test never switched.
  */
 function hasMappingChanged({ draft: { state }, host: { host }, proof }: UpdateRunEditor): boolean {
   const suspectedAt = state.hosts[host]?.mappingSuspect?.at

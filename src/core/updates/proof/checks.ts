@@ -24,9 +24,9 @@ const PERSISTENT_GUARDS: readonly GuardCode[] = [
 ]
 
 /**
- * Returns the reasons not to cut the power of a running host, in addition to the reasons that block a reboot. They are
- * checked before any guest is moved, and again immediately before the cut. `moves` describes what happens to each of
- * the host's guests.
+ * Returns the conditions that block cutting the power of a running host. The conditions that block a reboot apply too,
+ * but are checked separately. This check runs before any guest is moved, and again immediately before the cut. `moves`
+ * describes what happens to each of the host's guests.
  */
 export function powerCutBlockers(
   state: State,

@@ -63,8 +63,8 @@ export function stepLoadTest(editor: UpdateRunEditor, load: LoadProgress): LoadV
 }
 
 /**
- * Takes a meter sample if one is due. This is called on every decision, because observations may be so infrequent that
- * none occurs while the load is running.
+ * Takes a meter sample if one is due. This runs on every decision, not just on new cluster observations. Observations
+ * can be so far apart that the CPU load starts and ends between two of them.
  */
 export function collectMeterSample(editor: UpdateRunEditor, load: LoadProgress): void {
   const window = hasAllSamples(load) ? undefined : getSamplingWindow(editor, load)
@@ -125,8 +125,8 @@ function sampleMeters(
 
 /**
  * Evaluates power samples taken alternately at idle and under load. The readings of `testedOutlets` must rise and fall
- * with the load. No other outlet's readings may do so, unless the outlet is in `hostOutlets`, because the host's
- * fallback devices measure the same power.
+ * with the load, and those of unrelated outlets must not. The other outlets in `hostOutlets` may follow the load,
+ * because the host's fallback devices measure the same power.
  */
 export function evaluateLoadSamples(
   host: string,
@@ -156,9 +156,9 @@ export function evaluateLoadSamples(
 }
 
 /**
- * Returns the gap between an outlet's lowest reading under load and its highest idle reading, or undefined if the
- * readings did not rise and fall with the load. The gap must be at least as large as the variation between idle
- * readings, so that activity on another machine is not mistaken for the test load.
+ * Returns an outlet's lowest reading under load minus its highest idle reading. Returns undefined if that difference is
+ * below `MIN_RISE_WATTS` or below the spread of the idle readings. This keeps activity on another machine from being
+ * mistaken for the test load.
  */
 function computeWattsRise(samples: readonly MeterSample[], key: string): number | undefined {
   const selectWatts = (parity: number) =>

@@ -26,7 +26,7 @@ export function isRecoveryTestDue(state: State, policy: UpdatesPolicy, host: Hos
   return lastProof === undefined || elapsedMs(lastProof.at, now) >= policy.proveRecoveryAfterMs
 }
 
-/** Returns the reason why an update must skip a host's due recovery test, or undefined if the test can run. */
+/** Returns why an update must skip a recovery test that is due, or undefined if the test can run. */
 export function findTestSkipReason(
   state: State,
   host: HostPolicy,

@@ -100,9 +100,11 @@ export function planOutletTest(input: OutletTestInput): { readonly plan: OutletT
 }
 
 /**
- * Returns the initial progress record of the host under test. An older watchdog version that takes over the run would
- * treat it as an update, so the record skips the steps that check for packages, and `work` lists no packages to
- * install. A load test without a drain does not take the host out of service, so it starts at the `observing` step.
+ * Returns the initial progress record of the host under test. A load test without a drain leaves the host in service,
+ * so it starts at the `observing` step.
+ *
+ * If an older watchdog version takes over the run, it treats the test as an update. To keep it from installing
+ * anything, the record skips the package check and lists no packages in `work`.
  */
 function createInitialHostUpdate(
   { run, options, now }: OutletTestInput,

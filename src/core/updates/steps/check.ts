@@ -19,8 +19,8 @@ import { finishHost } from './finish.ts'
 type PackageCheckResult = NonNullable<HostUpdate['work']>
 
 /**
- * Upgrading these packages restarts services that HA's local resource manager (LRM) needs in order to keep resetting
- * the node's fencing watchdog.
+ * Matches packages whose upgrade restarts cluster or network services. Without those services, HA's local resource
+ * manager (LRM) cannot keep resetting the node's fencing watchdog.
  */
 const CLUSTER_PACKAGE_PATTERN = /^(?:corosync|libknet|pve-ha-manager|pve-cluster|ifupdown2|openvswitch-switch|frr)/
 

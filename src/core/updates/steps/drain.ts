@@ -10,8 +10,8 @@ import { MAX_ATTEMPTS, type UpdateRunEditor } from '../run-editor.ts'
 export const DEFAULT_GUEST_SHUTDOWN_MS = 180_000
 
 /**
- * Puts the node into HA maintenance. HA then chooses the migration targets itself, so HA guests that cannot move, or
- * that HA might move to an unsuitable node, are shut down or migrated beforehand.
+ * Puts the node into HA maintenance. In maintenance, HA chooses the migration targets itself. An HA guest is therefore
+ * shut down or migrated first if it cannot move, or if HA might choose an unsuitable node.
  */
 export function enterMaintenance(editor: UpdateRunEditor, context: HostContext): void {
   if (!context.clusterState.ha.inUse || context.node.inMaintenance) return editor.goToStep('draining')
@@ -30,8 +30,8 @@ export function enterMaintenance(editor: UpdateRunEditor, context: HostContext):
 }
 
 /**
- * Reports whether HA has to choose the node that the guest moves to. If an HA rule prefers the current node, HA refuses
- * or undoes any requested migration.
+ * Reports whether the choice of a guest's migration target must be left to HA. This happens when an HA rule prefers the
+ * current node, because HA then refuses or undoes any requested migration.
  */
 function isLeftToHa({ host }: UpdateRunEditor, move: GuestMove): boolean {
   return move.handling === 'migrate' && (move.returns > 0 || host.notes.includes(formatHaTargetNote(move)))
@@ -68,8 +68,8 @@ export function describeLastTaskFailure(guest: UpdateGuest | undefined): string 
 }
 
 /**
- * Reports whether the host is drained: it is in HA maintenance if HA is in use, and its only running guests are those
- * that are meant to stop and start with the host.
+ * Reports whether the host is drained. If HA is in use, the node must be in HA maintenance. No guest may be running on
+ * it, except for guests that stop and start with the host.
  */
 export function isDrained({ host }: UpdateRunEditor, { clusterState, node }: HostContext): boolean {
   if (clusterState.ha.inUse && !node.inMaintenance) return false
@@ -84,8 +84,8 @@ export function findPlacedGuest({ clusterState }: HostContext, { guest }: Placem
 }
 
 /**
- * Stores each guest's placement and returns the guests that still have to leave, or undefined if the run waits or has
- * stopped.
+ * Stores each guest's placement, and returns the guests that still have to leave the host. Returns undefined if the run
+ * is waiting or has stopped.
  */
 function planGuestMoves(editor: UpdateRunEditor, context: HostContext): readonly GuestMove[] | undefined {
   if (!haveMigratedGuestsArrived(editor, context)) return undefined

@@ -77,8 +77,8 @@ export function setNoout(editor: UpdateRunEditor, { clusterState }: HostContext)
 }
 
 /**
- * Returns the IDs of the guests that were already stopped before the run but that the next boot will start. They must
- * be shut down again after the boot.
+ * Returns the IDs of the guests that must be shut down again after the reboot. These guests were already stopped before
+ * the run, but Proxmox will start them at boot.
  */
 export function guestsToKeepStopped(editor: UpdateRunEditor, context: HostContext): readonly string[] {
   const movedIds = new Set(editor.host.guests.map(({ guest }) => guest))
@@ -178,8 +178,8 @@ function handleHostUnreachable(editor: UpdateRunEditor, rebootProgress: RebootPr
   // The host is not power-cycled after an abort, because the operator may be working at its console.
   if (run.abortedBy !== undefined)
     return editor.stop('reboot-hung', `${overdueMessage}. To stop waiting for the host, abort with --force.`)
-  // After a hang during shutdown, the one-shot boot entry is still unused, so it takes a second power cycle to reach
-  // the fallback kernel.
+  // If the host hung while shutting down, the first power cycle boots the trial kernel. If that kernel hangs too, a
+  // second power cycle is needed to boot the fallback kernel.
   const maxCycles = trial === 'set' ? 2 : 1
   if (policy.onHungReboot !== 'cycle' || run.paused || hostPolicy === undefined || rebootProgress.cycles >= maxCycles) {
     return editor.stop('reboot-hung', `${overdueMessage}. Check its console.`)

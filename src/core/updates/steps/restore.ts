@@ -63,8 +63,8 @@ function waitForOnboot(editor: UpdateRunEditor, { host }: HostContext): void {
 }
 
 /**
- * Shuts down the guests that were stopped before the reboot and were started by it. Returns true if none of them is
- * running.
+ * Shuts down guests that Proxmox started at boot but that are meant to stay stopped. Returns true once all of them have
+ * been handled.
  */
 function stopGuestsStartedByReboot(editor: UpdateRunEditor, { clusterState, node }: HostContext): boolean {
   for (const id of editor.host.keptStopped ?? []) {
@@ -92,7 +92,7 @@ function stopGuestsStartedByReboot(editor: UpdateRunEditor, { clusterState, node
   return true
 }
 
-/** Marks all guests that are running on their original host again as restored, in a single state update. */
+/** Marks guests as restored if they are running on their original host again. All are marked in one state update. */
 function recordReturnedGuests(editor: UpdateRunEditor, context: HostContext): void {
   const completedMoves = editor.host.guests.filter(
     (move) => move.step === 'away' && isGuestRestored(context, move, findPlacedGuest(context, move)),
@@ -146,9 +146,9 @@ export function returnGuests(editor: UpdateRunEditor, context: HostContext): voi
 }
 
 /**
- * Reports whether the update changed a cluster setting and therefore has to revert it. A setting that was already in
- * effect is kept. It must have been made by hand, because no other watchdog feature can own a setting while an update
- * is active.
+ * Reports whether the update changed a cluster setting and therefore has to revert it. A setting that was in effect
+ * before the update is kept, because an operator must have set it. No other watchdog feature can own a setting while an
+ * update is active.
  */
 function mustRevertSetting({ draft, host }: UpdateRunEditor, setting: SharedSetting): boolean {
   return listSettingOwners(draft.state, host.cluster, setting).some(({ id }) => id === 'update')

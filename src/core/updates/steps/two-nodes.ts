@@ -9,9 +9,11 @@ import type { UpdateRunEditor } from '../run-editor.ts'
 type HaRelease = NonNullable<HostUpdate['haRelease']>
 
 /**
- * Asks HA to release the nodes' fencing watchdogs in a two-node cluster without a QDevice. When one node reboots or
- * restarts corosync, the other loses quorum, and fences itself if its local resource manager (LRM) holds the watchdog.
- * Returns true if no release is needed, or once no LRM holds or can acquire a watchdog.
+ * Asks HA to release the nodes' fencing watchdogs in a two-node cluster without a QDevice. Returns true if no release
+ * is needed, or once no local resource manager (LRM) holds or can acquire a watchdog.
+ *
+ * When one node reboots or restarts corosync, the other node loses quorum. That node would fence itself if its LRM
+ * still held the watchdog.
  */
 export function releaseWatchdogs(editor: UpdateRunEditor, { clusterState, node }: HostContext): boolean {
   if (findTwoNodePeer(clusterState, node.node) === undefined) return true
@@ -36,8 +38,8 @@ function chooseHaReleaseMethod(
   // host's upgrade.
   const isRefused = run.lastAction?.result?.code === 'not-supported'
   if (previousRelease?.method !== 'ignore' && canDisarm && !isRefused) return { method: 'disarm' }
-  // HA resources that an earlier attempt set to `ignored` are no longer listed in `services`, so their original
-  // requested states are carried over from that attempt.
+  // An earlier attempt may have set HA resources to `ignored`, which removes them from `services`. Keep the original
+  // requested states that were saved by that attempt.
   const ignoredServices = previousRelease?.method === 'ignore' ? previousRelease.services : []
   return {
     method: 'ignore',

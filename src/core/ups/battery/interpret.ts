@@ -5,8 +5,8 @@ import { elapsedMs, type Instant } from '../../time.ts'
 /** An input voltage below this means that mains has failed. */
 const MIN_MAINS_VOLTS = 50
 /**
- * The minimum drop in charge that is treated as the battery draining. A fully charged battery sometimes loses a percent
- * or two on mains power, which the UPS also reports as `DISCHRG`.
+ * The charge must drop by at least this much before the battery is treated as draining. Even on mains power, a full
+ * battery sometimes loses a percent or two while the UPS reports `DISCHRG`.
  */
 const DRAIN_THRESHOLD_PERCENT = 5
 const DRAIN_DETECTION_WINDOW_MS = 30 * 60_000
@@ -32,12 +32,12 @@ export type InterpretedReading = {
  * Interprets a UPS reading. NUT drivers are inconsistent, so these rules come from their sources (drivers/ in 2.7.4 and
  * 2.8.0 to 2.8.3) and from user reports:
  * - `OL` and `OB` describe only the input (docs/new-drivers.txt), so `OL OFF` is mains and `OB OFF` is battery. An
- *   Eaton over SNMP reports the latter while it powers everything (issue 2278).
+ *   Eaton UPS over SNMP reports `OB OFF` while its output is still on (issue 2278).
  * - tripplitesu, apc-mib and others report `BYPASS` alone instead of `OL`.
  * - `OFF` alone says nothing about mains. It can mean switched off (powercom), asleep until mains returns, on software
  *   bypass (apc-mib), or that apcupsd has lost its UPS (apcupsd-ups).
- * - `OL DISCHRG` is a battery on float charge (issue 1970), or a CyberPower UT on battery, with an input of 0 V (PR
- *   811).
+ * - `OL DISCHRG` can mean that the battery is on float charge (issue 1970). A CyberPower UT also reports it on battery,
+ *   with an input of 0 V (PR 811).
  * - `ACFAIL` (belkinunv) means that the input has failed, regardless of other flags.
  */
 export function interpretReading(
@@ -69,9 +69,9 @@ function detectWorkingSensors(
 }
 
 /**
- * Removes implausible values. A charge of 0 is dropped if the UPS has no charge sensor, or if it is on battery without
- * the low-battery flag `LB`, which is set long before a battery is empty. A runtime of 0 is dropped because many
- * drivers report 0 when they have no estimate (nutdrv_qx without `runtimecal`).
+ * Removes implausible values. A charge of 0 is dropped if the UPS has no charge sensor. It is also dropped if the UPS
+ * is on battery without the low-battery flag `LB`, because that flag is set long before a battery is empty. A runtime
+ * of 0 is dropped because many drivers report 0 when they have no estimate (nutdrv_qx without `runtimecal`).
  */
 function dropImplausibleValues(raw: UpsReading, workingSensors: InterpretedReading['workingSensors']): UpsReading {
   const { chargePercent, runtimeMs, ...rest } = raw

@@ -6,8 +6,8 @@ import { elapsedMs, type Instant } from '../../time.ts'
 import type { OutageEditor } from '../outage-editor.ts'
 
 /**
- * The fraction of a UPS's load that is attributed to other equipment, such as switches, and to the UPS's own losses
- * when it cannot be measured.
+ * The assumed fraction of a UPS's load that does not come from its hosts, used if it cannot be measured. It covers
+ * other equipment, such as switches, and the UPS's own losses.
  */
 const ASSUMED_OTHER_LOAD_RATIO = 0.2
 
@@ -119,8 +119,8 @@ function meterDischarge(editor: OutageEditor, unit: string, previous: UpsOutageU
   const { now, state } = editor
   if (previous?.since === undefined) {
     const since = state.upsUnits[unit]?.since ?? now
-    // For the UPS's first period on battery, count from when it switched to battery, unless that was recorded before
-    // the watchdog's machine last booted. Otherwise count from now.
+    // The first period on battery starts when the UPS switched to battery. Use the current time instead for later
+    // periods, or if the watchdog's machine has rebooted since the switch.
     const from = previous === undefined && since.bootId === now.bootId ? since : now
     return { unit, onBatteryMs: 0, wattMs: 0, ...previous, since: from, meteredAt: now }
   }

@@ -30,9 +30,9 @@ export function dischargingUpses(
 }
 
 /**
- * Reports whether an on-battery status is reliable enough to act on. A status read by this process always is. A stored
- * status from the current boot is trusted after `FIRST_READING_WAIT_MS`. A status from an earlier boot is not trusted,
- * because mains power may have returned long ago, and shutting down again would cause a boot loop.
+ * Reports whether an on-battery status is reliable enough to act on. A status that this process read from the UPS is
+ * always trusted. A stored status from the current boot is trusted after `FIRST_READING_WAIT_MS`. A status from an
+ * earlier boot is never trusted. Mains power may have returned since, and shutting down again would cause a boot loop.
  */
 function isBatteryStatusReliable(state: State, row: StoredUpsState, now: Instant): boolean {
   if (state.liveUps[row.unit]?.heard !== undefined) return true
@@ -73,7 +73,7 @@ export function computeHostBattery(
   const rows = dischargingUpses(state, policy, host, now)
   if (rows.length === 0) return undefined
   const isRedundant = host.onBatteryWhen === 'all'
-  // The last reported charge of a UPS that is off or unreachable is ignored while another UPS is draining.
+  // With redundant UPSes, ignore a UPS that is off or unreachable, as long as another one is still delivering power.
   const activeRows = isRedundant ? rows.filter(({ unit }) => isUpsDeliveringPower(state, policy, unit, now)) : []
   const batteries = (activeRows.length === 0 ? rows : activeRows).map((row) =>
     computeUpsBattery(state, findUpsUnitPolicy(policy, row.unit), outage, row, now),

@@ -83,8 +83,7 @@ function recordStatus(
 
 /**
  * Reports whether the hosts on a UPS may have lost power: the UPS was not on mains, was not responding, or had its
- * output off. A UPS that was not responding is included because one with a worn battery cuts its output immediately,
- * possibly before upsd reports anything.
+ * output off. An unresponsive UPS is included because a worn battery can fail before upsd reports the power failure.
  */
 function mayHaveLostPower({ state }: Draft, previous: StoredUpsState | undefined): boolean {
   if (previous === undefined) return false
@@ -217,7 +216,7 @@ function trimPunctuation(text: string): string {
   return text.replace(/[.!\s]+$/, '')
 }
 
-/** Emits an event once for each new problem of a UPS, and when an unresponsive UPS responds again. */
+/** Emits one event for each new UPS problem. Also emits an event when an unresponsive UPS responds again. */
 export function reportUpsProblems(draft: Draft, policy: UpsPolicy): void {
   for (const unit of policy.units) {
     const liveState = draft.state.liveUps[unit.name]

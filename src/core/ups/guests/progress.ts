@@ -11,8 +11,8 @@ export function guestKey({ cluster, guest }: Pick<GuestProgress, 'cluster' | 'gu
 }
 
 /**
- * Adds the last known running guests to an untrusted cluster status, because a cluster without quorum does not report
- * which guests are running.
+ * Adds the guests that were last seen running to the cluster status, if the status is not trusted. A cluster without
+ * quorum does not report which guests are running.
  */
 export function withLastRunning(clusterStatus: PowerPlanCluster, { powerSites }: State): PowerPlanCluster {
   const previous = powerSites[clusterStatus.cluster]
@@ -66,9 +66,9 @@ export function groupByShutdownOrder<G extends { readonly order?: number }>(
 }
 
 /**
- * Records that a guest cannot be shut down or started now, because it is locked or its task failed, and emits an event
- * the first time. The other guests do not wait while it is retried, so that no battery time is spent waiting for a
- * backup and healthy guests do not stay down.
+ * Records that a lock or a failed task is blocking a guest's shutdown or start. Emits an event the first time. The plan
+ * retries this guest and continues with the others in the meantime. Otherwise, waiting for a backup would drain the
+ * battery, and one blocked start would keep healthy guests down.
  */
 export function recordGuestBlocked(editor: OutageEditor, key: string, reason: string): void {
   const guest = editor.outage.guests[key]

@@ -19,9 +19,8 @@ const FORCE_STOP_TIMEOUT_MS = 30_000
 const MIN_GUEST_SHUTDOWN_MS = 20_000
 
 /**
- * Records the running guests on every host of the cluster that has a shutdown stage, so that they can be restarted
- * later. This is done before the first node shuts down, because the cluster may be unable to list its guests
- * afterwards.
+ * Records the cluster's running guests, so that they can be restarted later. Hosts without a shutdown stage are
+ * skipped. This runs before the first node shuts down, because the cluster may be unable to list its guests afterwards.
  */
 export function recordClusterGuests(editor: OutageEditor, name: string): void {
   for (const host of editor.hosts()) {

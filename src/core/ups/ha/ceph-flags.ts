@@ -44,7 +44,7 @@ export function setNooutFlag(editor: OutageEditor, name: string): 'wait' | 'go' 
 
 /**
  * Returns the Ceph flags that the power failure plan has to clear. Earlier watchdog versions did not record which flags
- * they set, so all of `LEGACY_CEPH_FLAGS` are returned for their records.
+ * they set. If such a version set the flags, returns all of `LEGACY_CEPH_FLAGS`.
  */
 export function cephFlagsToClear({ ceph, cephFlags }: ClusterProgress): readonly CephFlag[] {
   return cephFlags ?? (ceph === 'clear' ? [] : LEGACY_CEPH_FLAGS)
@@ -55,8 +55,8 @@ function listLegacyCephFlags(cluster: ClusterProgress): readonly CephFlag[] {
 }
 
 /**
- * Clears the Ceph flags other than `noout` that an earlier watchdog version set, so that running guests can access
- * their storage again. This is needed only if the watchdog was upgraded during a power failure.
+ * Clears the Ceph flags that an earlier watchdog version set, except for `noout`. This lets running guests access their
+ * storage again. It is needed only if the watchdog was upgraded during a power failure.
  */
 export function clearLegacyCephFlags(editor: OutageEditor): void {
   for (const cluster of Object.values(editor.outage.clusters)) {

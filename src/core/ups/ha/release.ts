@@ -46,8 +46,8 @@ export function releaseHaWatchdogs(editor: OutageEditor, name: string): HaReleas
       ? recordReleaseFailed(editor, name, 'the HA status could not be fetched')
       : waitForHaRelease(editor, cluster)
   }
-  // A status that shows HA as inactive is trusted only if the plan has not changed HA before. If the plan has just
-  // rearmed HA, the status may be outdated, so HA is disarmed again.
+  // Skip disarming if HA is inactive and the plan has never changed it. Right after the plan has rearmed HA, an
+  // outdated status may still show HA as inactive, so HA is disarmed again in that case.
   if (cluster.ha === 'armed' && clusterStatus.ha.quiet && cluster.haMethod === undefined)
     return recordNothingToRelease(editor, name)
   if (cluster.ha === 'quieting' && clusterStatus.ha.quiet && wasReadAfterRequest(cluster.haAttempt, clusterStatus))
@@ -127,7 +127,8 @@ function requestHaRelease(
   if (isBusy || !mayRetry(editor.draft, cluster.haAttempt)) return waitForHaRelease(editor, cluster)
   // The HA resources are recorded before they are changed, so that they can be restored.
   const services = cluster.haMethod === undefined ? ha.services : cluster.haServices
-  // Services that were set to `ignored` must be restored one by one, even if HA has left `freeze` mode since.
+  // Once the `ignore` method has been used, keep using it, even if HA has since left `freeze` mode. Services that were
+  // set to `ignored` must be restored one by one.
   const way = cluster.haMethod === 'ignore' ? 'ignore' : ha.way
   if (way === 'ignore' && services.length === 0) {
     recordServicesIgnored(editor, name)

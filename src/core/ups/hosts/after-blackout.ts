@@ -10,7 +10,7 @@ import { getBootTime } from './verify-off.ts'
 const BOOT_TIME_TOLERANCE_MS = 5 * 60_000
 
 /**
- * Whether an earlier decision to shut a host down still applies, given that the host may have lost power since.
+ * Whether a host should still be shut down. It may have lost power and rebooted since the shutdown was decided.
  * `booted` means that the host has rebooted and is not on battery. `unsure` means that its uptime or UPS status is not
  * known yet.
  */
@@ -29,8 +29,8 @@ export function checkShutdownValidity(editor: OutageEditor, host: HostProgress, 
   // on the shutdown.
   if (boot === undefined) return isAfter(getRoundState(state).startedAt, decidedAt) ? 'unsure' : 'applies'
   if (isAfter(boot.at, decidedAt)) return 'booted'
-  // A host that lost power cannot respond before mains is back, so an uptime that was read before then does not rule
-  // out a reboot.
+  // The uptime rules out a reboot only if it was read after mains returned. The host may have lost power after an
+  // earlier reading, and cannot report a new uptime until mains is back.
   return upsStatesOfHost(editor, host).every(({ since }) => elapsedMs(since, boot.readAt) >= 0) ? 'applies' : 'unsure'
 }
 
@@ -69,8 +69,8 @@ export function isBatteryReported(editor: OutageEditor, host: HostProgress): boo
 }
 
 /**
- * Returns the last time that one of the host's UPSes reported being on battery. Returns undefined if a UPS is still
- * reporting that, or if no UPS was on battery according to its last known status.
+ * Returns when any of the host's UPSes last reported being on battery. Only UPSes whose last known status is on battery
+ * or forced shutdown are considered. Returns undefined if there are none, or if a UPS is still reporting such a status.
  */
 export function lastBatteryReportAt(editor: OutageEditor, host: HostProgress): Instant | undefined {
   if (isBatteryReported(editor, host)) return undefined
@@ -81,9 +81,8 @@ export function lastBatteryReportAt(editor: OutageEditor, host: HostProgress): I
 }
 
 /**
- * Reports whether the host has booted since its UPS last reported being on battery. The watchdog keeps the last status
- * of an unresponsive UPS, and that status may be outdated after a blackout, because upsd often starts later than the
- * nodes.
+ * Reports whether the host has booted since its UPS last reported being on battery. After a blackout, upsd often starts
+ * later than the nodes. Until upsd responds, the watchdog still has the outdated on-battery status.
  */
 export function isBatteryStatusOutdated(editor: OutageEditor, host: HostProgress): boolean {
   const boot = getBootTime(editor.state, host.host)
@@ -92,9 +91,11 @@ export function isBatteryStatusOutdated(editor: OutageEditor, host: HostProgress
 }
 
 /**
- * Reports whether `at`, a time in the current boot, is later than `storedAt`. Wall-clock times alone are not reliable,
- * because a machine without a clock battery boots with a date in the past. If `storedAt` is from an earlier boot, any
- * time around or after the start of the current boot is therefore treated as later.
+ * Reports whether `at` is later than `storedAt`. `at` must be a time in the current boot.
+ *
+ * A machine without a clock battery boots with a date in the past, so the wall clock is unreliable across boots. If
+ * `storedAt` is from an earlier boot, `at` is therefore also treated as later if it is near or after the start of this
+ * boot.
  */
 function isAfter(at: Instant, storedAt: Instant): boolean {
   return elapsedMs(storedAt, at) > 0 || (storedAt.bootId !== at.bootId && at.monoMs > -BOOT_TIME_TOLERANCE_MS)

@@ -28,8 +28,8 @@ const CLUSTER_STATUS_WAIT_MS = 45_000
 /** The number of attempts with one shutdown method before the next is tried. */
 const ATTEMPTS_PER_METHOD = 2
 /**
- * The minimum time after a host was verified off before a reply is taken as proof that it has restarted. An earlier
- * reply could be a delayed packet.
+ * Replies are ignored for this long after a host was verified off, because they could be delayed packets. A later reply
+ * means that the host has restarted.
  */
 const LATE_REPLY_MARGIN_MS = 10_000
 
@@ -64,9 +64,9 @@ function cancelShutdown(editor: OutageEditor, host: HostProgress): void {
 
 function currentShutdownValidity(editor: OutageEditor, host: HostProgress): ShutdownValidity {
   const { begunAt, lastOnBatteryAt } = editor.outage.stages[host.stage] ?? {}
-  // If the stage began on an outdated UPS status, the host may already have been booting, so look for a reboot since
-  // the last on-battery report. If the host accepted the shutdown command, it is shutting down anyway, so only a reboot
-  // since the start of the stage matters.
+  // Choose the time from which to look for a reboot. Normally this is the last on-battery report, because the stage may
+  // have begun on an outdated UPS status while the host was already booting. A host that accepted the shutdown command
+  // is shutting down anyway, so use the start of the stage for that host.
   const decidedAt = host.attempt.taken === true ? begunAt : (lastOnBatteryAt ?? begunAt)
   return checkShutdownValidity(editor, host, decidedAt ?? host.since)
 }
@@ -139,9 +139,9 @@ function isWaitingForClusterStatus(editor: OutageEditor, host: HostProgress): bo
 }
 
 /**
- * Reports whether a host's shutdown must be deferred because the remaining nodes would lose quorum and fence themselves
- * while their HA watchdogs are active. A deferred host waits until the watchdogs are released or the rest of the
- * cluster shuts down.
+ * Reports whether a host's shutdown must be deferred to preserve quorum. Without quorum, the remaining nodes would
+ * fence themselves, because their HA watchdogs are still active. A deferred host waits until the watchdogs are released
+ * or the rest of the cluster shuts down.
  */
 function isDeferredForQuorum(
   editor: OutageEditor,
@@ -216,8 +216,8 @@ function stopGuestsThenHost(editor: OutageEditor, host: HostProgress): void {
 }
 
 /**
- * Reports whether to delay a host's shutdown so that dpkg can finish, as long as the battery allows. Once mains power
- * is back, the delay is limited only by the update's own deadlines.
+ * Reports whether to delay a host's shutdown so that dpkg can finish. On battery, the delay ends when the remaining
+ * runtime gets too short. Once mains power is back, only the update's own deadlines limit the delay.
  */
 function isWaitingForUpgrade(editor: OutageEditor, host: HostProgress): boolean {
   const run = findInstallingUpdate(editor.state, host.host)
@@ -312,8 +312,8 @@ function waitForHostOff(editor: OutageEditor, host: HostProgress): void {
   if (validity === 'booted') return recordHostRebooted(editor, host)
   const { nodeDeadlineMs } = editor.policy
   const remainingMs = nodeDeadlineMs - elapsedMs(from, editor.now)
-  // If the deadline passed during a blackout, the host may have lost power and rebooted, so the missed deadline is not
-  // reported at once.
+  // The deadline may have passed during a blackout in which the host lost power and rebooted. If that is possible, wait
+  // until this process has run for `nodeDeadlineMs` before reporting the shutdown as overdue.
   if (remainingMs > 0) editor.draft.scheduleWakeIn(remainingMs)
   else if (
     validity === 'applies' ||

@@ -23,8 +23,8 @@ const MAX_UPS_LOAD_PERCENT = 85
 const LOAD_RECHECK_MS = 15_000
 const CYCLE_BUSY_RETRY_MS = 5_000
 /**
- * The extra delay for each previous attempt to start a host. Hosts with fewer attempts go first, because a host that
- * was already tried may just be booting slowly.
+ * A host's start is delayed by this much for each earlier attempt. This lets hosts with fewer attempts go first,
+ * because a host that was already tried may just be booting slowly.
  */
 const DELAY_PER_ATTEMPT_MS = 5_000
 /**
@@ -63,8 +63,8 @@ function msUntilUpsHasCapacity(edit: OutageEditor, host: HostProgress, unit: str
 type UpsHostStarts = { readonly hostCount: number; readonly startedHosts: readonly HostProgress[] }
 
 /**
- * Returns, for each UPS, the number of hosts that it powers and the recently started hosts that delay the next start.
- * Among the hosts that are already up, only the most recently started one is included.
+ * Returns each UPS's host count and recently started hosts. The started hosts determine how long the next start must
+ * wait. Of the hosts that are already up, only the last one to start is included.
  */
 const hostStartsByUps = memoizeByIdentity((hosts: PowerOutage['hosts']): ReadonlyMap<string, UpsHostStarts> => {
   const found = new Map<string, { hostCount: number; startedHosts: HostProgress[]; latestRunningHost?: HostProgress }>()
@@ -150,8 +150,8 @@ export function wakePacketSentAt({ hostPlan, attempt }: HostProgress, now: Insta
 
 /**
  * Returns how long until a host's outlet may be power-cycled, or 0 if it may be cycled now. Power cycles run one at a
- * time, so that a misconfigured outlet is noticed. A power cycle cannot harm a host that is already off, so such a host
- * only waits until the previously cycled host has power again.
+ * time, so that a misconfigured outlet is noticed. The wait is shorter if the host is already off, because a power
+ * cycle cannot harm it. In that case, the wait ends as soon as the previously cycled host has power again.
  */
 export function msUntilOutletMayCycle(
   { state, now }: OutageEditor,

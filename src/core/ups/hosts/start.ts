@@ -31,10 +31,7 @@ const UPS_RECHECK_MS = 5_000
 const WRITE_INTERVAL_MS = 15_000
 const CYCLE_RETRY_MS = 30_000
 const MAX_START_BACKOFF_MS = 30 * 60_000
-/**
- * The minimum time after a host went off before a reply is taken as proof that it is back. An earlier reply could be a
- * delayed packet from its shutdown.
- */
+/** Replies are ignored for this long after a host went off, because they could be delayed packets from its shutdown. */
 const LATE_REPLY_MARGIN_MS = 5_000
 
 /**
@@ -103,8 +100,8 @@ function beginHostStart(editor: OutageEditor, host: HostProgress): void {
 }
 
 /**
- * Reports whether a host's UPSes are ready for it to start, so that a second power failure would not take it down at
- * once.
+ * Reports whether a host's UPSes are off battery and charged enough for the host to start. Otherwise, a second power
+ * failure could take the host down immediately.
  */
 export function mayStart({ state, policy, now }: OutageEditor, { units, onBatteryWhen }: UpsHostPolicy): boolean {
   const isUpsReady = (name: string): boolean => {
@@ -151,8 +148,8 @@ function startMethodTimeoutMs(
 }
 
 /**
- * Returns how long to wait for the firmware to start a host. The wait is 0 if the host never lost power. It is a full
- * boot time if the next start method would cut power and no meter can show whether the host is booting.
+ * Returns how long to wait for the firmware to start a host, or 0 if the host never lost power. If the next start
+ * method would cut power, the wait covers a whole boot, unless a meter shows that the host is still off.
  */
 function firmwareStartTimeoutMs(editor: OutageEditor, host: HostProgress): number {
   if (hadUninterruptedPower(editor, host)) return 0
@@ -247,8 +244,8 @@ function wakeHost(editor: OutageEditor, host: HostProgress): void {
 }
 
 /**
- * Reports whether a Wake-on-LAN packet may have started the host. The first packet is assumed to have failed if the
- * host still draws only standby power and Wake-on-LAN is its last start method, so that the host gets a second packet.
+ * Reports whether a Wake-on-LAN packet may have started the host. As an exception, returns false after the first packet
+ * if the host still draws only standby power and has no other start method left. The host then gets a second packet.
  */
 function mayHaveBeenWoken(
   { state, now }: OutageEditor,
