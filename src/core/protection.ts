@@ -20,8 +20,7 @@ export type ProtectionGap = {
 }
 
 /**
- * The facts about the configuration and the running process that are needed to find protection gaps but are not in
- * `State`.
+ * Information about the configuration and the running process. `listProtectionGaps` needs it in addition to `State`.
  */
 export type ProtectionFacts = {
   readonly hasProxmox: boolean

@@ -58,9 +58,9 @@ function recordMachineBoot(draft: Draft): void {
 }
 
 /**
- * Processes the breadcrumb files, which record turned-off outlets, when there were too many to read at start-up. While
- * the files were unread, their outlets may have been wrongly recorded as turned off manually, so that flag is cleared
- * first.
+ * Processes breadcrumb files that were read late, because there were too many to read at start-up. Each file records
+ * outlets that the watchdog turned off. In the meantime, those outlets may have been wrongly marked as turned off
+ * manually, so `manuallyOffSince` is cleared first.
  */
 export function handleLateBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
   const { startedAt, hasUnreadBreadcrumbs } = getRoundState(draft.state)
@@ -89,8 +89,8 @@ function describeUnfinishedWork(state: State, openOperations: readonly PowerOper
 }
 
 /**
- * Resumes a power operation after a restart. An operation that has not switched any outlet yet is dropped, so that it
- * is decided again from fresh probe results.
+ * Resumes a power operation after a restart. If it has not switched any outlet yet, the operation is dropped. The
+ * watchdog then decides again, based on fresh probe results.
  */
 function resumeOperation(draft: Draft, operation: PowerOperation): void {
   if (operation.phase === 'checking') {
@@ -115,8 +115,8 @@ function resumeOperation(draft: Draft, operation: PowerOperation): void {
       attempts: 0,
       nextAt: undefined,
       identityOk: undefined,
-      // A command that was in flight may have started the device's auto-on timer, which matters if the outlet must stay
-      // off.
+      // A command that was in flight may have started the device's auto-on timer. The timer could turn on an outlet
+      // that must stay off.
       ...(progress.step === 'arming' && progress.command !== undefined ? { timerArmed: 'yes' as const } : {}),
       ...(offMayTakeEffect || progress.offMayLandUntil !== undefined ? { offMayLandUntil: until } : {}),
     }
@@ -126,7 +126,7 @@ function resumeOperation(draft: Draft, operation: PowerOperation): void {
 
 /**
  * Advances the ID counter past the operation IDs in the breadcrumb files, which record turned-off outlets. The counter
- * is reset when the state is lost, and a new operation that reused an ID would delete the old operation's file.
+ * starts over if the state is lost. A new operation could then reuse an old ID and delete that operation's file.
  */
 function reserveIds(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[], lastId: number): void {
   const { nextId } = getMeta(draft.state)
@@ -156,8 +156,8 @@ function processBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[
 }
 
 /**
- * Reports whether a file that records a turned-off outlet is obsolete, because another operation is switching the
- * outlet or the outlet is off on purpose.
+ * Reports whether a breadcrumb file is obsolete. It is obsolete if its outlet is off on purpose, or if another
+ * operation is switching the outlet.
  */
 function isBreadcrumbObsolete(state: State, { operation, device, outlet }: FoundBreadcrumb): boolean {
   const key = outletKey({ device, outlet })
@@ -169,8 +169,8 @@ function isBreadcrumbObsolete(state: State, { operation, device, outlet }: Found
 }
 
 /**
- * Turns on an outlet whose power operation was lost from the state, using the file that was written when the outlet was
- * turned off.
+ * Turns on the outlet that a breadcrumb file records as off. This is needed when the power operation that turned it off
+ * is missing from the state.
  */
 function restoreFromBreadcrumb(draft: Draft, breadcrumb: FoundBreadcrumb): void {
   const existingOperation = draft.state.operations[breadcrumb.operation]
@@ -274,8 +274,8 @@ function allTimersArmed(operation: PowerOperation): boolean {
 }
 
 /**
- * Reports whether the watchdog must delay its exit, because a power cycle has not turned its outlets back on yet and no
- * auto-on timer on the device will do so.
+ * Reports whether a power cycle still has to turn its outlets back on, in which case the watchdog must delay its exit.
+ * A power cycle is ignored if the device's auto-on timers will turn the outlets on.
  */
 export function hasOutletsToRestore(state: State): boolean {
   return Object.values(state.operations).some(

@@ -13,8 +13,8 @@ import type { Cause, Consequence, ProblemContext } from './types.ts'
 type Progress = Pick<Cause, 'doing' | 'due' | 'action'>
 
 /**
- * Returns the cause for the current power failure, if any. The cause is treated as a failure while the site runs on
- * battery, and as planned work once mains power has returned.
+ * Returns the `Cause` that describes the current power failure, if there is one. It is an unplanned failure while the
+ * site runs on battery. Once mains power is back, restarting the hosts is treated as planned work.
  */
 export function findPowerFailureCause(site: ProblemContext): Cause | undefined {
   const { state, now } = site

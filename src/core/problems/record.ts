@@ -14,7 +14,10 @@ export type ProblemRecord = {
   readonly guests: readonly string[]
   /** The number of times that the problem has changed from planned work into a failure. */
   readonly failures?: number
-  /** The time at which the cause disappeared. The problem ends once its consequences have settled. */
+  /**
+   * The time at which the cause disappeared. The problem may stay open a while longer, so that its other alerts can
+   * resolve.
+   */
   readonly goneMs?: number
   readonly ending?: ResolutionSummary
   readonly channels: Readonly<Record<string, ChannelRecord>>
@@ -31,9 +34,9 @@ export type ResolutionSummary = {
 
 /** Tracks the messages that have been sent to one channel about a problem. */
 export type ChannelRecord = {
-  /** The references of the messages that can still be edited or withdrawn, oldest first. */
+  /** References to the messages that can still be edited or withdrawn, oldest first. */
   readonly refs: readonly string[]
-  /** The entries of `refs` whose text has been replaced with a pointer to a newer message. */
+  /** The entries of `refs` that have been edited to point to a newer message. */
   readonly superseded?: readonly string[]
   /** Keys that identify the milestones, alerts and acknowledgements that have already been posted. */
   readonly news: readonly string[]

@@ -51,9 +51,9 @@ export function buildResolutionSummary(
 }
 
 /**
- * Returns the description of the alert that reports the end of a power failure, update or recovery test. If there is
- * none, it falls back to the last `cause` or `step` alert that is no longer firing, and then to the last resolved
- * alert.
+ * Returns the description of the alert that best explains how the problem ended. The first choice is the final report
+ * of a power failure, update or recovery test. Next is the last `cause` or `step` alert that is no longer firing, and
+ * then the last resolved alert.
  */
 function finalDescription(members: readonly ProblemMember[]): string {
   const report = members.findLast(
@@ -81,8 +81,8 @@ function isCleanEnd(
   if (isCauseFiring(members)) return false
   if (kind === 'update')
     return !members.some(({ alert }) => RUN_REPORT_ALERTS.includes(alert.name) && alert.severity !== 'info')
-  // If an unplanned host problem ends during a power failure, the host has not recovered. The power failure plan has
-  // merely taken the host over.
+  // A power failure can close the problem of a failed host, because the power failure plan now manages that host. This
+  // does not mean that the host has recovered.
   if (kind === 'host') return planned || activePowerOutage(state) === undefined
   if (kind !== 'power') return true
   return Object.values(state.powerOutages).every(

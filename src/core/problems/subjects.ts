@@ -30,8 +30,8 @@ export function findAlertGuest(site: ProblemContext, { cluster, guest }: Labels)
 }
 
 /**
- * Returns the nodes that an alert refers to: the node in its labels, the node of its guest, or the source and target of
- * its replication job.
+ * Returns the nodes that an alert refers to. These can be a node named in the labels, the node that runs a guest, or
+ * the source and target of a replication job.
  */
 export function listAlertNodes(site: ProblemContext, labels: Labels): readonly string[] {
   const node = labels.node ?? findAlertGuest(site, labels)?.node

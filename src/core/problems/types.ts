@@ -11,7 +11,7 @@ import type { Instant } from '../time.ts'
 export const PROBLEM_KINDS = ['power', 'storm', 'host', 'update', 'storage', 'unknown', 'pause', 'alert'] as const
 export type ProblemKind = (typeof PROBLEM_KINDS)[number]
 
-/** Everything that the problems are derived from, apart from the alerts. */
+/** The inputs, other than alerts, that are needed to build the list of problems. */
 export type ProblemContext = {
   readonly state: State
   readonly now: Instant
@@ -92,25 +92,28 @@ export type Cause = ProblemBase & {
   /** The hosts whose alerts this cause explains. An outlet without a host is written as `outlet:DEVICE/OUTLET`. */
   readonly hosts?: readonly string[]
   /**
-   * The start time of the first failure, if a host has failed several times in a row. Alerts that were caused by the
-   * earlier failures are attributed to this cause too.
+   * If a host has failed several times in a row, the time of the first failure. Alerts from the earlier failures are
+   * attributed to this cause too.
    */
   readonly firstMs?: number
-  /** The alerts that are expected at this stage of planned work, although they would usually escalate a problem. */
+  /** The names of alerts that are expected at this stage of planned work. They do not escalate the problem. */
   readonly expects?: readonly string[]
   /** The clusters that have lost a node because of this cause. */
   readonly clusters?: readonly string[]
   /** The labels of the alert from which this cause was derived. Undefined if the cause was derived from the state. */
   readonly labels?: Labels
-  /** Whether this cause merely groups several alerts of the same kind, each of which triggers a notification. */
+  /** True if this cause is only a group of alerts of the same kind. Each alert in the group triggers a notification. */
   readonly isGroup?: boolean
-  /** The consequences that are derived from the state, and are therefore known before any alert reports them. */
+  /** Consequences that are computed from the watchdog's state. They can be shown before any alert has fired. */
   readonly effects?: readonly Consequence[]
   /** The names of the escalations that have occurred so far. Each one triggers a single notification. */
   readonly milestones?: readonly string[]
 }
 
-/** A cause together with its consequences, the action being taken, and whether an operator is needed. */
+/**
+ * A failure or planned work as it is shown to the user. It includes the consequences, the action being taken, and
+ * whether an operator is needed.
+ */
 export type Problem = ProblemBase & {
   readonly needsPerson: boolean
   readonly consequences: readonly Consequence[]

@@ -21,8 +21,8 @@ const STEP_PROGRESS_LABELS: Readonly<Record<HostStep, (host: string) => string>>
 }
 
 /**
- * Returns the cause for the active rolling update, if any. The update is treated as planned work unless it has stopped
- * or a host has not come back from its reboot.
+ * Returns the `Cause` that describes the active rolling update, if there is one. The update is treated as planned work,
+ * unless it has stopped or a host has not come back from its reboot.
  */
 export function findUpdateCause({ state, now }: ProblemContext): Cause | undefined {
   const run = activeUpdateRun(state)

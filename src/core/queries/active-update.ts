@@ -32,8 +32,7 @@ export function hasUpdateStopped({ paused }: UpdateRun): boolean {
 }
 
 /**
- * Describes the temporary changes, such as HA maintenance mode, that an update run has made for its current host and
- * has not undone yet.
+ * Describes the temporary changes that the update still has to undo for its current host, such as HA maintenance mode.
  */
 export function changesToUndo(run: UpdateRun): readonly string[] {
   const current = currentHost(run)

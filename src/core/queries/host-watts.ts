@@ -2,8 +2,8 @@ import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 
 /**
- * Returns a host's power draw for display. Only the first set of outlets that is reachable and metered is used, because
- * the fallback outlets measure the same load and would count it twice.
+ * Returns a host's power draw for display. It reads the first set of outlets that is reachable and metered. Fallback
+ * outlets measure the same load, so adding them would count it twice.
  */
 export function hostWatts({ liveDevices }: State, { levels }: HostPolicy): number | undefined {
   for (const level of levels) {

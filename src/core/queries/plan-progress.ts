@@ -29,8 +29,8 @@ export function powerPlanActiveMessage(state: State, cluster: string): string | 
 }
 
 /**
- * Reports whether HA must stay disarmed, because the power failure plan may shut down enough nodes to lose quorum, or
- * is still starting the nodes again.
+ * Reports whether the power failure plan needs HA to stay disarmed. On battery, the plan may shut down enough nodes to
+ * lose quorum. After mains power returns, HA stays disarmed while the plan restarts the nodes.
  */
 export function planNeedsHaDisarmed(state: State, cluster: string): boolean {
   const outage = activePowerOutage(state)

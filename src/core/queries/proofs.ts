@@ -22,8 +22,8 @@ function areOutletsProven(state: State, { name }: HostPolicy, outlets: readonly 
 }
 
 /**
- * Returns the newest valid proof that a power cycle can recover the host. A proof becomes invalid when the host is
- * moved to other outlets, its outlet mapping is marked as suspect, or its power device is replaced.
+ * Returns the newest valid proof, which is a record that a power cycle recovered the host. A proof becomes invalid when
+ * the host is moved to other outlets, its outlet mapping is marked as suspect, or its power device is replaced.
  */
 export function findLatestProof(state: State, host: HostPolicy): RecoveryProof | undefined {
   const { proofs, mappingVerifiedAt } = state.hosts[host.name] ?? {}
@@ -38,8 +38,8 @@ export function findLatestProof(state: State, host: HostPolicy): RecoveryProof |
 }
 
 /**
- * Reports whether a host failed to boot by itself in a recovery test, and no later power cycle has proven that it can
- * be recovered.
+ * Reports whether a host failed to boot by itself in a recovery test. Returns false if a later power cycle has proven
+ * that the host can be recovered.
  */
 export function hasFailedToBootInTest(state: State, name: string): boolean {
   const provedAt = state.hosts[name]?.proofs?.at(-1)?.at
@@ -49,17 +49,14 @@ export function hasFailedToBootInTest(state: State, name: string): boolean {
   })
 }
 
-/**
- * Returns the most recent value of the duration `time`, such as `bootMs`, that was measured in a test or recovery of
- * the host.
- */
+/** Returns the latest measurement of a duration, such as `bootMs`, from the host's tests and recoveries. */
 export function lastMeasuredMs(state: State, host: string, time: keyof RecoveryTimes): number | undefined {
   return state.hosts[host]?.proofs?.findLast((proof) => proof[time] !== undefined)?.[time]
 }
 
 /**
- * Returns the recovery test or load test of the host that the active update run is working on, if there is one. A
- * finished test is still returned until the host is back in service.
+ * Returns the recovery test or load test that is in progress, if any, with its update run and host. A finished test is
+ * still returned until the host is back in service.
  */
 export function findActiveProof(state: State): { run: UpdateRun; host: HostUpdate; proof: ProofProgress } | undefined {
   const run = activeUpdateRun(state)

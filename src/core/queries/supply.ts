@@ -6,22 +6,22 @@ import type { UpsHostPolicy, UpsPolicy, UpsUnitPolicy } from '../state/ups-polic
 import { elapsedMs, type Instant } from '../time.ts'
 
 /**
- * How long a UPS that stopped responding while on mains power blocks host recovery. A real power failure would be
- * evident by then. The block must expire, because upsd may be running on the very host that needs to be recovered.
+ * How long host recovery is blocked after a UPS on mains power stops responding. A real power failure would be evident
+ * by then. The block must expire, because upsd may be running on the host that needs to be recovered.
  */
 export const UNRESPONSIVE_UPS_BLOCK_MS = 10 * 60_000
 
 /**
- * The battery of an unresponsive UPS is assumed to be empty after twice its last reported runtime plus
- * `EMPTY_MARGIN_MS`, but no sooner than `MIN_EMPTY_AFTER_MS`. If it reported no runtime, `DEFAULT_EMPTY_AFTER_MS`
- * applies.
+ * These constants estimate when the battery of an unresponsive UPS is empty. The estimate is twice the last reported
+ * runtime plus `EMPTY_MARGIN_MS`, and at least `MIN_EMPTY_AFTER_MS`. If the UPS reported no runtime, the estimate is
+ * `DEFAULT_EMPTY_AFTER_MS`.
  */
 const MIN_EMPTY_AFTER_MS = 30 * 60_000
 const DEFAULT_EMPTY_AFTER_MS = 2 * 3_600_000
 const EMPTY_MARGIN_MS = 10 * 60_000
 /**
- * How much longer host recovery stays blocked after the battery of an unresponsive UPS must have run out, unless
- * another UPS confirms that mains power is present.
+ * How long host recovery stays blocked after the battery of an unresponsive UPS is presumed empty. This wait is skipped
+ * if another UPS reports mains power.
  */
 const UNCONFIRMED_MAINS_WAIT_MS = 30 * 60_000
 
@@ -53,16 +53,17 @@ export function getStatusReading(liveUps: LiveUpsState | undefined): UpsReading 
   return readStatus === 'heard' || readStatus === 'unclear' ? liveUps?.reading : undefined
 }
 
-/** Reports whether the UPS status shows that the output is off but does not indicate whether mains power is present. */
+/** Reports whether the UPS status is `OFF` (output off), with no indication of whether mains power is present. */
 export function reportsOutputOff(liveUps: LiveUpsState | undefined): boolean {
   return liveUps?.reading.hearing === 'unclear' && liveUps.reading.status.includes('OFF')
 }
 
 /**
- * Returns the power source of a UPS, or `unknown` if the UPS has never been read. A UPS that stops responding while on
- * battery is treated as on battery until the battery must have run out, and as `unknown` after that. A UPS that stops
- * responding while on mains is `unknown` for `UNRESPONSIVE_UPS_BLOCK_MS`, in case a power failure is starting, and is
- * then assumed to be on mains.
+ * Returns the power source of a UPS, or `unknown` if the UPS has never been read.
+ *
+ * If the UPS stops responding, the result depends on its last known source:
+ * - On battery: `battery` until the battery is presumed empty, and then `unknown`.
+ * - On mains: `unknown` for `UNRESPONSIVE_UPS_BLOCK_MS`, in case a power failure is starting, and then `mains`.
  */
 export function getPowerSource(state: State, unit: UpsUnitPolicy, now: Instant): UpsPowerSource {
   const row = state.upsUnits[unit.name]
@@ -81,10 +82,11 @@ export function getPowerSource(state: State, unit: UpsUnitPolicy, now: Instant):
  * Returns the reason why an unresponsive UPS no longer blocks host recovery. Returns undefined if the UPS still blocks
  * recovery or its power source is known.
  *
- * The block must expire, because upsd may run on the dead host. Once the battery must have run out, any machine that is
- * still running has to be on mains power. The block is then lifted as soon as another UPS reports mains power, or
- * otherwise after `UNCONFIRMED_MAINS_WAIT_MS`. Because the clock may have jumped, this process must also have seen the
- * UPS unresponsive for `UNRESPONSIVE_UPS_BLOCK_MS`.
+ * The block must expire, because upsd may run on the dead host. Once the battery is presumed empty, any machine that is
+ * still running has to be on mains power. From then on, the block is lifted as soon as another UPS reports mains power,
+ * or after `UNCONFIRMED_MAINS_WAIT_MS` at the latest.
+ *
+ * To guard against clock jumps, this process must also have seen the UPS unresponsive for `UNRESPONSIVE_UPS_BLOCK_MS`.
  */
 export function getUpsUnblockReason(state: State, unit: UpsUnitPolicy, now: Instant): string | undefined {
   const silentSince = state.liveUps[unit.name]?.silentSince
@@ -153,9 +155,8 @@ export function isAnyUpsOnBattery(state: State, now: Instant): boolean {
 }
 
 /**
- * Returns the UPSes whose power source is unknown and that still block host recovery. A UPS that reports `OFF` without
- * having been on battery is excluded, because a separate alert covers that case and some models report `OFF`
- * permanently.
+ * Returns the UPSes that block host recovery because their power source is unknown. A UPS is excluded if it reports
+ * `OFF` without having been on battery. A separate alert covers that case, and some models report `OFF` permanently.
  */
 export function upsesInUnknownState(state: State, now: Instant): readonly string[] {
   const units = state.policy.ups?.units ?? []

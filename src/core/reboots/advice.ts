@@ -32,8 +32,8 @@ const ADVICE: Readonly<Record<RebootCause, string>> = {
 }
 
 /**
- * Returns the advice for a reboot, and the cause that the advice is about. If the network card hung before the reboot,
- * the advice is about the card, unless the reboot itself was caused by a panic or a hardware error.
+ * Returns the advice for a reboot, and the cause that it addresses. If the network card hung before the reboot, the
+ * advice is about the card. However, a panic or a hardware error takes precedence over a hung card.
  */
 export function getRebootAdvice({ cause, before }: { readonly cause: RebootCause; readonly before?: RebootCause }) {
   const addressedCause =

@@ -7,8 +7,8 @@ export type BootObservation = {
 /** The tolerance for comparing uptimes, because uptime is reported in whole seconds and API requests take time. */
 const UPTIME_TOLERANCE_S = 10
 /**
- * How far the uptime may lag behind the elapsed time without indicating a reboot. A node that is a virtual machine lags
- * like this when it is paused.
+ * How far the uptime may fall behind the elapsed time before a reboot is assumed. For example, the uptime of a
+ * virtualized node falls behind while its VM is paused.
  */
 const MAX_UPTIME_LAG_S = 60
 

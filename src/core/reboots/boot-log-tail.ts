@@ -19,9 +19,9 @@ export type BootLogTail = {
 const REORDER_TOLERANCE_MS = 1_000
 
 /**
- * Extends the journal read from the node's disk with newer lines from the copy that the watchdog collected while the
- * node was running. The last half minute before a crash rarely reaches the disk. A copy that ends earlier than the
- * journal is ignored. Returns undefined if there are no lines.
+ * Merges the journal from the node's disk with the copy that the watchdog collected while the node was running. The
+ * copy often has newer lines, because the last 30 seconds before a crash rarely reach the disk. The copy is ignored if
+ * it ends earlier than the journal. Returns undefined if there are no lines.
  */
 export function mergeBootLogTail({ previous, copy }: RebootEvidence): BootLogTail | undefined {
   const disk = isEmpty(previous) ? undefined : previous
@@ -37,7 +37,7 @@ function isEmpty(record: BootRecord | undefined): boolean {
   return record === undefined || record.lines.length === 0
 }
 
-/** Returns the lines of the watchdog's journal copy that come after the last line that the node wrote to disk. */
+/** Returns the lines of `copy` that are newer than the last line of `disk`. */
 function findLinesMissingFromDisk(disk: readonly string[], copy: readonly string[]): readonly string[] {
   const lastDiskText = disk.at(-1) ?? ''
   const copyIndex = copy.lastIndexOf(lastDiskText)
@@ -50,7 +50,7 @@ function findLinesMissingFromDisk(disk: readonly string[], copy: readonly string
     // The timestamps have no year, so a line from December appears to be eleven months later than one from the
     // following January.
     if (ms > HALF_YEAR_MS) return false
-    // With timestamps in whole seconds, several lines can share the last second.
+    // Timestamps may be in whole seconds, so a new line can have the same timestamp as the last line on disk.
     return ms > 0 || (ms === 0 && !disk.includes(text))
   })
 }

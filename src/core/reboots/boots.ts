@@ -15,7 +15,7 @@ const POSSIBLE_BOOT_START = /Linux version |^\S*\[ *\d+\.\d{3,9}[\] ]|kernel: \[
  * order.
  */
 const REORDER_TOLERANCE_S = 10
-/** After a boot, rsyslog may log messages from programs for up to this long before it logs the first kernel message. */
+/** At boot, rsyslog may log program messages before the first kernel message. They are at most this much older. */
 const MAX_KERNEL_BANNER_DELAY_MS = 2_000
 /** The minimum time between the last log line of one boot and the first log line of the next. */
 const BOOT_GAP_MS = 3_000
@@ -50,7 +50,7 @@ class BootBoundaryDetector {
     const { uptimeS } = line
     const uptimeDropped = uptimeS !== undefined && uptimeS + REORDER_TOLERANCE_S < this.#uptimeS
     if (uptimeS !== undefined) this.#uptimeS = uptimeS
-    // Some readers print no separators, but every boot starts with the kernel's version line.
+    // Some journal readers print no separator between boots, but every boot starts with the kernel's version line.
     return uptimeDropped || isKernelBanner(line) ? 'before-it' : 'none'
   }
 }
@@ -83,8 +83,8 @@ function extractNextBootLines(boot: string[], firstKernelLine: string): string[]
 /** The number of lines that are kept from the start and from the end of each boot. */
 const MAX_LINES = 4_000
 /**
- * The maximum number of HA and quorum lines that are kept from the middle of a boot's log, which is otherwise
- * discarded. A line that is days old can still show that the node's watchdog device was open.
+ * The maximum number of HA and quorum lines to keep from the middle of a boot's log. All other lines in the middle are
+ * discarded. Even an HA line that is days old can show that the node's watchdog device was open.
  */
 const MAX_OLDER_HA_LINES = 2_000
 const HA_PROGRAM_PATTERN = /corosync|pmxcfs|pve-cluster|pve-ha-|watchdog-mux/

@@ -32,8 +32,8 @@ export function classifyReboot(rawEvidence: RebootEvidence): RebootVerdict {
   const findings = withHungCard(listCandidateDiagnoses(evidence, tail), hang)
   // Prefer a cause that is certain to one that is only probable, regardless of its source.
   const best = findings.find(({ confidence }) => confidence === 'certain') ?? findings[0]
-  // A hung network card does not reset a node by itself, so the verdict mentions the hang even if the reboot had
-  // another cause.
+  // A hung network card does not reset a node by itself, so the reboot may have another cause. The verdict then
+  // mentions both the cause and the hang.
   const toVerdict = (finding: RebootDiagnosis, before?: RebootCause) => {
     if (hungCard === undefined || (hungCard.diagnosis.confidence === 'possible' && best !== hang))
       return buildVerdict(evidence, finding, before === undefined ? {} : { before })
@@ -88,8 +88,8 @@ function listCandidateDiagnoses(evidence: RebootEvidence, tail: BootLogTail | un
 }
 
 /**
- * Raises the confidence of a diagnosis to `certain` if the journal shows why the node's watchdog was not fed and the
- * kernel's last messages confirm that the watchdog fired.
+ * Raises the confidence of a diagnosis to `certain` if two sources agree. The journal must show why the node's watchdog
+ * was not fed, and the kernel's last messages must confirm that it fired.
  */
 function confirmWithKernelEvidence(finding: RebootDiagnosis, kernelDiagnosis: RebootDiagnosis): RebootDiagnosis {
   const isWatchdogExpiry = finding.cause === 'quorum-loss-fence' || finding.cause === 'ha-client-expired'
@@ -97,7 +97,10 @@ function confirmWithKernelEvidence(finding: RebootDiagnosis, kernelDiagnosis: Re
   return { ...finding, confidence: 'certain', lines: [...finding.lines, ...kernelDiagnosis.lines] }
 }
 
-/** Sets `haActive` to true if it is unknown and the journal of the node or of another node shows that HA was active. */
+/**
+ * Infers `haActive` if it is unknown. It is set to true if this node's or another node's journal shows that HA was
+ * active.
+ */
 function withInferredHaState(evidence: RebootEvidence, tail: BootLogTail | undefined): RebootEvidence {
   if (evidence.external.haActive !== undefined) return evidence
   const wasOpen = tail !== undefined && !tail.endMissing && wasWatchdogOpen(tail)
@@ -174,8 +177,7 @@ const isUnknownCause = (cause: RebootCause) => cause === 'abrupt-undetermined' |
 const formatCause = (cause: RebootCause) => cause.replaceAll('-', ' ')
 
 /**
- * Lists the missing evidence that would have helped to determine why the node rebooted. The list is empty if the cause
- * is certain.
+ * Lists the missing evidence that would have helped to explain the reboot. The list is empty if the cause is certain.
  */
 function listMissingEvidence(evidence: RebootEvidence, { cause, confidence }: RebootDiagnosis): string[] {
   if (confidence === 'certain') return []

@@ -7,8 +7,8 @@ const NETCONSOLE_CAUSES: readonly (readonly [LogMatchKind, RebootCause, Confiden
   ['panic', 'panic', 'certain'],
   ['sysrq-reset', 'hard-reset', 'certain'],
   ['softdog-fired', 'watchdog-reset', 'certain'],
-  // A clean reboot is only probable here, because `reboot -f` logs the same message without stopping any services
-  // first.
+  // The confidence is `probable` rather than `certain`, because `reboot -f` logs the same message without stopping any
+  // services.
   ['kernel-restarts', 'clean-reboot', 'probable'],
   ['kernel-powers-off', 'clean-shutdown', 'probable'],
   ['stall', 'host-stall', 'probable'],
@@ -67,7 +67,7 @@ export function findEarlyBootMatches({ currentBoot }: RebootEvidence): readonly 
 }
 
 /**
- * Determines the cause of a reboot from the kernel's last messages, which the proxmox-watchdog-node package reads from
+ * Determines the cause of a reboot from the kernel's last messages. The proxmox-watchdog-node package reads them from
  * pstore at the next boot.
  */
 export function diagnoseFromPstore(evidence: RebootEvidence): RebootDiagnosis | undefined {

@@ -10,8 +10,8 @@ import type { RebootDiagnosis } from './types.ts'
  */
 const HANG_EVIDENCE_WINDOW_MS = 120_000
 /**
- * If the driver resets a hung network card without success, it reports the next hang within this time after the link
- * comes back up.
+ * How long the link must stay up before a hung network card is considered recovered. If the driver's reset did not
+ * help, the driver reports another hang within this time.
  */
 const HANG_RECURRENCE_WINDOW_MS = 30_000
 /**

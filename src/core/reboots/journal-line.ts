@@ -1,8 +1,8 @@
 import { parseMonthName } from './months.ts'
 
 /**
- * A parsed journal line. `identifier` is the program that logged it, such as `watchdog-mux`. `timeMs` is valid only for
- * differences within one log, because the short format has no year.
+ * A parsed journal line. `identifier` is the program that logged it, such as `watchdog-mux`. Use `timeMs` only to
+ * compare lines of the same log, because short timestamps have no year.
  */
 export type JournalLine = {
   readonly text: string
@@ -143,8 +143,8 @@ function parseBracketedTimestamp(text: string): ParsedTimestamp | undefined {
 const parseNumericCaptures = (found: RegExpExecArray, from: number) => found.slice(from, from + 6).map(Number)
 
 /**
- * Matches terminal escape sequences for colours, links and cursor movement, including the printable forms that `less`,
- * `cat -v` and rsyslog convert them to.
+ * Matches terminal escape sequences for colours, links and cursor movement. It also matches their printable forms, as
+ * written by `less`, `cat -v` and rsyslog.
  */
 const ESCAPE_SEQUENCES = /(?:\p{Cc}|\^\[|ESC|#033)\[[\d;:?]*[A-Za-z]|\p{Cc}\][^\p{Cc}]*\p{Cc}\\?|\p{Cc}(?:\(B|[=>])/gu
 const CONTROL_CHARACTERS = /[\p{Cc}\p{Zl}\p{Zp}\ufeff]+/gu

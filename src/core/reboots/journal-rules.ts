@@ -5,8 +5,8 @@ import { KERNEL } from './patterns.ts'
 import type { Confidence, EvidenceLine, RebootDiagnosis, RebootEvidence } from './types.ts'
 
 /**
- * Only lines within this time of the end of the log can explain a reset, because the watchdog device fires ten seconds
- * after a watchdog-mux client expires.
+ * How far back from the end of the log to search for the cause of a reset. Older lines cannot explain it, because the
+ * watchdog device fires ten seconds after a watchdog-mux client expires.
  */
 const FENCE_EVIDENCE_WINDOW_MS = 90_000
 /**
@@ -15,29 +15,29 @@ const FENCE_EVIDENCE_WINDOW_MS = 90_000
  */
 const EXPIRY_WARNING_WINDOW_MS = 15_000
 /**
- * How long before the end of the log a loss of quorum can still explain a reset. An active watchdog resets the node at
- * most about 86 s after quorum is lost, and the last 30 s of the log may not have reached the disk.
+ * How far back from the end of the log to search for a loss of quorum. An active watchdog resets the node within about
+ * 86 s of losing quorum. The last 30 s of the log may not have reached the disk.
  */
 const QUORUM_LOSS_WINDOW_MS = 120_000
 const STALL_EVIDENCE_WINDOW_MS = 300_000
-/**
- * A message such as `Journal stopped` marks the end of a boot only if it is within this many lines of the end of the
- * log.
- */
+/** A message such as `Journal stopped` indicates a shutdown only if it is among the last `MAX_TRAILING_LINES` lines. */
 const MAX_TRAILING_LINES = 3
 
 /** The rules that diagnose a reboot from the previous boot's log, ordered from the most to the least conclusive. */
 export const JOURNAL_RULES: readonly ((tail: BootLogTail, evidence: RebootEvidence) => RebootDiagnosis | undefined)[] =
   [detectCleanStop, detectPanicOrSysrq, detectSelfFence, inferUnloggedSelfFence, detectStall]
 
-/** Returns the confidence of circumstantial evidence, which is lower if the end of the log is missing. */
+/**
+ * Returns the confidence for a diagnosis that is based on indirect evidence. It is lower if the end of the log is
+ * missing.
+ */
 function getIndirectEvidenceConfidence({ endMissing }: BootLogTail): Confidence {
   return endMissing ? 'possible' : 'probable'
 }
 
 /**
- * Detects a clean reboot or shutdown from the last log lines. The kernel message `watchdog did not stop` does not rule
- * one out, because it is also logged when systemd takes over the watchdog device during a shutdown.
+ * Detects a clean reboot or shutdown from the last log lines. The kernel message `watchdog did not stop` is ignored
+ * here. A clean shutdown logs it too, when systemd takes over the watchdog device.
  */
 function detectCleanStop(tail: BootLogTail, { currentBoot, external }: RebootEvidence): RebootDiagnosis | undefined {
   const journalStop = matchIfAtEndOfLog(tail, findLastMatch(tail.evidence, 'journal-stopped'))
@@ -65,8 +65,8 @@ function detectCleanStop(tail: BootLogTail, { currentBoot, external }: RebootEvi
 }
 
 /**
- * Returns `match` only if it is among the last lines of the log. An earlier stop message does not indicate a shutdown,
- * because journald also logs it when it is restarted.
+ * Returns `match` if it is among the last lines of the log. A stop message earlier in the log does not indicate a
+ * shutdown, because journald logs the same message when it restarts.
  */
 function matchIfAtEndOfLog({ lines }: BootLogTail, match: LogMatch | undefined): LogMatch | undefined {
   return match !== undefined && lines.length - match.index <= MAX_TRAILING_LINES ? match : undefined
@@ -158,8 +158,8 @@ export function findUnrecoveredQuorumLoss({ evidence }: BootLogTail): LogMatch |
 }
 
 /**
- * Infers that the node's watchdog reset it if the node had recently lost quorum while HA was active. This is needed
- * because older versions of watchdog-mux do not flush their expiry message to disk.
+ * Infers a self-fence if the node lost quorum shortly before the reset while HA was active. The log may not show the
+ * fence itself, because older versions of watchdog-mux do not flush their expiry message to disk.
  */
 function inferUnloggedSelfFence(tail: BootLogTail, { external }: RebootEvidence): RebootDiagnosis | undefined {
   const quorumLoss = findUnrecoveredQuorumLoss(tail)

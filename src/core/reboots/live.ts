@@ -60,8 +60,8 @@ function unlessCancelledBy(match: LogMatch | undefined, cancellation: LogMatch |
 }
 
 /**
- * Reports whether a log line comes from a program other than the HA cluster resource manager (CRM), whose watchdog is
- * independent of the local resource manager's.
+ * Returns false for log lines from the HA cluster resource manager (CRM). The CRM's watchdog is independent of the
+ * watchdog of the local resource manager (LRM).
  */
 function isNotFromCrm({ line }: LogMatch): boolean {
   return line.identifier !== 'pve-ha-crm'
@@ -99,7 +99,7 @@ function detectStopInProgress(matches: readonly LogMatch[]): LiveJournalWarnings
   }
   const lrmStop = findLastMatch(matches, 'lrm-reboots', 'lrm-shuts-down', 'shutdown-asked')
   if (lrmStop === undefined) return undefined
-  // If the log does not show whether this is a reboot or a shutdown, assume a shutdown, so that a node that was shut
-  // down on purpose is not power-cycled.
+  // If the log does not show whether this is a reboot or a shutdown, assume a shutdown. This avoids power-cycling a
+  // node that was shut down on purpose.
   return { kind: lrmStop.kind === 'lrm-reboots' ? 'rebooting' : 'shut-down', line: lrmStop.line.text }
 }

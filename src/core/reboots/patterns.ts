@@ -202,9 +202,9 @@ export const LOG_PATTERNS: readonly LogPattern[] = [
     programPattern: /^systemd-fsck$/,
     messagePattern: /(?:: recovering journal$|not properly unmounted)/,
   },
-  // In the first hex digit of a machine check status, the bit with value 2 means that the error was uncorrected, and
-  // the bit with value 1 that reporting was enabled (Linux 6.14, arch/x86/include/asm/mce.h, MCI_STATUS_UC and
-  // MCI_STATUS_EN). Both must be set, because firmware leaves other entries behind at every boot.
+  // The machine check status must start with hex digit `b` or `f`. Both have the bits for "uncorrected error" (2) and
+  // "reporting enabled" (1) set. Other entries are ignored, because firmware leaves some behind at every boot. See
+  // MCI_STATUS_UC and MCI_STATUS_EN in Linux 6.14, arch/x86/include/asm/mce.h.
   {
     kind: 'hardware-failed',
     programPattern: /^kernel$/,

@@ -3,12 +3,15 @@ import type { RebootCause, RebootVerdict } from './types.ts'
 
 const EXPECTED_CAUSES: ReadonlySet<RebootCause> = new Set(['clean-reboot', 'clean-shutdown', 'update', 'own-cycle'])
 /**
- * The reboot causes that are reported only as a warning, because they do not indicate a fault in the machine: its power
- * was cut, it was reset, or there are no logs.
+ * The reboot causes that are reported with warning severity. A power cut, a reset or missing logs do not indicate a
+ * fault in the machine itself.
  */
 const WARNING_CAUSES: ReadonlySet<RebootCause> = new Set(['power-loss', 'hard-reset', 'cannot-tell'])
 
-/** Reports whether the reboot was intentional, or was caused and already reported by the watchdog. */
+/**
+ * Reports whether a reboot was expected: either it was intentional, or the watchdog caused it and has already reported
+ * it.
+ */
 export function isExpectedReboot({ cause }: Pick<RebootVerdict, 'cause'>): boolean {
   return EXPECTED_CAUSES.has(cause)
 }

@@ -69,7 +69,7 @@ export type BootRecord = {
  * Evidence about a reboot from sources other than the node's own journal. Sources that are not configured are omitted.
  */
 export type ExternalEvidence = {
-  /** The power operation, if the watchdog cut the node's power between its last reply and its return. */
+  /** The watchdog's power operation, if the watchdog cut the node's power during the downtime. */
   readonly ownCycle?: { readonly operation: string; readonly reason: string }
   /** The event message, if the node's outlet was turned off manually or the power strip lost power. */
   readonly outletOff?: string
@@ -101,8 +101,8 @@ export type RebootEvidence = {
   /** The first journal lines of the current boot. */
   readonly currentBoot?: BootRecord
   /**
-   * The last journal lines of the previous boot, as the watchdog collected them at the time. They may include lines
-   * that never reached the node's disk.
+   * The watchdog's copy of the last journal lines of the previous boot, collected while the node was running. It may
+   * include lines that never reached the node's disk.
    */
   readonly copy?: BootRecord
   readonly external: ExternalEvidence

@@ -14,7 +14,7 @@ import { addMs, elapsedMs, type Instant } from '../time.ts'
 
 export const HEALTHY_HOST_NEXT_STEP = 'No action is needed: the host is healthy.'
 
-/** A host's state, the evidence and guard results behind it, and the next action. */
+/** Explains a host's state. It includes the probe results, the results of the safety guards, and the next action. */
 export type Explanation = {
   readonly host: string
   readonly verdict: Verdict
@@ -25,8 +25,8 @@ export type Explanation = {
 }
 
 /**
- * Caches the unresponsive hosts of each state, so that they are counted once rather than for every explained host. This
- * is safe because a state is modified only while a decision is being made.
+ * Caches the list of unresponsive hosts per state, so that it is not recomputed for every host. This is safe because a
+ * state does not change once the decision that produced it is complete.
  */
 const unresponsiveCache = new WeakMap<State, UnresponsiveHostLookup>()
 

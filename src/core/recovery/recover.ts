@@ -20,8 +20,8 @@ import { trackStorms } from './storms.ts'
 import { advanceMappingVerification, recordRecoveryProof } from './verification.ts'
 
 /**
- * A recovery request expires this long after the host's off time and boot grace period would have elapsed, so that a
- * host is not power-cycled on the basis of outdated probe results.
+ * A recovery request expires after the host's off time, plus its boot grace period, plus this margin. The expiry
+ * prevents a power cycle that is based on outdated probe results.
  */
 const REQUEST_TTL_MS = 120_000
 const MAX_BACKOFF_ROUNDS = 16
@@ -103,8 +103,8 @@ function handleRespondingHost(draft: Draft, host: HostPolicy, liveState: LiveHos
 }
 
 /**
- * Returns a message suffix such as ` (2 power cycles)`. Returns an empty string if the count is zero, because power
- * cycles started by an update or an operator are not counted, so "0 power cycles" could be wrong.
+ * Returns a message suffix such as ` (2 power cycles)`, or an empty string if the count is zero. "0 power cycles" could
+ * be wrong, because the count excludes power cycles started by an update or an operator.
  */
 export function formatCycleCountSuffix(state: State, host: string): string {
   const cycles = state.hosts[host]?.outage?.cycles ?? 0
@@ -158,8 +158,8 @@ function handleDeadHost(
 }
 
 /**
- * Marks a host's outlet mapping as suspect if the last power cycle may have switched the wrong outlet (`mappingDoubt`)
- * and the host has not booted in time. This check runs before the host can be power-cycled again.
+ * Handles a host whose last power cycle may have switched the wrong outlet (`mappingDoubt`). If the host has not booted
+ * in time, its outlet mapping is marked as suspect. This check runs before the host can be power-cycled again.
  */
 function resolveUncertainMapping(draft: Draft, host: HostPolicy, unresponsive: UnresponsiveHostLookup): void {
   const suspectReason = draft.state.hosts[host.name]?.mappingDoubt
@@ -205,9 +205,9 @@ function computeDetectionMs({
 }
 
 /**
- * Disables further power cycles of a host (a lockout) and raises an alert, once the host has reached the power cycle
- * limit and has failed to boot after the last cycle. Returns `refusals`, with the lockout message in the `cycle-limit`
- * entry if a lockout was set.
+ * Locks out a host that has reached the power cycle limit and did not boot after the last cycle. The lockout disables
+ * further power cycles and raises an alert. Returns `refusals`. If a lockout was set, its message replaces that of the
+ * `cycle-limit` entry.
  */
 function lockOutAtLimit(
   draft: Draft,
@@ -272,8 +272,8 @@ function recordRefusals(
 }
 
 /**
- * Explains why a host is not being power-cycled. Returns the messages of the blocking guards or, if there are none, the
- * reason why the last cycle was cancelled. Returns an empty string if neither exists.
+ * Explains why a host is not being power-cycled. Returns the messages of the safety guards that block recovery. If
+ * there are none, it returns the reason why the last cycle was cancelled, or else an empty string.
  */
 export function describeRecoveryBlockers(refusals: readonly Hold<GuardCode>[], { abandoned }: LiveHostState): string {
   if (refusals.length > 0) return refusals.map(({ sentence }) => sentence).join(' ')

@@ -6,8 +6,8 @@ import { getPolicyIndex } from '../state/policy-index.ts'
 import { elapsedMs, type Instant } from '../time.ts'
 
 /**
- * Tracks mass outages (storms), in which too many hosts of a cluster are unresponsive at once, and emits an event when
- * one starts or ends. `suspectHostCount` is an upper bound on the number of unresponsive hosts.
+ * Tracks mass outages (storms) and emits an event when one starts or ends. In a mass outage, too many hosts of a
+ * cluster are unresponsive at once. `suspectHostCount` is an upper bound on the number of unresponsive hosts.
  */
 export function trackStorms(
   draft: Draft,
@@ -22,7 +22,7 @@ export function trackStorms(
   for (const cluster of getPolicyIndex(draft.state.policy).clusters.keys()) {
     const limit = stormLimit(draft.state, cluster)
     const since = round.storms[cluster]
-    // Usually too few hosts are unhealthy to exceed the limit, so there is no need to list the unresponsive ones.
+    // Fast path: the number of unhealthy hosts is usually within the limit.
     const names = suspectHostCount > limit ? unresponsive(cluster).names : []
     if (names.length > limit) {
       storms[cluster] = since ?? draft.now

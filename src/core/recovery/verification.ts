@@ -37,8 +37,8 @@ export function advanceMappingVerification(draft: Draft, host: HostPolicy, liveS
 }
 
 /**
- * Records that `outlets` are proven to power `host`. The outlet names on the power device are then no longer checked
- * against the host's name.
+ * Records that `outlets` are proven to power `host`. From then on, their names on the power device no longer have to
+ * match the host's name.
  */
 function markOutletsProven(draft: Draft, host: string, outlets: readonly string[]): void {
   const { provenOutlets = [] } = getHostRecord(draft.state, host)
@@ -47,9 +47,9 @@ function markOutletsProven(draft: Draft, host: string, outlets: readonly string[
 }
 
 /**
- * Removes the `provenOutlets` entries that a new proof contradicts. It checks `provenHost` and every host for which one
- * of `outlets` was proven earlier, and keeps only the outlets that are still configured for that host. Otherwise, the
- * stale entries would be trusted again if an old configuration were restored.
+ * Removes stale `provenOutlets` entries after `outlets` were proven to power `provenHost`. An entry is stale if the
+ * outlet is no longer configured for its host. Only `provenHost` and hosts with an entry for one of `outlets` are
+ * checked. If stale entries were kept, restoring an old configuration would make them trusted again.
  */
 function removeStaleProvenOutlets(draft: Draft, provenHost: string, outlets: readonly string[]): void {
   for (const { host, provenOutlets = [] } of Object.values(draft.state.hosts)) {

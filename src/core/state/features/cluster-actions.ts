@@ -29,8 +29,9 @@ export type ClusterAction =
   /** Starts a guest. The action completes when the guest is reported as running or the start task has succeeded. */
   | { readonly do: 'start-guest'; readonly node: string; readonly guest: string }
   /**
-   * Live-migrates a VM. A container is instead shut down, within `timeoutMs`, and restarted on the target node. The
-   * action completes when the Proxmox task succeeds, which for an HA guest only means that HA accepted the request.
+   * Migrates a guest. A VM is migrated live. A container is shut down within `timeoutMs` and restarted on the target
+   * node. The action completes when the Proxmox task succeeds. For an HA guest, that only means that HA accepted the
+   * request.
    */
   | {
       readonly do: 'migrate-guest'
@@ -118,8 +119,8 @@ export function describeAction(action: ClusterAction & { readonly cluster: strin
 }
 
 /**
- * The stored record of an action and its retries. The record is part of the state of the feature that sends the action,
- * so it is committed before the action is sent.
+ * The stored record of an action and its retries. Each feature keeps this record in its own state, so the record is
+ * committed before the action is sent.
  */
 export type ActionAttempt = {
   readonly attempts: number

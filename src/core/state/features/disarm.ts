@@ -1,8 +1,8 @@
 import type { Instant } from '../../time.ts'
 
 /**
- * The stored request to disarm or arm one node's watchdog. HA is disarmed for the whole cluster; only watchdog-mux is
- * per node. Each change that may have to be undone is recorded here before it is made.
+ * The stored request to disarm or arm one node's watchdog. Disarming HA affects the whole cluster, while stopping
+ * watchdog-mux affects only this node. Each change is recorded here before it is made, so that it can be undone.
  */
 export type DisarmRow = {
   readonly cluster: string
@@ -20,15 +20,15 @@ export type DisarmRow = {
   /** Whether the operator accepts that the cluster could lose quorum if the node were reset by accident. */
   readonly acceptsQuorumLoss: boolean
   /**
-   * Whether this request is responsible for arming HA again, because it has disarmed HA, is about to do so, or shares
-   * that responsibility with another request.
+   * Whether this request must arm HA again. True if the request has disarmed HA or is about to. Several requests can
+   * share this responsibility.
    */
   readonly mustRearmHa: boolean
   /** Whether watchdog-mux has been, or is about to be, masked or stopped. */
   readonly muxModified: boolean
   /** The time at which the current goal (armed or disarmed) was set. */
   readonly since: Instant
-  /** The time at which the last request to arm or disarm HA was sent for the current `goal`. */
+  /** When HA was last asked to arm or disarm. It applies only to the current `goal`. */
   readonly askedAt?: Instant
   /** The time at which the node's watchdog reached the requested state. */
   readonly settledAt?: Instant

@@ -85,7 +85,7 @@ export type GuestRecord = {
    * have not appeared in the node's journal yet.
    */
   readonly last?: { readonly at: Instant; readonly seenBy: readonly ResetSource[]; readonly unlogged: number }
-  /** The newest lines of the node's journal that were already counted as expiries. */
+  /** The most recent journal lines that have already been counted as expiries of the VM's watchdog. */
   readonly lines: readonly string[]
   /**
    * The times at which proxmox-watchdog reset the VM in the last 24 hours. They count towards `maxResetsPerDay`, while
@@ -113,8 +113,8 @@ export type GuestObservations = {
   readonly sampledAt?: Instant
   readonly faults?: { readonly count: number; readonly changedAt: Instant }
   /**
-   * A restart of the guest whose cause is not known yet. It was detected because the page fault counter was reset
-   * between `from` and `at`.
+   * A guest restart that has not been attributed to a cause yet. The page fault counter was reset between `from` and
+   * `at`, which shows that the guest restarted.
    */
   readonly restart?: { readonly from: Instant; readonly at: Instant }
   /** The time at which qmeventd last logged a reset of any kind. */
@@ -131,10 +131,7 @@ export type GuestObservations = {
   readonly agentLostAt?: Instant
   readonly areProbesDown?: boolean
   readonly healthySince?: Instant
-  /**
-   * The last time at which an external condition, such as a lock or a storage problem, could have caused the VM's
-   * inactivity.
-   */
+  /** The last time that the VM's inactivity had a possible external cause, such as a lock or a storage problem. */
   readonly inactivityExplainedAt?: Instant
 }
 

@@ -37,7 +37,10 @@ export type MultiInstanceStatus = {
   readonly refusal?: string
   /** The recent probe results of the other instances, by instance name. */
   readonly vantages: Readonly<Record<string, SharedVerdicts>>
-  /** For each dead host that too few other instances have probed, the time at which this was first detected. */
+  /**
+   * The dead hosts that too few other instances have probed. Each host name maps to the time when this was first
+   * detected.
+   */
   readonly aloneSince?: Readonly<Record<string, Instant>>
 }
 
