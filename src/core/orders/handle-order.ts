@@ -120,8 +120,8 @@ function clearLockout(draft: Draft, order: Extract<OperatorRequest, { order: 'cl
   const outage =
     record.outage === undefined ? undefined : { ...record.outage, cycles: 0, wouldCycles: 0, wouldCycleAt: undefined }
   draft.updateHostRecord(order.host, { lockout: undefined, mappingSuspect: undefined, cycleTimes: [], outage })
-  // Outlet conflicts are derived from what the device reports and cannot be cleared by this request, so the response
-  // lists any that remain.
+  // This request cannot clear outlet conflicts, because they are derived from the device's outlets and their names.
+  // List the remaining conflicts in the response.
   const host = findHostPolicy(draft.state, order.host)
   const conflictMessages =
     host === undefined ? [] : listOutletConflicts(draft.state, host).map((conflict) => ` ${conflict.sentence}`)
@@ -130,9 +130,7 @@ function clearLockout(draft: Draft, order: Extract<OperatorRequest, { order: 'cl
   respondToOperator(draft, true, 'cleared', sentence)
 }
 
-/**
- * Deletes the pinned identity of a power device, so that the identity it reports on the next poll is pinned instead.
- */
+/** Deletes the pinned identity of a power device. The next successful poll pins the device's new identity. */
 function acceptDevice(draft: Draft, order: Extract<OperatorRequest, { order: 'accept-device' }>): void {
   const device = getPolicyIndex(draft.state.policy).device(order.device)
   if (device === undefined) {

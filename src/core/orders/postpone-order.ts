@@ -28,8 +28,8 @@ export function handlePostponeRequest(draft: Draft, order: Extract<OperatorReque
 }
 
 /**
- * Returns a warning that pausing does not prevent a shutdown during a power failure, as users might expect it to. The
- * warning is shown in the preview of a pause request and in the response.
+ * Returns a warning that pausing recovery does not prevent a shutdown during a power failure. The warning appears in
+ * the preview of a pause request and in the response.
  */
 export function pauseDuringOutageWarning({ policy }: State): string[] {
   if (policy.ups === undefined) return []

@@ -23,14 +23,14 @@ import { refuseOperatorRequest, respondToOperator, unknownHostMessage } from './
 type SwitchOrder = Extract<OperatorRequest, { order: 'switch' }>
 
 /**
- * The time that the outlet stays off in a verification cycle. It only needs to be long enough for the two probes that
- * show which host went down.
+ * How long the outlet stays off when an operator verifies it with a power cycle. This only has to cover the two probes
+ * that show which host went down.
  */
 export const VERIFICATION_OFF_TIME_MS = 30_000
 
 /**
- * Handles an operator's on, off, cycle or verify request. Of the guards, only those that enforce a safety guarantee
- * apply to operator requests.
+ * Handles an operator's request to turn on, turn off, power-cycle or verify a target. Operator requests skip the guards
+ * that exist only for automatic actions, but not those that enforce a safety guarantee.
  */
 export function handleSwitchRequest(draft: Draft, order: SwitchOrder): void {
   if (getRoundState(draft.state).stopping) {
@@ -65,7 +65,10 @@ export function handleSwitchRequest(draft: Draft, order: SwitchOrder): void {
   requestPowerCycle(draft, order, target)
 }
 
-/** Resolves a host name or `DEVICE/OUTLET`. An outlet that is a host's only power supply resolves to that host. */
+/**
+ * Resolves a host name or `DEVICE/OUTLET` to a request target. If the outlet is a host's only primary outlet, the
+ * target is that host.
+ */
 function resolveSwitchTarget(draft: Draft, order: SwitchOrder): string | undefined {
   if (findHostPolicy(draft.state, order.target) !== undefined) return order.target
   const slash = order.target.indexOf('/')
@@ -94,10 +97,7 @@ function resolveSwitchTarget(draft: Draft, order: SwitchOrder): string | undefin
   return poweredHost?.name ?? `${OUTLET_PREFIX}${key}`
 }
 
-/**
- * Reports whether the outlet exists according to the device, or according to the configuration if the device has not
- * been read yet.
- */
+/** Reports whether the device has the outlet. Falls back to the configuration if the device has not been read yet. */
 function hasOutlet(draft: Draft, ref: DeviceRef): boolean {
   const readings = draft.state.liveDevices[ref.device]?.readings
   if (readings !== undefined && Object.keys(readings).length > 0) return readings[ref.outlet] !== undefined
@@ -122,8 +122,8 @@ function listSwitchRefusals(draft: Draft, order: SwitchOrder, target: string): H
   const runningOperation = findTargetOperation(draft.state, target)
   return listPowerCutHolds(draft.state, hostPolicy, 'operator', draft.now).filter(({ code }) => {
     if (code === 'protected-outlet') return !order.protected
-    // A request to turn a host off replaces a power cycle that is running on that host, but a request for a second
-    // cycle has to wait.
+    // An "off" request may replace a running power cycle of the same host. A request for a second power cycle is
+    // refused.
     return code !== 'cycle-in-flight' || runningOperation === undefined || order.goal !== 'off'
   })
 }
@@ -137,9 +137,11 @@ function isTurnedOffByWatchdog({ state }: Draft, target: string): boolean {
 }
 
 /**
- * Reports whether a host is down although its outlets are on, in which case an ON command would have no effect. Returns
- * false if that is uncertain. An outlet reading taken before the host stopped responding is ignored, because the outlet
- * may have been turned off since, unless the host is known to have shut down cleanly.
+ * Reports whether a host is down although its outlets are on, so that an ON command would have no effect. Returns false
+ * if in doubt.
+ *
+ * Outlet readings from before the host stopped responding are ignored, because the outlet may have been turned off
+ * since. They are accepted if the host is known to have shut down cleanly.
  */
 function isDownWithPower(draft: Draft, host: HostPolicy): boolean {
   const { state, now } = draft
@@ -161,8 +163,8 @@ function isDownWithPower(draft: Draft, host: HostPolicy): boolean {
 }
 
 /**
- * Starts a host whose outlets are already on by using Wake-on-LAN. Refuses the request if Wake-on-LAN is not
- * configured, because a power cycle must be requested explicitly.
+ * Uses Wake-on-LAN to start a host whose outlets are already on. Refuses the request if Wake-on-LAN is not configured.
+ * The alternative would be a power cycle, which the operator must request explicitly.
  */
 function startPoweredHost(draft: Draft, order: SwitchOrder, host: HostPolicy): void {
   const { name } = host
@@ -275,7 +277,7 @@ function createOperatorRequest(
     ...(order.protected ? { overridesProtected: true } : {}),
     ...fields,
   })
-  // The operator's name is reported here, because the events of the power operation do not include it.
+  // Emit an event with the operator's name, because the power operation's own events do not include it.
   const action =
     order.goal === 'cycle' ? `a power cycle of ${order.target}` : `${order.target} to be turned ${order.goal}`
   draft.report('claim-made', `${order.by} asked for ${action}: ${asClause(order.reason)}.`, { host: target })

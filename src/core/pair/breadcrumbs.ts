@@ -8,15 +8,15 @@ export type LeadershipStatus = {
   /** Whether a leader is registered in etcd and the local copy of the shared state is up to date. */
   readonly hasLeaderState: boolean
   /**
-   * Whether the OFF command may have been sent after this instance lost leadership, in which case the new leader does
-   * not know about the command.
+   * Whether this instance may have sent the OFF command after it lost leadership. The new leader would not know about
+   * such a command.
    */
   readonly offMayBeInFlight: boolean
 }
 
 /**
- * Decides what a non-leader does about an outlet that it turned off earlier, as recorded in a breadcrumb file. The
- * result `pay` means that the instance turns the outlet on if it is off.
+ * Decides what a non-leader does about an outlet that it turned off earlier and recorded in a breadcrumb file. The
+ * return value `pay` means "turn the outlet on if it is off".
  */
 export function decideBreadcrumbAction(
   state: State,
@@ -31,14 +31,13 @@ export function decideBreadcrumbAction(
     outlets.some(({ ref, offCommittedAt }) => outletKey(ref) === key && offCommittedAt !== undefined),
   )
   if (operation === undefined) {
-    // A leader that has no record of the OFF command assumes that a user turned the outlet off and leaves it off. If
-    // the watchdog may have turned the outlet off, this instance must therefore turn it back on.
+    // The leader has no record of the OFF command, so it assumes that a user turned the outlet off and leaves it off.
+    // This instance must therefore restore power if the watchdog may have turned the outlet off.
     const mayBeOffByWatchdog = leadership.offMayBeInFlight || getMeta(state).forcedDryRun !== undefined
     return outlet?.manuallyOffSince === undefined || mayBeOffByWatchdog ? 'pay' : 'forget'
   }
   if (operation.id !== breadcrumb.operation || operation.kind === 'off') return 'forget'
-  // The leader may be unable to reach the device, so this instance turns the outlet on itself once the deadline has
-  // passed.
+  // The leader may be unable to reach the device. If the outlet is overdue to be turned on, this instance turns it on.
   if (leadership.hasLeaderState)
     return operation.mustBeOnBy !== undefined && isReached(operation.mustBeOnBy, now) ? 'pay' : 'wait'
   const isInOffPhase = operation.phase === 'all-off' || operation.phase === 'holding'

@@ -57,7 +57,10 @@ function applyPairInput(draft: Draft, { pair, rows = [], takeover, uncertaintyRe
   }
 }
 
-/** Clears the recorded guard refusals and mass failures, which only the leader keeps up to date. */
+/**
+ * Clears the recorded reasons for refusing power cycles, and the mass outage state. Only the leader keeps them up to
+ * date.
+ */
 function clearRefusals(draft: Draft): void {
   draft.updateProbeRound({ storms: {}, stormCanary: undefined })
   for (const liveState of Object.values(draft.state.liveHosts)) {

@@ -6,9 +6,7 @@ import { LOCAL_ALERTS } from './rows.ts'
 
 // Alert states are replicated between instances, but each instance keeps its own incidents and notification queues.
 
-/**
- * Reports whether this incident belongs to a replicated alert, in which case the leader determines when it is resolved.
- */
+/** Reports whether the incident belongs to a replicated alert. The leader decides when such an incident is resolved. */
 export function isIncidentOwnedByLeader({ source, labels }: Pick<Incident, 'source' | 'labels'>): boolean {
   const { alertname = '' } = labels
   return source === 'own' && findAlertCondition(alertname) !== undefined && !LOCAL_ALERTS.has(alertname)
@@ -21,8 +19,8 @@ function firingSharedAlerts({ alerts }: State) {
 }
 
 /**
- * Returns the firing alerts that a new leader raises again, because the former leader may have died before notifying
- * anyone.
+ * Returns the firing alerts that a new leader must raise again. The former leader may have died before it sent their
+ * notifications.
  */
 export function raiseInheritedAlerts(state: State, openIncidents: readonly Incident[]): AlertUpdate[] {
   const openFingerprints = new Set(openIncidents.filter(isIncidentOwnedByLeader).map(({ fingerprint }) => fingerprint))
@@ -36,7 +34,7 @@ export function raiseInheritedAlerts(state: State, openIncidents: readonly Incid
     )
 }
 
-/** Returns updates that resolve this instance's open incidents whose alerts are no longer firing on the leader. */
+/** Returns updates that resolve local incidents if their alerts are no longer firing on the leader. */
 export function resolveEndedAlerts(state: State, openIncidents: readonly Incident[], nowMs: number): AlertUpdate[] {
   const firingFingerprints = new Set(firingSharedAlerts(state).map(({ fired }) => fired.fingerprint))
   return openIncidents

@@ -30,7 +30,10 @@ export function listInstanceProblems(state: State): string[] {
   ]
 }
 
-/** Returns another eligible instance whose problems are a strict subset of this instance's, if there is one. */
+/**
+ * Returns a healthier instance that could become the leader, if there is one. An instance is healthier if its problems
+ * are a strict subset of this instance's problems.
+ */
 export function findHealthierMember(self: Member, others: readonly Member[]): Member | undefined {
   return others.find(
     ({ observer, problems }) =>
@@ -61,9 +64,9 @@ export function buildSharedVerdicts(
 }
 
 /**
- * Returns the host state to share with the other instances. If only the host's kernel replies, the host is shared as
- * `wedged` immediately, because a single reply proves that it is alive. Locally, that classification takes several
- * probe rounds.
+ * Returns the host state to share with the other instances. A host whose kernel replies but whose services do not is
+ * shared as `wedged` immediately, because one reply proves that it is alive. The local state changes to `wedged` only
+ * after several probe rounds.
  */
 function toSharedVerdict({ verdict, wedgedRounds }: LiveHostState): LiveHostState['verdict'] {
   return wedgedRounds > 0 && verdict !== 'up' ? 'wedged' : verdict
@@ -112,7 +115,7 @@ export function describeDegradedInstances(
 ): string | undefined {
   const messages = missingNames.map((name) => `${name} is not responding.`)
   for (const { name, problems } of others) {
-    // A problem that the leader also has is omitted, because the leader raises a separate alert for it.
+    // Omit problems that the leader has too, because the leader already raises separate alerts for them.
     const uniqueProblems = problems.filter((problem) => !self.problems.includes(problem))
     if (uniqueProblems.length > 0) messages.push(`${name} ${abbreviatedList(uniqueProblems)}.`)
   }

@@ -18,8 +18,8 @@ import { reportUpsProblems } from '../ups/battery/units.ts'
 import { isReplicatedChange, LOCAL_ALERTS } from './rows.ts'
 
 /**
- * Matches the codes of events that are based on this instance's own observations. A non-leader drops other events. They
- * depend on rows that only the leader writes, so it would otherwise report them repeatedly.
+ * Matches the codes of events that come from this instance's own observations. A non-leader drops all other events,
+ * which it would otherwise emit repeatedly because it cannot update the replicated state.
  */
 const LOCAL_EVENT_CODES = /^(?:host-|probe-|self-isolated|power-device-|high-power|watchdog-|store-|configuration-)/
 const SHARED_ALERTS = Object.keys(BUILT_IN_ALERTS).filter((name) => !LOCAL_ALERTS.has(name))
@@ -90,7 +90,7 @@ function evaluateLocalAlerts(draft: Draft, input: Input): void {
 }
 
 /**
- * Evaluates all alerts while there is no leader, because no other instance may be left to send notifications. The
+ * Evaluates all alerts while there is no leader, because this may be the last instance that can send notifications. The
  * resulting alert states are discarded once a leader is found.
  */
 function evaluateAllAlerts(draft: Draft, before: State, input: Input): void {

@@ -5,8 +5,8 @@ import type { SharedVerdict, SharedVerdicts } from '../state/features/pair.ts'
 // fields.
 
 /**
- * The version of the data format in etcd. Increase it only for a change that an older release would misread, because an
- * instance that finds a newer format stops replicating and cannot become the leader.
+ * The version of the data format in etcd. Increase it only if an older release would misread the new data. An instance
+ * that finds a newer format stops replicating and cannot become the leader.
  */
 export const ETCD_FORMAT_VERSION = 1
 
@@ -38,7 +38,10 @@ export type HeadRecord = {
   /** Whether etcd holds the complete state. It is false while a leader is still filling an empty etcd. */
   readonly whole: boolean
   readonly by: string
-  /** The start of the leader's term and the time of this write, on the clock that the instances share. */
+  /**
+   * When the current leader took over, on the clock that the instances share. `pairMs` is the time of this write on the
+   * same clock.
+   */
   readonly sinceMs: number
   readonly pairMs: number
   readonly wallMs: number
@@ -51,15 +54,23 @@ export type Member = {
   readonly observer: boolean
   readonly url?: string
   readonly intervalMs: number
-  /** The problems that would make the instance a poor leader. */
+  /**
+   * The instance's health problems, such as "cannot write its state". An instance with fewer problems is preferred as
+   * the leader.
+   */
   readonly problems: readonly string[]
   /** A digest of each section of the instance's configuration. */
   readonly settings: Readonly<Record<string, string>>
-  /** The highest transaction counter that the instance has seen. It is set only if the counter in etcd is lower. */
+  /**
+   * The highest transaction counter value that the instance has seen. Set only if the instance is ahead of etcd, for
+   * example after etcd was restored from a backup.
+   */
   readonly ahead?: number
 }
 
-/** The probe results of an instance. `round` distinguishes a new report from the previous one. */
+/**
+ * The probe results that an instance publishes. Readers use the probe round number (`round`) to detect a new report.
+ */
 export type ProbeReportRecord = { readonly round: number; readonly hosts: SharedVerdicts }
 
 function parseTypedRecord(text: string | undefined, types: Readonly<Record<string, string>>) {

@@ -5,7 +5,7 @@ import { type EtcdEntries, ROWS_KEY_PREFIX } from './records.ts'
 
 /** Alerts that concern a single instance. Each instance raises its own, and their rows are not replicated. */
 export const LOCAL_ALERTS: ReadonlySet<string> = new Set([
-  // Ansible reports to the instance on its own machine, whether or not that is the leader.
+  // Ansible sends its reports to the local watchdog instance, which may not be the leader.
   'GuestPatchingFailed',
   'GuestPatchingFinished',
   'WatchdogChannelFailing',
@@ -78,9 +78,9 @@ export function sharedRows(state: State): RowsByEtcdKey {
 }
 
 /**
- * Returns the changes that replace the shared rows of `state` with those in `entries`, and the keys of any rows that
- * could not be read. Nothing is merged. Rows that are the same in `previousEntries` are skipped, as are collections
- * that were added by a later version.
+ * Returns the changes that make the replicated rows in `state` match `entries`, and the keys of any unreadable rows.
+ * Local rows are replaced, not merged. Skips rows that are unchanged since `previousEntries`, and collections that this
+ * version does not know.
  */
 export function diffAgainstEtcdRows(
   state: State,
@@ -104,8 +104,10 @@ export function diffAgainstEtcdRows(
 
 /**
  * Returns the write priority of a row; lower values are written first. The order matters because a leader may die
- * between two transactions. The row that reserves IDs is written first. Power operations are written last, so that an
- * operation neither begins before its power cycle is counted nor ends before the host's boot deadline is stored.
+ * between two transactions.
+ *
+ * The `meta` row comes first, because it reserves IDs. Power operations come last. This ensures that a power cycle is
+ * counted before it begins, and that the host's boot deadline is stored before it ends.
  */
 function getWritePriority(path: string): number {
   if (path.startsWith(rowKey('meta', ''))) return 0

@@ -7,15 +7,15 @@ import type { HeadRecord } from './records.ts'
 // and advances it with its own monotonic clock.
 
 /**
- * Maps the clock that the instances share (pair time) to local time. The shared clock read `pairMs` at the local
- * instant `at`.
+ * Maps the clock that the instances share (pair time) to local time. `pairMs` on the shared clock corresponds to `at`
+ * on the local clock.
  */
 export type SharedClockMapping = {
   readonly pairMs: number
   readonly at: Instant
   /**
-   * Whether this mapping is only an estimate based on the wall clock, because this instance has not seen a leader since
-   * its machine booted.
+   * Whether the mapping was estimated from the wall clock. This is the case after a reboot, until the instance sees a
+   * leader.
    */
   readonly isGuess: boolean
 }
@@ -27,9 +27,11 @@ export function sharedClockMsAt({ pairMs, at }: SharedClockMapping, now: Instant
 }
 
 /**
- * Returns the mapping from shared to local time after reading `head`, the leader's latest write. Returns `current` if
- * that mapping is still accurate. `maxAgeMs` is an upper bound on the age of the write. The mapping errs on the side of
- * underestimating elapsed time, so that no off time or grace period is cut short.
+ * Updates the mapping from shared to local time, using the leader's latest write (`head`). `maxAgeMs` is an upper bound
+ * on the age of that write. Returns `current` if it is still accurate.
+ *
+ * When in doubt, the mapping underestimates elapsed time, so that outlet off times and grace periods are never cut
+ * short.
  */
 export function updateClockMapping(
   current: SharedClockMapping | undefined,
@@ -76,8 +78,8 @@ export function decodeRow(text: string, mapping: SharedClockMapping, now: Instan
 }
 
 /**
- * Converts a time on the shared clock to local time. If the mapping is only an estimate, or the time is before this
- * machine booted, the result gets a different boot ID so that it is treated like a timestamp from before a reboot.
+ * Converts a time on the shared clock to local time. The result gets a different boot ID if the mapping is an estimate
+ * or the time predates this machine's boot. It is then treated like any timestamp from before a reboot.
  */
 export function toLocalInstant(pairMs: number, mapping: SharedClockMapping, now: Instant): Instant {
   const at = addMs(now, pairMs - sharedClockMsAt(mapping, now))

@@ -14,15 +14,15 @@ import type { State, Takeover } from '../state/types.ts'
 import { addMs, type Instant, isReached } from '../time.ts'
 
 /**
- * The number of takeovers within `FLAPPING_WINDOW_MS` at which leadership is considered to be flapping. A rolling
- * restart of three instances causes at most three takeovers, so it stays below this threshold.
+ * Leadership is considered to be flapping after this many takeovers within `FLAPPING_WINDOW_MS`. A rolling restart of
+ * three instances causes at most three takeovers, so it stays below this threshold.
  */
 export const FLAPPING_TAKEOVER_COUNT = 4
 export const FLAPPING_WINDOW_MS = 1_800_000
 
 /**
- * Records a change of leader, and the outlets that the former leader may still switch. It runs before unfinished
- * operations are resumed.
+ * Records a change of leader and notes which outlets the former leader may still switch. Runs before the new leader
+ * resumes unfinished power operations.
  */
 export function recordTakeover(draft: Draft, { name, from, leaseMs }: Takeover): void {
   const { inheritedPowerOns = {}, takeovers = [] } = getMeta(draft.state)
@@ -32,8 +32,8 @@ export function recordTakeover(draft: Draft, { name, from, leaseMs }: Takeover):
   for (const { operation, outlet } of outletsPossiblyOff(draft.state)) {
     const offElapsedMs =
       outlet.offConfirmedAt === undefined ? 0 : elapsedSinceMs(draft.state, outlet.offConfirmedAt, draft.now)
-    // The former leader needs one lease period to notice that it has lost leadership, and then the time for two
-    // commands: one to read the outlet and one to switch it.
+    // The former leader may take one etcd lease period to notice that it has lost leadership. After that, allow time
+    // for two commands: one to read the outlet and one to switch it.
     const remainingMs = Math.max(0, operation.holdMs - offElapsedMs) + leaseMs + 2 * getSlowestCommandMs(draft, outlet)
     pendingRestores[outletKey(outlet.ref)] = { operation: operation.id, until: addMs(draft.now, remainingMs) }
   }
@@ -61,8 +61,8 @@ export function outletsPossiblyOff(state: State): { operation: PowerOperation; o
 }
 
 /**
- * Discards an outlet's reading. A reading from before the former leader turned the outlet off would wrongly suggest
- * that the outlet is on again.
+ * Discards an outlet's last reading. The reading may predate the former leader's OFF command, and would then wrongly
+ * suggest that the outlet is back on.
  */
 function discardReading(draft: Draft, { ref }: OutletProgress): void {
   const device = draft.state.liveDevices[ref.device]
@@ -72,8 +72,8 @@ function discardReading(draft: Draft, { ref }: OutletProgress): void {
 }
 
 /**
- * Extends the time in which an OFF command may take effect. Unlike a process that has exited, a former leader may still
- * send the last command that it committed to etcd.
+ * Extends the deadlines by which pending OFF commands may still take effect. The former leader may still be running, so
+ * it may yet send the last command that it committed to etcd.
  */
 export function extendPendingOffDeadlines(draft: Draft): void {
   const sendDeadlineMs = draft.state.policy.offLeavesWithinMs ?? OFF_SEND_DEADLINE_MS

@@ -27,7 +27,8 @@ export function buildInventory(
       .filter(({ template }) => !template)
       .map((guest) => ({ cluster, guest, groups: buildInventoryGroups(cluster, guest) })),
   )
-  // Ansible patterns cannot distinguish a host from a group with the same name, and `localhost` is the control machine.
+  // A guest must not have the name of a group, because Ansible patterns cannot tell them apart. `localhost` is reserved
+  // for the control machine.
   const reservedNames = ['', 'all', 'ungrouped', 'localhost', ...entries.flatMap(({ groups }) => groups)]
   const nameCounts = countOccurrences([...reservedNames, ...entries.map(({ guest }) => sanitizeName(guest.name))])
   const addressCounts = countOccurrences(
@@ -65,8 +66,8 @@ export function buildInventory(
 }
 
 /**
- * Reports whether a patch run may be working on a guest. Ansible reports guests by their inventory names, so an
- * unrecognized name is assumed to match every guest.
+ * Reports whether a patch run may be working on a guest. Ansible identifies guests by inventory name. If that name
+ * matches no known guest, any guest could be the one being patched.
  */
 export function isPossiblyBeingPatched(
   runs: readonly PatchRun[],

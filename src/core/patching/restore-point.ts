@@ -16,8 +16,8 @@ export function snapshotName(isoTime: string): string {
 }
 
 /**
- * Returns the names of the snapshots that were taken before patching, oldest first. Snapshots whose description has
- * been edited are excluded, which lets a user keep a snapshot permanently.
+ * Returns the names of the snapshots that were taken before patching, oldest first. Snapshots with an edited
+ * description are excluded, so a user can keep a snapshot by editing its description.
  */
 export function patchingSnapshotNames(snapshots: readonly GuestSnapshot[]): string[] {
   return snapshots

@@ -72,8 +72,8 @@ const MAX_LISTED_GUESTS = 10
 const MAX_DETAILED_FAILURES = 3
 
 /**
- * Describes the progress of a patch run. Once the run has finished, the summary is also used as the text of the single
- * notification about the run.
+ * Describes the progress of a patch run. The final summary is also the text of the notification that is sent when the
+ * run finishes.
  */
 export function summarizePatchRun({ state, guests, error, startedAt, reportedAt }: PatchRun): string {
   const progress = `${guests.filter(isDone).length} of ${formatCount(guests.length, 'guest')}`

@@ -9,15 +9,16 @@ export type CephPrediction = {
   readonly pools?: readonly string[]
 }
 
-/** Reports whether one of Ceph's health checks means that a daemon is down or that copies are missing. */
+/** Reports whether a Ceph health check indicates a daemon that is down or missing data replicas. */
 export function isCephDegradedCheck(check: string): boolean {
   return /^(?:OSD_DOWN|OSD_HOST_DOWN|MON_DOWN|PG_DEGRADED|PG_AVAILABILITY)\b/.test(check)
 }
 
 /**
- * Predicts whether Ceph would still accept writes if a node failed. Ceph needs a majority of its monitors, and each
- * pool needs `min_size` copies. The default rule puts each copy on a different host, so the prediction assumes that
- * some data loses one copy for every missing host. Returns undefined if the cluster has no Ceph.
+ * Predicts whether Ceph would still accept writes if a node failed. Returns undefined if the cluster has no Ceph.
+ *
+ * Ceph needs a majority of its monitors, and each pool needs `min_size` copies of its data. The default CRUSH rule puts
+ * each copy on a different host. The prediction therefore subtracts one copy for each missing host.
  */
 export function predictCephAfterNodeLoss(
   { model, settings, ceph: layout }: FailoverFacts,

@@ -14,10 +14,10 @@ export type ClusterSettings = {
   readonly storages: ReadonlyMap<string, { readonly server?: string; readonly cephPool?: string }>
 }
 
-/** Where the daemons of the cluster's own Ceph run, and how many copies its pools need. */
+/** The layout of the cluster's own Ceph: the hosts of its monitors and OSDs, and the replica counts of its pools. */
 export type CephLayout = {
   readonly monitors: readonly { readonly host: string; readonly inQuorum: boolean }[]
-  /** The OSDs that hold data, which Ceph calls `in`. */
+  /** The OSDs that hold data (those marked `in`). */
   readonly osds: readonly { readonly host: string; readonly up: boolean }[]
   readonly pools: readonly {
     readonly name: string
@@ -42,7 +42,7 @@ export type FailoverFacts = {
 }
 
 /**
- * `FailoverFacts` with lookup indexes, so that predicting the failure of every node takes time linear in the number of
+ * `FailoverFacts` plus lookup indexes. With the indexes, the prediction for a whole cluster is linear in the number of
  * guests.
  */
 export type FailoverContext = FailoverFacts & {
@@ -54,9 +54,9 @@ export type FailoverContext = FailoverFacts & {
   readonly storages: ReadonlyMap<string, StorageModel>
   /** The bridges that running guests use, as `NODE/BRIDGE`. These must exist, even if the token cannot list them. */
   readonly bridgesInUse: ReadonlySet<string>
-  /** The number of guests that HA's basic scheduler counts on each node. */
+  /** The number of guests on each node, as counted by HA's basic scheduler. */
   readonly guestCounts: ReadonlyMap<string, number>
-  /** The configured memory of the running guests of each node. */
+  /** The total memory configured for running guests, by node. */
   readonly guestMemoryByNode: ReadonlyMap<string, number>
 }
 
@@ -82,31 +82,31 @@ export function buildFailoverContext(facts: FailoverFacts): FailoverContext {
   }
 }
 
-/** Reports whether HA regards a resource as using its node (`get_used_service_nodes` in PVE/HA/Usage.pm). */
+/** Reports whether HA considers the guest to be active on its node (`get_used_service_nodes` in PVE/HA/Usage.pm). */
 export function occupiesNode(guest: GuestModel): boolean {
   return isManagedByHa(guest) && !['stopped', 'request_start', 'disabled'].includes(guest.ha?.state ?? '')
 }
 
 /**
- * Reports whether HA's basic scheduler counts a guest towards the load of its node. Since pve-ha-manager 5.1.2, it also
- * counts running guests that HA does not manage. The API does not expose the pve-ha-manager version, so the new
- * behaviour is assumed if HA reports its armed state, a field that was added a few days later in 5.1.3.
+ * Reports whether HA's basic scheduler counts a guest towards the load of its node.
+ *
+ * Since pve-ha-manager 5.1.2, the scheduler also counts running guests that HA does not manage. The API does not expose
+ * that version. The new behaviour is therefore assumed if HA reports whether it is armed, which was added a few days
+ * later in 5.1.3.
  */
 function countsAsLoad(guest: GuestModel, { ha }: ClusterModel): boolean {
   if (isManagedByHa(guest)) return occupiesNode(guest)
   return ha?.value.armed !== 'unknown' && guest.row.status === 'running'
 }
 
-/** A machine or a guest, with the name and addresses by which a storage configuration could refer to it. */
+/** A machine or guest that may serve a storage. A storage configuration can refer to it by name or by address. */
 export type Server = { readonly name: string; readonly addresses: readonly string[] }
 
 export function toServer({ name, ip }: Pick<NodeModel, 'name' | 'ip'>): Server {
   return { name, addresses: ip === undefined ? [] : [ip] }
 }
 
-/**
- * Reports whether `address` is one of the server's addresses, or a host name whose first label is the server's name.
- */
+/** Reports whether `address` refers to the server, either by IP address or by name (`nas` or `nas.example.com`). */
 function matchesServer(address: string | undefined, { name, addresses }: Server): boolean {
   return address !== undefined && (addresses.includes(address) || `${address}.`.startsWith(`${name.toLowerCase()}.`))
 }

@@ -25,9 +25,9 @@ import {
 export type Failover = {
   readonly guest: GuestModel
   /**
-   * With `fails`, the guest ends up in HA's `error` state on another node. With `no-node`, HA finds no eligible node
-   * and starts the guest only when its original node is back. `unread` means that data needed for the prediction is
-   * missing.
+   * `fails` means that the guest ends up in HA's `error` state on another node. `no-node` means that HA finds no
+   * eligible node, so the guest stays down until its original node is back. `unread` means that the prediction lacks
+   * data.
    */
   readonly outcome: 'restarts' | 'uncertain' | 'unread' | 'fails' | 'no-node'
   /** The node on which the guest starts, if HA's choice can be predicted. */
@@ -35,12 +35,14 @@ export type Failover = {
   /** A clause that explains the outcome. Undefined if the outcome is `restarts`. */
   readonly reason?: string
   /**
-   * The nodes that could run the guest. Set only if the outcome is `fails` because of the node that HA would choose.
+   * The nodes that could run the guest. Set only if the guest fails to start because HA would choose an unsuitable
+   * node.
    */
   readonly viableNodes?: readonly string[]
   readonly replica?: ReplicationModel
   /**
-   * Returns why the guest would fail to start on a node that HA might choose if the load were distributed differently.
+   * Checks the other nodes that HA might choose under a different load. If the guest would fail to start on one of
+   * them, returns the reason.
    */
   readonly findLatentRisk?: () => string | undefined
 }
@@ -141,8 +143,8 @@ class HaRecoverySimulation {
   }
 
   /**
-   * Marks a failover as uncertain if an affinity rule ties the guest to another guest that may not start. If HA
-   * relocates that other guest, it moves both, even to a node on which the first guest cannot start.
+   * Marks a failover as uncertain if an affinity rule ties the guest to a partner that may fail to start. If HA
+   * relocates the partner, it moves this guest too, possibly to a node where this guest cannot start.
    */
   applyAffinityRisk(failover: Failover, failovers: readonly Failover[]): Failover {
     const { guest, outcome } = failover
@@ -202,8 +204,8 @@ class HaRecoverySimulation {
     const others = preferredCandidates.filter((other) => other !== node)
     const canRelocate = constraints.maxRelocate > 0 && obstacle.blocksRelocation !== true && others.length > 0
     if (obstacle.kind !== 'fails' || !canRelocate) return obstacleToAttempt(obstacle)
-    // HA's next choice depends on the order in which the starts fail, so the outcome is certain only if it is the same
-    // for every possible choice.
+    // The node that HA tries next depends on the order in which guests fail to start. The outcome is therefore certain
+    // only if it is the same on all remaining nodes.
     const next = mergeAttempts(
       others.map((other) => {
         const retryObstacle = this.#worstObstacle(guest, other, true)
@@ -223,7 +225,10 @@ class HaRecoverySimulation {
     return availableMemoryBytes(this.#site.nodes.get(node) as PlacementNode, this.#guestBytes.get(node) ?? 0)
   }
 
-  /** Adds the guest's memory to the total of its new node, and returns any remaining reason why it may not start. */
+  /**
+   * Reserves the guest's memory on its new node. Returns an obstacle if the start is still in doubt, for example
+   * because the node is short of memory.
+   */
   #reserveMemoryAndFindRisk(
     guest: GuestModel,
     commonObstacles: readonly Obstacle[],
@@ -268,8 +273,8 @@ function mergeAttempts(attempts: readonly StartAttempt[]): StartAttempt {
 }
 
 /**
- * Returns an obstacle for each storage that may become unavailable if `node` fails. This covers storages that the node
- * or one of its guests serves, and Ceph pools that depend on the node.
+ * Returns an obstacle for each storage that may become unavailable if `node` fails. This includes storages served by
+ * the node or its guests, and Ceph pools that depend on the node.
  */
 function findLostStorages(site: FailoverContext, node: string): ReadonlyMap<string, Obstacle> {
   const lost = new Map<string, Obstacle>()

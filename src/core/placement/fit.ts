@@ -40,16 +40,13 @@ export function availableMemoryBytes(node: PlacementNode, guestBytes: number, ma
   return (node.memoryBytes * maxPercent) / 100 - node.overheadMemoryBytes - guestBytes
 }
 
-/**
- * Returns a phrase such as `lacks storage nas`, to follow the node's name, or undefined if all of `storages` are active
- * on the node.
- */
+/** Returns a phrase such as `lacks storage nas`, or undefined if all of `storages` are active on the node. */
 export function describeStorageShortage(storages: readonly string[], target: PlacementNode): string | undefined {
   const missing = storages.filter((name) => !target.storages.some(({ storage }) => storage === name))
   return missing.length === 0 ? undefined : `lacks storage ${formatList(missing)}`
 }
 
-/** Returns a phrase such as `lacks 512 MiB of memory`, to follow the node's name, or undefined if there is enough. */
+/** Returns a phrase such as `lacks 512 MiB of memory`, or undefined if enough memory is free. */
 export function describeMemoryShortage(neededBytes: number, freeBytes: number): string | undefined {
   return freeBytes >= neededBytes
     ? undefined

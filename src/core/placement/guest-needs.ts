@@ -2,14 +2,20 @@ import type { GuestRequirements, MappingKind } from '../cluster/types.ts'
 import { asBoolean, asText, parsePropertyString, type Row } from '../lenient-parse.ts'
 
 const DISK_KEY = /^(?:(?:ide|sata|scsi|virtio|efidisk|tpmstate|mp)\d+|rootfs)$/
-/** The configuration keys that may refer to a resource mapping, each with the property that holds the mapping's ID. */
+/**
+ * The guest configuration keys that can refer to a resource mapping. `property` names the option that holds the
+ * mapping's ID.
+ */
 const MAPPED_KEYS: readonly (readonly [key: RegExp, kind: MappingKind, property: string])[] = [
   [/^hostpci\d+$/, 'pci', 'mapping'],
   [/^usb\d+$/, 'usb', 'mapping'],
   [/^virtiofs\d+$/, 'dir', 'dirid'],
 ]
 
-/** Lists what a guest needs from a node in order to start there, from `GET /nodes/{node}/qemu|lxc/{vmid}/config`. */
+/**
+ * Extracts the disks, bridges and devices that a guest needs in order to start on a node. `config` is the response of
+ * `GET /nodes/{node}/qemu|lxc/{vmid}/config`.
+ */
 export function readGuestNeeds(config: Row): GuestRequirements {
   const disks: GuestRequirements['disks'][number][] = []
   const mappings: GuestRequirements['mappings'][number][] = []

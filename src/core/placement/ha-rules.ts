@@ -22,9 +22,11 @@ export const NO_CONSTRAINTS: HaConstraints = { isStrict: false, affinitySids: []
 export type HaConfiguration = { readonly resources?: unknown; readonly rules?: unknown; readonly groups?: unknown }
 
 /**
- * Returns the constraints of each HA resource, by service ID, as the HA manager compiles them (PVE/HA/Rules.pm and
- * PVE/HA/Rules/*.pm, pve-ha-manager 5.2.0). Rules that are disabled or have errors are ignored. Resources that positive
- * affinity rules keep together, directly or transitively, share their node affinity and their negative affinities.
+ * Returns the constraints of each HA resource by service ID. This mirrors the HA manager (PVE/HA/Rules.pm and
+ * PVE/HA/Rules/*.pm, pve-ha-manager 5.2.0). Rules that are disabled or have errors are ignored.
+ *
+ * Positive affinity rules join resources into groups, transitively. All members of a group share their node affinity
+ * and their negative affinities.
  */
 export function compileHaRules({ resources, rules, groups }: HaConfiguration): ReadonlyMap<string, HaConstraints> {
   const activeRules = (asRows(rules) ?? []).filter(({ disable, errors }) => !asBoolean(disable) && errors === undefined)
@@ -71,7 +73,7 @@ function parsePriorities(nodes: string): ReadonlyMap<string, number> {
   return new Map(entries.map(([node = '', priority]) => [node, maybeNumber(priority) ?? 0]))
 }
 
-/** Returns the nodes to which a strict rule or a restricted group confines a resource. */
+/** Returns the nodes that a strict rule or a restricted group allows, or undefined if the resource may run anywhere. */
 export function getAllowedNodes(constraints: HaConstraints | undefined): readonly string[] | undefined {
   return constraints?.isStrict === true ? [...(constraints.priorities?.keys() ?? [])] : undefined
 }

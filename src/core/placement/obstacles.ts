@@ -32,8 +32,8 @@ export const missingDataObstacle = (reason: string): Obstacle => ({ kind: 'unrea
 const REPLICATING_TYPES = ['zfspool', 'btrfs']
 
 /**
- * Lists the obstacles that apply whichever node HA chooses. `lostStorages` holds an obstacle for each storage that
- * fails together with the guest's node.
+ * Lists the obstacles that do not depend on the node that HA chooses. `lostStorages` holds an obstacle for each storage
+ * that fails together with the guest's node.
  */
 export function listCommonObstacles(
   site: FailoverContext,
@@ -90,7 +90,7 @@ function hasLocalDisks({ storages }: FailoverContext, { node, startNeeds }: Gues
   return startNeeds?.disks.some(({ storage, kind }) => kind === 'disk' && isLocal(storage)) === true
 }
 
-/** Returns the replication job that provides the guest's local disks on `node`, if there is one. */
+/** Returns the job that has replicated the guest's local disks to `node`, if there is one. */
 export function findReplicaJob(site: FailoverContext, guest: GuestModel, node: string): ReplicationModel | undefined {
   if (!hasLocalDisks(site, guest)) return undefined
   return getReplicationJobs(site, guest)?.find((job) => job.target === node && hasReplica(job))

@@ -11,7 +11,7 @@ import type { Effect, Event, State } from '../state/types.ts'
 import { elapsedMs, type Instant } from '../time.ts'
 import type { StateSnapshot } from './snapshot.ts'
 
-/** A preview of what the watchdog would do and why. It comes from the real decision code, but no effects are run. */
+/** A preview of what the watchdog would do and why. It is computed by the real decision code, without side effects. */
 export type Plan = {
   readonly at: Instant
   readonly mode: 'dry-run' | 'act'

@@ -6,8 +6,8 @@ export const SNAPSHOT_FORMAT_NAME = 'proxmox-watchdog-situation'
 export const SNAPSHOT_FORMAT_VERSION = 1
 
 /**
- * A snapshot of all inputs of a decision. `state export` writes it and `plan FILE` reads it, so that an incident can
- * become a test case. It contains no secrets, because the state has none.
+ * A snapshot of everything that a decision depends on. `state export` writes it and `plan FILE` reads it, so an
+ * incident can be replayed as a test case. It contains no secrets, because the state has none.
  */
 export type StateSnapshot = {
   readonly format: typeof SNAPSHOT_FORMAT_NAME

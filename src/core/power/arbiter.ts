@@ -19,7 +19,7 @@ import { firstUsableDeviceLevel } from './level.ts'
 import { findDevicePolicy, outletsOffOnRequest } from './outlets.ts'
 import { describeRequest, endRequest, findWinningRequest } from './requests.ts'
 
-/** The prefix before `DEVICE/OUTLET` in a target that is an outlet rather than a host. */
+/** Marks a target as an outlet rather than a host, as in `outlet:strip/1`. */
 export const OUTLET_PREFIX = 'outlet:'
 
 /** Returns the start of a message, such as `Outlet strip/1 of pve2 is` or `Outlets a/1 and b/1 of pve2 are`. */
@@ -56,7 +56,10 @@ export function arbitrateTarget(draft: Draft, target: string): void {
   beginOperation(draft, winner)
 }
 
-/** Adapts a running operation to the request that now has priority, without leaving the host partly switched. */
+/**
+ * Converts or aborts a running power operation if another request now has priority or its own request has ended. The
+ * host is never left with only some of its outlets switched.
+ */
 function followWinningRequest(draft: Draft, operation: PowerOperation, winner: PowerRequest | undefined): void {
   if (winner?.id === operation.request.id) return
   const currentRequest = draft.state.requests[operation.request.id]
@@ -84,7 +87,8 @@ function abortOperation(draft: Draft, operation: PowerOperation, code: string, s
 }
 
 /**
- * Converts an operation to serve a higher-priority request, keeping the record of what was already done to the outlets.
+ * Hands a running power operation over to a higher-priority request. The operation keeps its record of the outlets that
+ * it has already switched.
  */
 function convertOperation(draft: Draft, operation: PowerOperation, kind: 'off' | 'on', request: PowerRequest): void {
   if (kind === 'off' && resolveTargetPolicy(draft.state, operation.target)?.mappingHash !== operation.mappingHash) {
@@ -92,7 +96,7 @@ function convertOperation(draft: Draft, operation: PowerOperation, kind: 'off' |
     // outlets back on. A new operation then turns the target's current outlets off.
     return abortOperation(draft, operation, 'outranked', describeRequest(request))
   }
-  // End the replaced power cycle request. It is valid for only one cycle, and must not start another when the
+  // End the power cycle request that is being replaced. Otherwise it would start a second cycle once the
   // higher-priority request ends.
   if (draft.state.requests[operation.request.id]?.goal === 'cycle') endRequest(draft, operation.request.id)
   const mustTurnOffAgain = kind === 'off' && (operation.phase === 'all-on' || operation.phase === 'stuck')
@@ -182,8 +186,8 @@ function beginOperation(draft: Draft, request: PowerRequest): void {
 }
 
 /**
- * Returns the target's outlets that are known to be off, either on request or because they were switched off manually.
- * A power-on request turns these outlets on.
+ * Returns the outlets that a power-on request has to turn on. These are the target's outlets that were turned off on
+ * request or manually.
  */
 function listOffOutlets(state: State, target: string, host: HostPolicy | undefined): DeviceRef[] {
   const hostOutletKeys = new Set(host?.levels.flat().map(outletKey))
@@ -245,8 +249,8 @@ export function createOperation(
 }
 
 /**
- * Reports whether the host appears dead. If it does, a power cycle requested by an operator is preceded by a final
- * probe, because the operator would not want to cut power to a host that has just come back.
+ * Reports whether the host appears dead. Such a host is probed once more before an operator's power cycle, in case it
+ * has just come back.
  */
 function appearsDead(draft: Draft, target: string): boolean {
   const liveHost = draft.state.liveHosts[target]

@@ -7,7 +7,7 @@ import { intentionallyOffPredicate } from './outlets.ts'
 
 /**
  * Returns a predicate for hosts that are known to be off: turned off on request, switched off manually, or shut down
- * cleanly. The outlets are scanned only once, so the predicate is cheap to call for many hosts.
+ * cleanly.
  */
 export function knownOffPredicate(state: State): (host: HostPolicy) => boolean {
   const isOffOnPurpose = intentionallyOffPredicate(state)
@@ -19,8 +19,8 @@ export function knownOffPredicate(state: State): (host: HostPolicy) => boolean {
 }
 
 /**
- * Reports whether all of the host's primary outlets were turned off manually. Any one of them is enough to keep the
- * host running.
+ * Reports whether all of the host's primary outlets were turned off manually. All must be off, because one powered
+ * outlet keeps the host running.
  */
 function isTurnedOffManually(state: State, { levels: [primaryOutlets = []] }: HostPolicy): boolean {
   const offKeys = outletsTurnedOffManually(state.outlets)

@@ -4,15 +4,15 @@ import { elapsedMs } from '../time.ts'
 import { createRequest } from './requests.ts'
 
 /**
- * The lifetime of a lease on a host. The rolling update or power failure plan that holds the lease must keep renewing
- * it, so that an abandoned lease cannot block recovery forever.
+ * How long a lease on a host lasts without renewal. The holder (a rolling update or the power failure plan) must keep
+ * renewing it. An abandoned lease therefore cannot block recovery forever.
  */
 const TTL_MS = 15 * 60_000
 const RENEW_AFTER_MS = 5 * 60_000
 
 /**
- * Creates a lease that keeps other features from switching a host's power, or renews `lease` if its renewal is due. The
- * lease holder must call this function in every decision.
+ * Creates a lease on a host, or renews `lease` if it is due. A lease keeps other features from switching the host's
+ * power. The holder must call this function in every decision.
  */
 export function acquireOrRenewLease(
   draft: Draft,
@@ -27,8 +27,8 @@ export function acquireOrRenewLease(
 }
 
 /**
- * Reports whether a lease is due for renewal. A lease that was last renewed before the watchdog's machine rebooted is
- * always due, because its age is unknown.
+ * Reports whether a lease is due for renewal. After the watchdog's machine reboots, a lease is always due because its
+ * age is unknown.
  */
 function needsRenewal({ until }: PowerRequest, { now }: Draft): boolean {
   if (until === 'release' || !('renewedAt' in until)) return true

@@ -5,8 +5,8 @@ import type { State } from '../state/types.ts'
 import { findOutletConflict, type OutletConflict } from './outlet-conflicts.ts'
 
 /**
- * Returns the indexes of the host's outlet levels (primary, then fallbacks) whose power devices all responded to their
- * last poll. Levels before `from` are skipped.
+ * Returns the indexes of the host's reachable outlet levels, starting at `from`. Level 0 holds the primary outlets, and
+ * higher levels are fallbacks. A level is reachable if all its power devices responded to their last poll.
  */
 export function reachableLevels(state: State, host: HostPolicy, from: number): number[] {
   const levels: number[] = []
@@ -17,8 +17,8 @@ export function reachableLevels(state: State, host: HostPolicy, from: number): n
 }
 
 /**
- * Returns the first fallback level whose power devices are reachable and have no outlet conflict, or undefined if there
- * is none.
+ * Returns the first outlet level (primary or fallback) that is reachable and has no outlet conflict, or undefined if
+ * there is none.
  */
 export function firstUsableDeviceLevel(
   state: State,

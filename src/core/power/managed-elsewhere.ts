@@ -18,8 +18,8 @@ export function isManagedElsewhere(state: State, host: HostPolicy): boolean {
 }
 
 /**
- * The hosts and outlets that a feature other than recovery controls or wants to keep off. Paused hosts are excluded,
- * because a pause does not suppress alerts.
+ * The hosts and outlets that are taken out of automatic recovery, for example by maintenance or a power-off request.
+ * Paused hosts are not included, because a pause does not suppress alerts.
  */
 const targetsManagedElsewhere = memoizeByCollection((requests: State['requests']): ReadonlySet<string> | undefined => {
   const targets = new Set<string>()

@@ -13,8 +13,8 @@ export type OutletConflict = {
 }
 
 /**
- * The state needed to detect outlet conflicts: the configured hosts, the outlet names on the devices, and the outlets
- * that have been proven to power their hosts.
+ * The parts of the state that are needed to detect outlet conflicts. They hold the configured hosts, the outlet names
+ * on each device, and the verified outlets of each host.
  */
 export type OutletFacts = Pick<State, 'policy' | 'pins' | 'hosts'>
 
@@ -48,8 +48,8 @@ export function findOutletConflict(facts: OutletFacts, host: HostPolicy, ref: De
 }
 
 /**
- * Describes a name conflict: the outlet has another host's name, or it names no host while another outlet has this
- * host's name.
+ * Describes a conflict between the outlet's name and the configured host. There are two cases: the outlet is named
+ * after a different host, or a different outlet is named after this host.
  */
 function describeNameConflict(
   policy: Policy,
@@ -89,8 +89,8 @@ function describeOutletRange(outlets: readonly string[]): string {
 }
 
 /**
- * Emits an event for each outlet conflict of every host. If `baseline` is given, only that device is checked, and
- * conflicts that already existed with its earlier record `baseline.pin` are skipped.
+ * Emits an event for each outlet conflict. If `baseline` is given, checks only that device and reports only new
+ * conflicts. `baseline.pin` is the device's previous record, which is used for the comparison.
  */
 export function reportOutletConflicts(
   draft: Draft,
@@ -130,7 +130,7 @@ function normalizedWords(text: string): string[] {
 const isNumber = (word: string | undefined) => word !== undefined && /^\p{N}/u.test(word)
 
 type HostNameIndex = {
-  /** Host names, indexed by their normalized words joined with spaces. */
+  /** Host names by normalized name. For example, `PVE-02` is stored under `pve 2`. */
   readonly byNormalizedName: ReadonlyMap<string, readonly string[]>
   readonly maxWords: number
 }
@@ -153,7 +153,10 @@ const getHostNameIndex = memoizeByIdentity((policy: Policy): HostNameIndex => {
   return { byNormalizedName, maxWords }
 })
 
-/** Returns the hosts that an outlet's name refers to. The longest match wins, so `pve10` never matches `pve1`. */
+/**
+ * Returns the hosts that an outlet's name refers to. Only whole words and numbers match, so `pve10` never matches
+ * `pve1`. If matches overlap, the longest one wins.
+ */
 export function matchHostsByAlias(policy: Policy, alias: string): string[] {
   const { byNormalizedName, maxWords } = getHostNameIndex(policy)
   const words = normalizedWords(alias)
@@ -173,8 +176,8 @@ export function matchHostsByAlias(policy: Policy, alias: string): string[] {
 }
 
 /**
- * Caches the results of `hostsByOutlet`. Policies and device records are immutable, so a result stays valid as long as
- * both are the same objects.
+ * Caches the results of `hostsByOutlet`. Policies and device records are immutable, so they can be compared by
+ * identity.
  */
 const hostsByOutletCache = new WeakMap<
   PinnedDeviceIdentity,

@@ -17,7 +17,7 @@ const FAULT_MESSAGES: Readonly<Record<OutletFaultKind, readonly [effect: string,
 }
 
 /**
- * Returns the faults that an outlet reading shows. The state `unknown` is treated as a fault for every device driver.
+ * Returns the faults in an outlet reading: those that the driver reports, plus one if the outlet's state is `unknown`.
  */
 export function listOutletFaults(
   ref: DeviceRef,
@@ -50,8 +50,8 @@ export function observeFaults(
     const ref = { device: before.device, outlet }
     const host = getPolicyIndex(draft.state.policy).hostsOnOutlet(outletKey(ref))[0]?.name
     if (host === undefined) continue
-    // A smart-home hub or a BMC may briefly report an unknown state after a command, so an unknown state is treated as
-    // a fault only if the previous reading was unknown too.
+    // A smart-home hub or a BMC may briefly report an unknown state after a command. Treat it as a fault only if the
+    // previous reading was unknown too.
     const wasUnknown = before.readings[outlet]?.state === 'unknown'
     const faults = listOutletFaults(ref, host, reading).filter(({ code }) => wasUnknown || code !== 'outlet-unreadable')
     if (faults.length === 0) continue
@@ -70,7 +70,7 @@ export function getTripCause(reading: TimedOutletReading | undefined): string | 
   return reading?.faults?.find(({ kind }) => kind === 'tripped')?.cause
 }
 
-/** Describes how an outlet was turned off outside the watchdog: `by someone else`, or by the device's protection. */
+/** Returns a phrase that says what turned an outlet off: `by someone else` or `by the device’s protection`. */
 export function describeTurnOffCause(record: Pick<OutletRecord, 'tripped'> | undefined): string {
   return record?.tripped === undefined ? 'by someone else' : `by the device’s protection (${record.tripped})`
 }

@@ -127,7 +127,10 @@ export function observeDevice(
     observeMapping(draft, host, device, before, readings)
 }
 
-/** Keeps only the outlets in the latest poll, in case the device was replaced by one with fewer outlets. */
+/**
+ * Returns readings for just the outlets in the latest poll. Other outlets are dropped, because the device may have been
+ * replaced by one with fewer outlets.
+ */
 function keepPolledOutlets(
   polledReadings: Readonly<Record<string, TimedOutletReading>>,
   before: LiveDeviceState,
@@ -226,8 +229,8 @@ function collectAliases(readings: Readonly<Record<string, TimedOutletReading>>):
 }
 
 /**
- * Stores the outlet names. A renamed outlet may mean that a plug was moved, so its host's mapping has to be verified
- * again.
+ * Stores the outlet names. A rename may mean that a plug was moved, so the outlet of the affected host has to be
+ * verified again.
  */
 function storeAliases(
   draft: Draft,
@@ -243,8 +246,7 @@ function storeAliases(
     const ref = { device: pin.device, outlet }
     const aliasHosts = matchHostsByAlias(draft.state.policy, alias)
     for (const host of hostsOnOutlet(draft.state, ref)) {
-      // If the outlet's new name matches the configured host, the name confirms the configuration and needs no
-      // verification.
+      // No verification is needed if the outlet is now named after its configured host.
       if (aliasHosts.includes(host.name)) continue
       markMappingSuspect(
         draft,
@@ -277,8 +279,8 @@ export function markMappingSuspect(draft: Draft, host: string, sentence: string)
 }
 
 /**
- * Records an outlet state change that the watchdog did not make, which means that the outlet was switched manually or
- * the device's protection tripped.
+ * Records an outlet state change that the watchdog did not make. Either a user switched the outlet, or the device's
+ * protection tripped.
  */
 function recordExternalSwitch(draft: Draft, ref: DeviceRef, reading: TimedOutletReading): void {
   const key = outletKey(ref)
@@ -288,7 +290,7 @@ function recordExternalSwitch(draft: Draft, ref: DeviceRef, reading: TimedOutlet
   const wasOff = before.offOnPurpose !== undefined || before.manuallyOffSince !== undefined
   if (reading.state === 'on') draft.put('outlets', key, { key, lastState: 'on', timerUntil: before.timerUntil })
   const tripped = getTripCause(reading)
-  // The device may report that its protection tripped only after it has reported the outlet as off.
+  // A device may report the outlet as off first, and the tripped protection only in a later poll.
   if (reading.state === 'off' && before.manuallyOffSince !== undefined && before.tripped === undefined && tripped) {
     draft.put('outlets', key, { ...before, tripped })
   }
@@ -329,8 +331,8 @@ function startBootGrace(draft: Draft, ref: DeviceRef): void {
 }
 
 /**
- * Marks the host's configured outlet as possibly wrong if the host replied between two readings that show the outlet
- * without power.
+ * Flags the host's outlet mapping as suspect if the host replied while its outlet had no power. The readings before and
+ * after the reply must both show no power.
  */
 function observeMapping(
   draft: Draft,
@@ -356,8 +358,8 @@ function observeMapping(
 }
 
 /**
- * Reports whether a power meter may still show a value from before the host started. Waiting for a newer value is safe:
- * even if the configured outlet is the wrong one, it draws no power, so switching it would affect no other machine.
+ * Reports whether a power meter may still show a value from before the host started. It is safe to wait for a newer
+ * value. If the configured outlet is wrong, it draws no power, so switching it would affect no other machine.
  */
 function meterMayLag({ state, now }: Draft, { name }: HostPolicy): boolean {
   const { bootGraceUntil, backAt, outage } = getHostRecord(state, name)

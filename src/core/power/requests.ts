@@ -46,8 +46,8 @@ export function findBlockingRequest(state: State, target: string, purpose: Reque
 }
 
 /**
- * Returns the effective request for a target, which is the unblocked one with the highest priority, or the newest if
- * several tie. A `hands-off` request only blocks other requests, so it is never chosen.
+ * Returns the highest-priority request for a target that is not blocked. The newest request wins a tie. A `hands-off`
+ * request is never returned, because its only purpose is to block other requests.
  */
 export function findWinningRequest(state: State, target: string): PowerRequest | undefined {
   let winner: PowerRequest | undefined
@@ -88,8 +88,8 @@ export function expireRequests(draft: Draft): void {
 }
 
 /**
- * Reports whether this process has been running for the full duration of a request that dates from an earlier boot.
- * This ensures that the request expires even if the wall clock was set back.
+ * Reports whether a request from before the last reboot must have expired, because this process has run longer than the
+ * request's duration. This check works even if the wall clock was set back.
  */
 function hasOutlivedDuration(draft: Draft, request: PowerRequest, end: Instant): boolean {
   if (end.bootId === draft.now.bootId) return false

@@ -41,8 +41,8 @@ export function toProblemAlert(incident: Incident, site: ProblemContext | undefi
 }
 
 /**
- * Returns the alerts whose condition is currently true, oldest first. Alerts that have no incident on this instance are
- * taken from the state. These are pending alerts and, on a follower, the leader's alerts.
+ * Returns the alerts whose condition is currently true, oldest first. Pending alerts have no incident, and neither do
+ * the leader's alerts on a follower. Both are therefore read from the state.
  */
 export function listCurrentAlerts(site: ProblemContext, firing: readonly Incident[]): readonly ProblemAlert[] {
   const context = new AlertContext(new Draft(site.state, site.now), site.state, false)
@@ -75,7 +75,10 @@ export function hasRecentlyRecovered({ state, now }: ProblemContext, host: strin
   return isRecent && liveHost?.verdict === 'up' && liveHost.failures === 0
 }
 
-/** Returns the fingerprints of the alerts whose condition has cleared, but which keep firing in case it recurs. */
+/**
+ * Returns the fingerprints of alerts that are still firing although their condition has cleared. Alerts keep firing for
+ * a while in case the condition returns.
+ */
 export function findClearedFiringAlerts({ alerts }: State): ReadonlySet<string> {
   const lingering = listAlertRecords(alerts).filter(
     ({ state, overSince }) => state === 'firing' && overSince !== undefined,

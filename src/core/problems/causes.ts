@@ -18,17 +18,20 @@ import type { AlertRole, Cause, ProblemAlert, ProblemContext } from './types.ts'
 import { findUpdateCause } from './update.ts'
 
 /**
- * An alert that began more than this long before a cause is not treated as a consequence of that cause. The margin is
- * needed because detecting a cause takes time.
+ * How much earlier than its cause an alert may start and still be attributed to that cause. The margin is needed
+ * because detecting the cause takes time.
  */
 const MAX_ALERT_LEAD_MS = 10 * 60_000
 
-/** The milestone that is reached when a shared storage becomes unavailable on all nodes instead of only some. */
+/** Marks a shared storage failure that has spread to all nodes. Reaching this milestone triggers a new notification. */
 const ALL_NODES_MILESTONES = ['everywhere']
 
 export type CauseAssignment = { readonly cause: Cause; readonly role: AlertRole }
 
-/** Returns the causes that are derived from the state, followed by the causes that are known only from an alert. */
+/**
+ * Returns the root causes of the current problems. Causes derived from the state come first, followed by causes that
+ * are known only from an alert.
+ */
 export function listCauses(site: ProblemContext, alerts: readonly ProblemAlert[]): readonly Cause[] {
   const siteWideCauses = [findPowerFailureCause(site), findUpdateCause(site)].filter((cause) => cause !== undefined)
   const causes = [
@@ -40,8 +43,8 @@ export function listCauses(site: ProblemContext, alerts: readonly ProblemAlert[]
     const cause = findReportedCause(site, alert)
     return cause === undefined || ids.has(cause.id) ? [] : [{ alert, cause }]
   })
-  // Sort each cause before the causes that it may explain, regardless of which was detected first. For example, a
-  // failed host explains the failure of its storage.
+  // Sort root causes before their possible consequences, regardless of which was detected first. For example, a failed
+  // host comes before the failure of its storage.
   const sortRank = ({ alert, cause }: (typeof reported)[number]) =>
     ['host', 'storm', 'storage', 'alert'].indexOf(cause.kind) +
     (findCorrelationRule(alert.name) === undefined ? 0 : 0.5) +
@@ -66,7 +69,8 @@ export function listCauses(site: ProblemContext, alerts: readonly ProblemAlert[]
 }
 
 /**
- * Merges several alerts that report the same cause, such as a storage that is inactive on two nodes, into that cause.
+ * Updates a cause's title or detail to cover several alerts that all report it. An example is a storage that is
+ * inactive on two nodes.
  */
 function combineAlertsIntoCause(cause: Cause, alerts: readonly ProblemAlert[]): Cause {
   const together = findCorrelationRule(alerts[0]?.name)?.together
@@ -82,7 +86,10 @@ function combineAlertsIntoCause(cause: Cause, alerts: readonly ProblemAlert[]): 
   return { ...cause, detail }
 }
 
-/** Finds the cause that explains an alert, or that the alert itself reports. */
+/**
+ * Returns the root cause that an alert belongs to, and the alert's role. The alert may be a consequence of the cause,
+ * or may report the cause itself.
+ */
 export function assignAlertToCause(
   site: ProblemContext,
   alert: ProblemAlert,
@@ -109,8 +116,8 @@ function determineRole(
   if (rule === undefined || isReportedCause) return cause.isGroup ? 'worse' : 'cause'
   if (cause.expects?.includes(name ?? '') === true) return 'effect'
   if (state.alerts[`${rule.repeats}/${labels.host}`]?.state === 'firing') return 'effect'
-  // Escalate a consequence that is more severe than its cause, or that is unexpectedly critical during planned work. An
-  // operator who acknowledged the cause or planned the work would not anticipate it.
+  // Escalate an alert that the operator would not expect. During planned work, that is a critical alert that is not
+  // marked as `expected`. Otherwise, it is an alert that is more severe than its cause.
   const isUnexpected = cause.planned
     ? severity === 'critical' && rule.expected !== true
     : severityRank(severity) > severityRank(cause.severity)
@@ -130,7 +137,8 @@ function findCause(
       const isExact = (kind === 'power' || kind === 'update') && selector !== kind
       return isExact || (selector === 'host' && showsHostAlive) ? 0 : MAX_ALERT_LEAD_MS
     }
-    // An alert about a reboot (role `why`) is attached only to a host failure. Any other reboot is reported separately.
+    // A reboot alert (role `why`) can be grouped only with a host failure. If no host failed, the reboot is reported
+    // separately.
     const found = causes.filter(
       (cause) =>
         explains(cause) &&
@@ -175,7 +183,7 @@ function buildCauseMatcher(site: ProblemContext, selector: CauseSelector, labels
   }
 }
 
-/** Reports whether an alert has the same subject as the alert from which a cause was derived. */
+/** Reports whether an alert and a cause refer to the same cluster, node, guest or storage, as selected by `same`. */
 function sharesSubject(
   site: ProblemContext,
   same: Exclude<CauseSelector, string>['same'],
@@ -200,7 +208,7 @@ function findLocalStorageNode({ clusters }: ProblemContext, { cluster, storage, 
   return storages.some((candidate) => candidate.storage === storage && candidate.shared) ? undefined : node
 }
 
-/** Returns the cause that an alert reports, or undefined if the alert cannot explain other alerts. */
+/** Returns the root cause that the alert itself represents, or undefined if the alert cannot be a root cause. */
 function findReportedCause(site: ProblemContext, alert: ProblemAlert): Cause | undefined {
   const { labels } = alert
   const { cluster = '', storage } = labels
@@ -253,7 +261,7 @@ function describeUnconfirmedFailure(site: ProblemContext, host: string): Partial
     : {}
 }
 
-/** Returns a consequence that lists the running guests that depend on a storage. */
+/** Returns a line for the problem's list of consequences, naming the running guests that depend on a storage. */
 function dependentGuestEffects(site: ProblemContext, { cluster, storage = '', node }: Labels): Cause['effects'] {
   const guests = (findClusterModel(site, cluster)?.guests ?? []).filter(
     (guest) => guest.running === true && guest.needs?.includes(storage) === true && (node ?? guest.node) === guest.node,
@@ -263,7 +271,7 @@ function dependentGuestEffects(site: ProblemContext, { cluster, storage = '', no
   return [{ severity: 'warning', sentence: `${formatCount(guests.length, 'guest needs', 'guests need')} it: ${names}` }]
 }
 
-/** Converts an alert into the cause of a standalone problem. */
+/** Creates a root cause from an alert, so that the alert can be shown as a problem of its own. */
 export function alertToCause({ fingerprint, labels, severity, summary, description, startsMs }: ProblemAlert): Cause {
   const { host, cluster, guest, storage } = labels
   return {

@@ -29,20 +29,20 @@ export type CorrelationRule = {
    */
   readonly expected?: true
   /**
-   * Set if the alert is based on data from the host itself. The host was then still running when the alert began, so a
-   * later failure of that host cannot be the cause.
+   * Set if the alert is based on data from the host itself. Such an alert proves that the host was still running, so a
+   * later failure of the host cannot be its cause.
    */
   readonly showsHostAlive?: true
   /**
-   * The name of the escalation that the alert represents. If several alerts or the cause itself reach the same
-   * milestone, only the first triggers a notification.
+   * A key for deduplicating notifications, such as `urgent`. If several alerts in a problem have the same milestone,
+   * only the first triggers a notification. The problem's cause can reach the same milestone too.
    */
   readonly milestone?: string
   /** The name of an equivalent alert. While that alert fires for the same host, this one triggers no notification. */
   readonly repeats?: string
   /**
-   * If set, all alerts with this name in a cluster that have no known cause are combined into one problem. `title` is
-   * used while the problem lasts, and `over` after it has ended.
+   * If set, alerts with this name are combined into one problem per cluster, unless they have a known cause. `title` is
+   * the title of the open problem, and `over` is the title after it is resolved.
    */
   readonly together?: { readonly title: (amount: number) => string; readonly over: string }
 }

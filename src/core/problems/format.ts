@@ -25,7 +25,7 @@ export function formatNamesWithState(names: readonly string[], state: string): s
   return `${formatNameList(names)} ${names.length === 1 ? 'is' : 'are'} ${state}`
 }
 
-/** Rewrites `web1 (qemu/100)`, which older versions have stored in their alerts, as `web1 (100)`. */
+/** Rewrites `web1 (qemu/100)` as `web1 (100)`. Alerts stored by older versions use the longer form. */
 export function withShortGuestNames(text: string): string {
   return text.replace(/ \((?:qemu|lxc)\/(\d+)\)/g, ' ($1)')
 }
@@ -71,7 +71,7 @@ export function stripTitlePrefix(text: string, title: string): string {
 /** Matches a guest and the optional node and time that follow it, as in `web (100) on pve1 (to nas, 02:10)`. */
 const GUEST_PATTERN = /(\S+ \(\d+\))(?: on [\w.-]*\w)?(?: \((to [^,)]+), [^)]*\))?/
 
-/** Merges texts that differ only in the guest that they refer to. */
+/** Merges texts that are identical except for the guest name into one text that lists all the guests. */
 export function mergeGuestTexts(texts: readonly string[]): readonly string[] {
   const groups = Map.groupBy(new Set(texts), (text) => text.replace(GUEST_PATTERN, '$2'))
   return [...groups.values()].map(([first = '', ...others]) => {

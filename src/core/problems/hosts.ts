@@ -18,14 +18,14 @@ import { formatNameList, formatNamesWithState } from './format.ts'
 import { findAlertGuest, findClusterModel, hostToNodeName } from './subjects.ts'
 import type { Cause, Consequence, ExpectedEvent, ProblemContext } from './types.ts'
 
-/** The cause for a single host or outlet, without its ID and kind. */
+/** The fields of a `Cause` that describe a single host or outlet. */
 type CauseDetails = Omit<Cause, 'id' | 'kind'>
 
 const PLANNED_WORK = { planned: true, severity: 'info' } as const
 
 /**
- * Returns the causes for failed hosts and for planned work on individual hosts and outlets. `excludedHosts` are
- * skipped, because the power failure plan or an update has taken them over.
+ * Returns a `Cause` for each host failure and for planned work on a host or outlet. Skips `excludedHosts`, which the
+ * power failure plan or an update controls.
  */
 export function listHostCauses(site: ProblemContext, excludedHosts: ReadonlySet<string>): readonly Cause[] {
   const { state } = site
@@ -60,7 +60,8 @@ function describeHostState(
   const requestedState = describeMaintenance(host, requests) ?? describeOffRequest(host.name, requests)
   if (requestedState !== undefined) return requestedState
   const hasFailed = liveHost?.verdict === 'down' || liveHost?.verdict === 'wedged'
-  // Once a host's failure has been reported, an operator's attempts to fix it do not turn it into planned work.
+  // A failure that is already alerting stays a failure. It is not reclassified as planned work if an operator then
+  // power-cycles or reboots the host.
   const isReported = ['ProxmoxHostDown', 'ProxmoxHostWedged'].some((name) => {
     const record = state.alerts[`${name}/${host.name}`]
     return record?.state === 'firing' && record.overSince === undefined
@@ -164,7 +165,10 @@ function toExpectedEvent(what: ExpectedEvent['what'], at: Instant, now: Instant)
   return { what, atMs: at.bootId === now.bootId ? now.wallMs + at.monoMs - now.monoMs : at.wallMs }
 }
 
-/** Describes who made a request and why, and when it ends. A lease has no expected end, because it is renewed. */
+/**
+ * Describes who made a request, why, and when it expires. No expiry is given for a lease, because its holder keeps
+ * renewing it.
+ */
 function describeRequest({ by, reason, madeAt, until }: PowerRequest, what: ExpectedEvent['what']) {
   return {
     ...PLANNED_WORK,
@@ -280,8 +284,8 @@ function listOutletCauses(
 }
 
 /**
- * Merges the causes of hosts that failed together in a mass outage into one `storm` cause per cluster. A host that was
- * already down before the mass outage remains a separate problem.
+ * Merges the hosts that failed in a mass outage into one cause (of kind `storm`) per cluster. A host that was already
+ * down before the mass outage remains a separate problem.
  */
 function mergeStormCauses({ state }: ProblemContext, causes: readonly Cause[]): readonly Cause[] {
   let merged = causes
@@ -334,7 +338,7 @@ function listPauseCauses({ state }: ProblemContext): readonly Cause[] {
   }))
 }
 
-/** Returns the guests that Proxmox lists on a host and that should be running. */
+/** Returns the guests that should be running on a host, according to Proxmox. */
 export function listExpectedGuests(site: ProblemContext, host: string, cluster: string): readonly GuestModel[] {
   const node = hostToNodeName(site, cluster, host)
   return (

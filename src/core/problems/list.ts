@@ -51,12 +51,15 @@ export function isCurrentlyUrgent(member: ProblemMember, nowMs: number): boolean
   return isUrgentRole(member) && (status === 'firing' || (status === 'notice' && nowMs - startsMs < NOTICE_TTL_MS))
 }
 
-/** Reports whether an alert announces the problem itself, in which case the consequences need no separate messages. */
+/**
+ * Reports whether an alert is about the problem itself rather than a consequence. If a problem has such an alert, its
+ * consequences need no separate messages.
+ */
 export function isPrimaryAlert({ role }: Pick<ProblemMember, 'role'>): boolean {
   return role === 'cause' || role === 'step'
 }
 
-/** Combines a cause with its alerts. Alerts that have resolved are ignored. */
+/** Builds a problem from a root cause and its alerts. Resolved alerts are ignored. */
 export function toProblem(cause: Cause, allMembers: readonly ProblemMember[], nowMs: number): Problem {
   const { id, kind, doing, sinceMs, host, cluster, guest, storage, effects = [] } = cause
   const members = allMembers.filter(({ alert }) => alert.status !== 'resolved')
@@ -74,8 +77,8 @@ export function toProblem(cause: Cause, allMembers: readonly ProblemMember[], no
     ...filterAlertsByRole(firing, 'cause'),
     ...filterAlertsByRole(firing, 'step'),
   ]
-  // The lead alert determines whether the problem is acknowledged. An unacknowledged urgent alert takes precedence, so
-  // one acknowledgement covers the whole problem only until the problem gets worse.
+  // The problem is acknowledged if `leadAlert` is. Unacknowledged urgent alerts are chosen first, so a problem that
+  // gets worse has to be acknowledged again.
   const leadAlert =
     urgentAlerts.findLast(
       ({ acknowledgedBy, id, status }) => !acknowledgedBy && id !== undefined && status === 'firing',
@@ -84,16 +87,16 @@ export function toProblem(cause: Cause, allMembers: readonly ProblemMember[], no
     leadCandidates.find(({ id }) => id !== undefined) ??
     leadCandidates[0]
   const orderedAlerts = new Set([...(leadAlert === undefined ? [] : [leadAlert]), ...members.map(({ alert }) => alert)])
-  // A cause derived from an alert may have no `detail`, because the state does not keep the description of every alert.
-  // In that case, use the description of a firing alert that reports the cause.
+  // The state does not keep the description of every alert, so a cause that comes from an alert may lack `detail`. Fall
+  // back to the description of a firing alert that reports the cause.
   const isAlertOnly = cause.labels !== undefined && doing === undefined
   const describedAlert = isAlertOnly
     ? filterAlertsByRole(firing, 'cause').find(({ description }) => description !== title)
     : undefined
   const detail = cause.detail ?? (describedAlert?.description || undefined)
   const action = operatorAlert?.description || cause.action
-  // The watchdog cannot repair a problem that it knows only from an alert, so an operator is needed. This applies only
-  // once an alert has fired, because a pending alert may still clear by itself.
+  // A problem that is known only from an alert needs an operator, because the watchdog cannot repair it. Pending alerts
+  // are ignored here, because they may still clear by themselves.
   const hasFired = firing.some(({ alert }) => alert.isPending !== true)
   const isUnattended = isAlertOnly && severity !== 'info' && hasFired
   return {
@@ -115,7 +118,10 @@ function filterAlertsByRole(members: readonly ProblemMember[], targetRole: Probl
   return members.flatMap(({ alert, role }) => (role === targetRole ? [alert] : []))
 }
 
-/** Reports whether an alert is listed as a consequence. An offline node is listed even if it is also the cause. */
+/**
+ * Reports whether an alert appears in the problem's list of consequences. `PveNodeOffline` appears there even if it is
+ * the cause.
+ */
 export function isListedConsequence({ alert, role }: ProblemMember): boolean {
   return role === 'cause' ? alert.name === 'PveNodeOffline' : role !== 'step'
 }

@@ -20,7 +20,7 @@ export type NotificationContext = {
   readonly record: ProblemRecord
   /** The problem's alerts that are routed to this channel and are not silenced. */
   readonly members: readonly ProblemMember[]
-  /** The events in the delivery. The list is empty if the delivery only refreshes an existing message. */
+  /** The alert events to notify the channel about. Empty if an existing message is only being refreshed. */
   readonly events: readonly MemberEvent[]
   readonly channelRecord: ChannelRecord | undefined
   readonly editSupport: boolean | 'end'
@@ -53,7 +53,7 @@ export type ProblemSendOptions = {
    * withdraws the message instead.
    */
   readonly how: 'post' | 'edit'
-  /** The reference of the existing message to edit or, for a post, to replace. */
+  /** The channel's ID for an existing message. An `edit` changes that message, and a `post` replaces it. */
   readonly ref?: string
   readonly news: readonly string[]
   readonly severity: AlertSeverity
@@ -79,8 +79,8 @@ export function nextProblemMessage(context: NotificationContext): ProblemMessage
   const text = buildProblemText(context)
   const news = listDevelopmentKeys(context)
   const ref = channelRecord?.refs.at(-1)
-  // Record that this message shows the acknowledgement. Otherwise, the acknowledgement would later appear to be new,
-  // and a channel that cannot edit messages would withdraw the message.
+  // Record that this message already shows the acknowledgement. Otherwise a later update would treat the
+  // acknowledgement as new, and withdraw the message on channels that cannot edit.
   const acknowledgement = text.acknowledgedBy === undefined ? [] : [`acknowledged-${text.leadIncidentId}`]
   const sending = {
     news: [...news, ...acknowledgement],
@@ -112,8 +112,8 @@ export function nextProblemMessage(context: NotificationContext): ProblemMessage
 
 function mustPost(context: NotificationContext, text: ProblemText, developmentKeys: readonly string[]): boolean {
   const { record, events, channelRecord, editSupport } = context
-  // Send the first post, unless the cause has cleared and all events are resolutions. In that case, the channel
-  // receives only the final summary.
+  // The channel has had no message about this problem yet. Post one, unless the cause has cleared and all events are
+  // `resolved`. In that case, the channel receives only the final summary.
   if (channelRecord === undefined) return events.some(({ kind }) => kind !== 'resolved' || record.goneMs === undefined)
   if (text.isReminder) return true
   if (!events.some(({ kind }) => START_EVENT_KINDS.includes(kind))) return false
@@ -123,16 +123,16 @@ function mustPost(context: NotificationContext, text: ProblemText, developmentKe
 }
 
 /**
- * Reports whether the channel receives only the consequences, because the cause is silenced or routed elsewhere. Each
- * consequence then triggers a notification, as it would if it were not part of a problem.
+ * Reports whether the alert for the root cause is hidden from this channel, because it is silenced or routed elsewhere.
+ * Each consequence then triggers its own notification.
  */
 function isCauseHidden({ record, members }: NotificationContext): boolean {
   return !members.some(isPrimaryAlert) && (record.cause.planned || record.members.some(isPrimaryAlert))
 }
 
 /**
- * Returns a key for each significant change in the problem, such as a milestone or an urgent alert. A key that has not
- * been posted to the channel yet triggers a new post.
+ * Returns a key for each significant change in the problem, such as a new urgent alert. A new message is posted if the
+ * channel has not been notified of one of these keys.
  */
 function listDevelopmentKeys(context: NotificationContext): readonly string[] {
   const { record, members } = context
@@ -149,8 +149,8 @@ function listDevelopmentKeys(context: NotificationContext): readonly string[] {
 }
 
 /**
- * Reports whether to send a reminder. The alerts in a problem become due for reminders at different times, so only the
- * first reminder in each period is sent.
+ * Reports whether to send a reminder. Each alert in a problem has its own reminder schedule, so reminders that closely
+ * follow another message are dropped.
  */
 function isReminderDue(context: NotificationContext, { acknowledgedBy }: Problem): boolean {
   const { events, members, channelRecord, remindEveryMs, nowMs } = context
@@ -198,7 +198,8 @@ function buildProblemText(context: NotificationContext): ProblemText {
       ? `• ${formatCount(inhibitedCount, 'more alert is', 'more alerts are')} inhibited by this problem`
       : '',
   ]
-  // Cap the severity, so that a channel that receives only warnings is not paged for their more severe cause.
+  // Cap the severity at that of the alerts routed to this channel. Otherwise a channel for warnings could be paged
+  // because the root cause is critical.
   const maxSeverity = highestSeverity(members.map(({ alert }) => alert.severity))
   const isCapped = members.length > 0 && severityRank(maxSeverity) < severityRank(problem.severity)
   return {
@@ -220,7 +221,8 @@ function formatBullets(sentences: readonly string[]): readonly string[] {
 }
 
 /**
- * Returns a digest of a message's content. Countdowns are left out, so that the passing of time alone causes no edit.
+ * Returns a digest of a message's content. Countdowns are left out, so that a message is not edited just because time
+ * has passed.
  */
 function computeMessageDigest(
   { record: { cause }, nowMs }: NotificationContext,
@@ -267,14 +269,17 @@ function buildFinalMessage(
   return { text, sendOptions: { how, ref: replacedRef, news, severity, shown: `end of ${ref}`, isEnd: true } }
 }
 
-/** Describes how each alert in a group ended. If the group has only one alert, the title already describes that. */
+/**
+ * Describes how each alert in a group was resolved. Returns no lines for a single alert, because the title already
+ * covers it.
+ */
 function describeOutcomes(members: readonly ProblemMember[]): readonly string[] {
   return members.length > 1 ? truncateLines(mergeGuestTexts(members.map(({ alert }) => alert.description))) : []
 }
 
 /**
- * Lists all consequences for the final summary, because a channel that cannot edit messages has not shown the
- * consequences that appeared after the first post.
+ * Lists all consequences for the final summary. A channel that cannot edit messages would otherwise miss those that
+ * appeared after the first message.
  */
 function summarizeConsequences(members: readonly ProblemMember[]): readonly string[] {
   const consequences = members.filter(isListedConsequence)
@@ -300,8 +305,8 @@ export const EMPTY_CHANNEL_RECORD: ChannelRecord = {
 }
 
 /**
- * Returns the updated record after a channel has accepted a message. `ref` is the message reference that the channel
- * returned.
+ * Returns the updated `ChannelRecord` after a channel has accepted a message. `ref` is the channel's ID for that
+ * message.
  */
 export function recordSentMessage(
   sent: ChannelRecord = EMPTY_CHANNEL_RECORD,

@@ -4,7 +4,7 @@ import type { UpsPolicy } from '../../state/ups-policy.ts'
 import type { Instant } from '../../time.ts'
 import { computeUpsLoadShares, type UpsLoadShares } from '../../ups/battery/load.ts'
 
-/** The low-battery thresholds assumed for a UPS that reports none. */
+/** The default low-battery thresholds, used if the UPS does not report its own. */
 const DEFAULT_LOW_CHARGE_PERCENT = 20
 const DEFAULT_LOW_RUNTIME_MS = 2 * 60_000
 /** The assumed time to recharge an empty battery. Manufacturers state three to eight hours. */

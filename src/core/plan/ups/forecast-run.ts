@@ -29,8 +29,8 @@ export class ForecastRun {
   readonly #policy: UpsPolicy
   readonly #watchdogHost: string | undefined
   /**
-   * The state of the power devices before the simulation. Their readings supply the simulated power draw of each
-   * running host.
+   * The state of the power devices before the simulation. A running host is assumed to keep drawing the power that was
+   * measured then.
    */
   readonly #devices: State['liveDevices']
   #bootedAtMs = 0
@@ -156,8 +156,7 @@ export class ForecastRun {
     for (const event of decision.events) this.events.push({ ...event, afterMs: this.nowMs })
     this.#wakeAtMs = decision.wakeAt === undefined ? undefined : this.nowMs + decision.wakeAt.monoMs - now.monoMs
     for (const effect of decision.effects) this.#simulateEffect(effect)
-    // Probes that were requested together return their results in one batch, which keeps the simulation fast when many
-    // hosts start.
+    // Deliver the results of all requested probes in one batch. This keeps the simulation fast when many hosts start.
     const probeTargets = decision.effects.flatMap((effect) => (effect.kind === 'probe' ? effect.hosts : []))
     if (probeTargets.length > 0)
       this.#scheduleInput(SECOND, () => ({ kind: 'probed', evidence: this.#simulateProbeResults(0, probeTargets) }))

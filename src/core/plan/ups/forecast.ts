@@ -29,8 +29,8 @@ const MAINS_RETURN_DELAY_MS = 5 * 60_000
 const TIMELINE_EVENT_PATTERN = /^(?:power-|ups-low|cycle-failed|switched-on|cycle-done)/
 
 /**
- * Simulates a power failure that begins now, or the rest of the current one. It uses the real decision code, but
- * changes and sends nothing. Returns undefined if no UPS is configured.
+ * Simulates a power failure that begins now, or the rest of the current one. The simulation runs the real decision code
+ * without side effects. Returns undefined if no UPS is configured.
  */
 export function forecastOutage(state: State, at: Instant, assumptions: ForecastAssumptions = {}): Forecast | undefined {
   const { ups } = state.policy
@@ -177,7 +177,8 @@ function buildForecastTimeline(
     mainsRestoredAtMs === undefined
       ? []
       : [{ afterMs: mainsRestoredAtMs, code: 'supposed', sentence: 'Mains power returns (assumed).' }]
-  // The sort is stable, so an assumed event stays ahead of the plan's reaction to it if both have the same time.
+  // The sort is stable. If timestamps are equal, a simulated event such as an empty battery stays ahead of the
+  // watchdog's reaction.
   return [...emptyBatteryEntries, ...powerLossEntries, ...mainsReturnEntries, ...planEntries].sort(
     (a, b) => a.afterMs - b.afterMs,
   )
@@ -227,8 +228,8 @@ function describeAssumptions(
 }
 
 /**
- * Returns, for each cluster, the quorum votes left after each shutdown stage and the method by which HA can be made to
- * release its watchdogs.
+ * Returns a forecast for each cluster. It lists the quorum votes left after each shutdown stage, and the method for
+ * making HA release its watchdogs.
  */
 function buildClusterForecasts(state: State, policy: UpsPolicy): readonly ForecastCluster[] {
   return Object.values(state.powerSites).map((site) => {

@@ -33,11 +33,11 @@ export class SiteModel {
   readonly #sites = new Map<string, PowerPlanCluster>()
   readonly #guests = new Map<string, SimulatedGuest[]>()
   /**
-   * For each cluster, the time at which all HA local resource managers (LRMs) have released their watchdogs. A cluster
-   * has no entry while HA is managing its services.
+   * For each cluster, when the last HA local resource manager (LRM) releases its watchdog. A cluster has no entry while
+   * HA is managing its services.
    */
   readonly #haReleasedAtMs = new Map<string, number>()
-  /** The hosts that lost power while running because their battery ran out. */
+  /** The hosts that were still running when their UPS battery ran out. */
   readonly powerLosses: { readonly host: string; readonly atMs: number }[] = []
 
   constructor(state: State, policy: UpsPolicy) {
@@ -92,7 +92,8 @@ export class SiteModel {
   }
 
   /**
-   * Boots a host that lost power when its battery ran out. The firmware is assumed to do this when mains power returns.
+   * Boots a host that lost power when its UPS battery ran out. This simulates firmware that powers the host on when
+   * mains power returns.
    */
   bootAfterBlackout(host: string, nowMs: number): void {
     if (this.powerLostAtMs(host) !== undefined && !this.isRunning(host)) this.boot(host, nowMs)

@@ -23,7 +23,7 @@ export type Forecast = {
   readonly timeline: readonly ForecastTimelineEntry[]
   /** The assumed time at which mains power returns. */
   readonly mainsBackAfterMs?: number
-  /** The value `horizon` means that the simulation had not finished after one day. */
+  /** How the simulation ended: `over` if it finished, or `horizon` if it reached the limit of one simulated day. */
   readonly ends: 'over' | 'horizon'
   /** The assumptions, as text for the user. */
   readonly supposed: readonly string[]
@@ -42,7 +42,7 @@ export type ForecastTimelineEntry = {
 
 export type UpsForecast = {
   readonly unit: string
-  /** The values that the UPS currently reports. */
+  /** The charge, runtime and power draw that the UPS currently reports. */
   readonly chargePercent?: number
   readonly runtimeMs?: number
   readonly watts?: number
