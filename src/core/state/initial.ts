@@ -12,7 +12,7 @@ import {
 
 export const EMPTY_SNAPSHOT: Snapshot = mapDurableCollections(() => ({}))
 
-/** Returns the state of a new process, which has the stored rows but no observations. */
+/** Returns the state at start-up. It contains the stored rows, but no probe or poll results yet. */
 export function initialState(snapshot: Snapshot, policy: Policy, now: Instant): State {
   const round: ProbeRoundState = {
     key: 'now',
@@ -49,7 +49,10 @@ export function getMeta(state: State): Meta {
   return state.meta.meta ?? { key: 'meta', epoch: 0, nextId: 1 }
 }
 
-/** Returns the configured mode, or `dry-run` if that mode was forced because the stored state was lost. */
+/**
+ * Returns the configured mode, unless dry-run mode has been forced because the stored state was lost or may be
+ * incomplete.
+ */
 export function getEffectiveMode(state: State): 'dry-run' | 'act' {
   return getMeta(state).forcedDryRun === undefined ? state.policy.mode : 'dry-run'
 }

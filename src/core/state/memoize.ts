@@ -1,9 +1,9 @@
-/** The cached results for each collection, by the function that computed them. */
+/** The cached results, keyed by collection and then by the `compute` function. */
 const derivedValueCache = new WeakMap<object, Map<unknown, unknown>>()
 
 /**
- * Memoizes `compute`, a function of one state collection, until that collection changes. This keeps per-host queries
- * from scanning all requests, operations or outlets.
+ * Caches the result of `compute` for a state collection until that collection changes. This avoids scanning all
+ * requests, operations or outlets once per host.
  */
 export function memoizeByCollection<Rows extends object, Result>(
   compute: (rows: Rows) => Result,
@@ -23,7 +23,10 @@ export function invalidateCollectionCache(rows: object): void {
   derivedValueCache.delete(rows)
 }
 
-/** Memoizes `compute` by the identity of its argument, which must be immutable, such as a policy or a row. */
+/**
+ * Caches the result of `compute`, using its argument's object identity as the key. The argument must be immutable, like
+ * a policy or a row.
+ */
 export function memoizeByIdentity<Key extends object, Result extends object>(
   compute: (key: Key) => Result,
 ): (key: Key) => Result {

@@ -10,7 +10,7 @@ export type Policy = {
   readonly mode: 'dry-run' | 'act'
   readonly intervalMs: number
   readonly failureThreshold: number
-  /** The time that an outlet stays off in a power cycle, from the verified OFF to the ON. */
+  /** How long an outlet stays off in a power cycle, measured from when it is confirmed to be off. */
   readonly offHoldMs: number
   /** The time that a host is given to boot after its outlet is turned on. */
   readonly bootGraceMs: number
@@ -29,15 +29,15 @@ export type Policy = {
    */
   readonly standbyWatts: number
   /**
-   * The duration of a mass outage (too many hosts of a cluster down at once) after which one host is power-cycled as a
-   * test, provided that the reference targets respond.
+   * If a mass outage lasts this long, one host is power-cycled as a test. A mass outage means that too many hosts of a
+   * cluster are down at once. The test runs only if the reference targets, such as the gateway, respond.
    */
   readonly stormCanaryAfterMs: number
   /** The interval at which power devices are polled, so that a broken device is detected before it is needed. */
   readonly deviceCheckMs: number
   /**
-   * The deadline for sending an OFF command. It is longer than the default, `OFF_SEND_DEADLINE_MS`, only if the
-   * watchdog runs on an accelerated clock while the devices run in real time.
+   * Overrides `OFF_SEND_DEADLINE_MS`. A longer deadline is needed if the watchdog runs on an accelerated clock while
+   * the devices run in real time.
    */
   readonly offLeavesWithinMs?: number
   readonly hosts: readonly HostPolicy[]
@@ -64,7 +64,8 @@ export type HostPolicy = {
    */
   readonly node?: string
   /**
-   * The host's probes, such as `icmp` or `https:8006`. `proves` is the part of the host that a reply shows to be alive.
+   * The host's probes, such as `icmp` or `https:8006`. `proves` specifies whether a reply shows that the host's kernel
+   * or its userland is alive.
    */
   readonly channels: readonly { readonly name: string; readonly proves: 'kernel' | 'userland' | 'none' }[]
   /**
@@ -77,11 +78,11 @@ export type HostPolicy = {
   /** Whether the watchdog runs on this host or in one of its guests. */
   readonly runsHere: boolean
   /**
-   * If network rescue is enabled for this host, the time that the host is given to restore its own network after it
-   * goes down.
+   * How long the watchdog waits for the host to repair its own network before power-cycling it. The field is undefined
+   * unless network rescue is enabled for the host.
    */
   readonly rescueWaitMs?: number
-  /** The effective settings for this host, which may override the defaults. */
+  /** This field and the next two hold the host's own settings, or the defaults if the host does not override them. */
   readonly offHoldMs: number
   readonly bootGraceMs: number
   readonly onWedged: 'alert' | 'cycle'
@@ -90,7 +91,10 @@ export type HostPolicy = {
 /** The destination of a host's Wake-on-LAN packets. */
 export type WakeOnLan = { readonly mac: string; readonly broadcast: string; readonly port: number }
 
-/** A target that responds whenever the watchdog's own network is healthy, such as a gateway or a DNS server. */
+/**
+ * A reference target, such as a gateway or a DNS server. It is probed to check that the watchdog's own network is
+ * working.
+ */
 export type ReferencePolicy = {
   readonly name: string
   readonly address: string
@@ -116,7 +120,7 @@ export type DevicePolicy = {
 export type OutletPolicy = {
   readonly outlet: string
   readonly label?: string
-  /** Whether only an operator who passes `--protected` may switch the outlet. */
+  /** Whether the outlet is protected. Switching a protected outlet requires an operator to pass `--protected`. */
   readonly protected: boolean
   readonly maxWatts?: number
 }

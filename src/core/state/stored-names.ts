@@ -5,7 +5,7 @@ import type { CollectionName, Collections } from './types.ts'
 // original names. Adding an entry here renames a field in the code only. Changing or removing a stored name breaks
 // existing installations.
 
-/** The stored name of each collection that has a different name in the code. */
+/** Maps collection names in the code to their stored names. Collections that were never renamed are omitted. */
 export const STORED_COLLECTION_NAMES = {
   requests: 'claims',
   operations: 'intents',
@@ -16,8 +16,8 @@ export const STORED_COLLECTION_NAMES = {
 } as const satisfies { readonly [C in CollectionName]?: string }
 
 /**
- * The stored name of each field that has a different name in the code. The paths consist of the names used in the code,
- * and `*` matches every item of a list or every value of a record.
+ * Maps the paths of renamed fields to their stored names. Paths use the names in the code. In a path, `*` matches every
+ * item of a list or every value of a record.
  */
 export const STORED_FIELD_NAMES = {
   hosts: {
@@ -85,9 +85,9 @@ type FieldPath<T> = T extends readonly (infer Item)[]
     : never
 
 /**
- * The field renames at one nesting level of a row. `swaps` maps the name used in the code to the stored name and vice
- * versa. If a stored row has an unknown field that happens to have the name used in the code, the swap preserves that
- * field and keeps it from being mistaken for the renamed one.
+ * The field renames at one nesting level of a row. `swaps` maps each name in the code to its stored name, and vice
+ * versa. For example, a stored `legs` is loaded as `outlets`, and an unknown stored `outlets` is loaded as `legs`. The
+ * unknown field is therefore preserved and is not mistaken for the renamed one.
  */
 type Renames = { readonly swaps: Map<string, string>; readonly children: Map<string, Renames> }
 
@@ -136,8 +136,8 @@ export function toStoredCollection(collection: string): string {
 }
 
 /**
- * Returns the name that the code uses for a stored collection. The names are swapped in both directions, so an unknown
- * stored collection cannot collide with a known one.
+ * Converts a stored collection name to the name used in the code. The two names are swapped, so an unknown stored
+ * collection cannot collide with a renamed one.
  */
 export function fromStoredCollection(storedName: string): string {
   return COLLECTION_SWAPS.get(storedName) ?? storedName

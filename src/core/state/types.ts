@@ -27,7 +27,10 @@ import type { Policy, WakeOnLan } from './policy.ts'
 export type HostRecord = {
   readonly host: string
   readonly outage?: Outage
-  /** Blocks further power cycles until an operator clears it or the host stays healthy. */
+  /**
+   * If set, the host is locked out of further power cycles. The lockout ends when an operator clears it or the host has
+   * been healthy for `clearAfterHealthyMs`.
+   */
   readonly lockout?: { readonly at: Instant; readonly sentence: string }
   /**
    * The start times of up to 32 power cycles, newest last. They are used to enforce the limit on cycles per 24 hours.
@@ -43,16 +46,20 @@ export type HostRecord = {
    * a power cycle that verifies the outlets.
    */
   readonly mappingSuspect?: { readonly at: Instant; readonly sentence: string }
-  /** The reason to record in `mappingSuspect` if the host does not come back from its last power cycle. */
+  /**
+   * Set if the last power cycle may have switched the wrong outlet. If the host does not come back, this message is
+   * moved to `mappingSuspect`.
+   */
   readonly mappingDoubt?: string
   readonly mappingVerifiedAt?: Instant
-  /** The outlets, as `DEVICE/OUTLET`, that a verification power cycle or a recovery has proven to power the host. */
+  /**
+   * The outlets that are known to power the host, as `DEVICE/OUTLET`. An outlet is added after a successful
+   * verification power cycle or recovery.
+   */
   readonly provenOutlets?: readonly string[]
   /** The most recent tests and recoveries that brought the host back, newest last. */
   readonly proofs?: readonly RecoveryProof[]
-  /**
-   * Set after a power cycle that verifies the host's outlets, while the watchdog waits for the host to respond again.
-   */
+  /** Set while the watchdog waits for the host to come back from a power cycle that verifies its outlets. */
   readonly verifying?: {
     readonly operation: string
     readonly outlets?: readonly string[]
@@ -69,25 +76,26 @@ export type HostRecord = {
 }
 
 /**
- * An outage of a host, which lasts from when the host is found down or hung until it has been healthy for long enough.
+ * An outage of a host. It begins when the host is found down or hung, and ends once the host has been healthy for
+ * `clearAfterHealthyMs`.
  */
 export type Outage = {
   readonly id: string
   readonly startedAt: Instant
   readonly verdict: Verdict
   readonly cycles: number
-  /** The number of cycles that were only reported in dry-run mode. */
+  /** The number of power cycles that dry-run mode reported but did not carry out. */
   readonly wouldCycles: number
   readonly wouldCycleAt?: Instant
   readonly recoveredAt?: Instant
-  /** The time at which the host last went down again after recovering during this outage. */
+  /** The time of the last relapse, in which the host recovered and then went down again during this outage. */
   readonly relapsedAt?: Instant
   readonly limitReported?: boolean
   /** The outlets of the last completed power cycle. */
   readonly cycledBy?: readonly string[]
   /** The time at which the last power cycle turned the outlets on. */
   readonly onAt?: Instant
-  /** The time from the host's last reply until it was declared down, measured at its most recent failure. */
+  /** The detection time of the host's most recent failure, from its last reply until it was declared down. */
   readonly noticeMs?: number
 }
 
@@ -120,7 +128,7 @@ export type OutletRecord = {
     readonly at: Instant
   }
   readonly lastState?: 'on' | 'off' | 'unknown'
-  /** The time until which a device timer that could not be disarmed may turn the outlet on. */
+  /** Set if the device's auto-on timer could not be disarmed. The timer may turn the outlet on until this time. */
   readonly timerUntil?: Instant
 }
 
@@ -129,8 +137,8 @@ export type Meta = {
   readonly epoch: number
   readonly nextId: number
   /**
-   * The boot ID of the watchdog's machine when the watchdog last started. `rebootedAt` is the machine's boot time, and
-   * is set only once the boot ID has changed.
+   * The boot ID of the watchdog's machine, recorded at start-up. When the ID changes, `rebootedAt` is set to the
+   * machine's boot time.
    */
   readonly lastBootId?: string
   readonly rebootedAt?: Instant
@@ -141,8 +149,8 @@ export type Meta = {
   /** Whether `migrateProvenOutlets` has run on this state. It is undefined in a state written by an older version. */
   readonly recordsProvenOutlets?: boolean
   /**
-   * The outlets that former leaders may still turn on. This field and `takeovers`, the times of recent leader changes,
-   * are used only if several watchdog instances run.
+   * The outlets that a former leader may still turn on. `takeovers` holds the times of recent leader changes. Both
+   * fields are used only in a setup with several watchdog instances.
    */
   readonly inheritedPowerOns?: Readonly<Record<string, InheritedPowerOn>>
   readonly takeovers?: readonly Instant[]
@@ -201,12 +209,13 @@ export type LiveHostState = {
   /** The number of consecutive probe rounds in which the host's kernel replied but its userland did not. */
   readonly wedgedRounds: number
   /**
-   * The time since which the host has been failing its probes although the other nodes report it as a cluster member.
+   * Set if the host fails its probes while the other nodes still report it as a cluster member. It is the time at which
+   * this contradiction began.
    */
   readonly contradictedSince?: Instant
   /**
-   * The time at which the last probe that got a reply was sent. `lastUserlandLifeAt` is the same for replies from the
-   * host's userland.
+   * The send time of the last successful probe. `lastUserlandLifeAt` is the send time of the last probe that the host's
+   * userland replied to.
    */
   readonly lastLifeAt?: Instant
   readonly lastUserlandLifeAt?: Instant
@@ -224,9 +233,9 @@ export type LiveDeviceState = {
   readonly since: Instant
   readonly lastError?: { readonly code: string; readonly sentence: string }
   readonly readings: Readonly<Record<string, TimedOutletReading>>
-  /** The time since which each outlet has exceeded its power limit. */
+  /** The outlets that are above their power limit. `since` is when the outlet first exceeded the limit. */
   readonly highPower: Readonly<Record<string, { readonly since: Instant; readonly reported: boolean }>>
-  /** The faults that the last check found in outlets that feed hosts, by outlet. */
+  /** The faults found by the last check, keyed by outlet. Only outlets that power hosts are included. */
   readonly faults?: Readonly<Record<string, readonly OutletFault[]>>
   readonly failureReported: boolean
   readonly identityOk?: boolean
@@ -238,33 +247,37 @@ export type ProbeRoundState = {
   readonly round: number
   readonly at: Instant
   /**
-   * The start time of this process. It gives a lower bound for the age of anything that an earlier process recorded.
+   * The start time of this process. Anything recorded by an earlier process must be older, even if the wall clock has
+   * been set back.
    */
   readonly startedAt: Instant
   readonly graceFrom: Instant
   readonly lastTickAt: Instant
   readonly referencesAnswer: boolean | undefined
   readonly isolatedSince?: Instant
-  /** The time since which each cluster has had too many unresponsive hosts. */
+  /** The start time of each ongoing mass outage (too many unresponsive hosts), keyed by cluster. */
   readonly storms: Readonly<Record<string, Instant>>
   readonly stormCanary?: { readonly host: string; readonly at: Instant }
   readonly storeOk: boolean
   readonly brokenProbes: readonly string[]
   readonly stopping: boolean
-  /** Whether some breadcrumb files, which record outlets that an earlier process turned off, have not been read yet. */
+  /**
+   * Whether there are breadcrumb files left to read. A breadcrumb file records an outlet that an earlier process turned
+   * off.
+   */
   readonly hasUnreadBreadcrumbs?: boolean
   /** The state of the other instances, or undefined if the watchdog runs as a single instance. */
   readonly pair?: MultiInstanceStatus
 }
 
 /**
- * The cluster data that components outside the core supply for the safety guards. There is no data from a component
- * that is not configured.
+ * Cluster data for the safety guards, supplied by components outside the core. A component that is not configured
+ * supplies no data.
  */
 export type ClusterFeeds = {
   /**
-   * The reported status of each Proxmox cluster, by the cluster name in the hosts' configuration. A cluster has no
-   * entry until one of its nodes has reported.
+   * The status of each Proxmox cluster, keyed by its configured name. A cluster has no entry until one of its nodes has
+   * reported.
    */
   readonly peers: Readonly<Record<string, ClusterPeerStatus>>
   /** The clusters whose nodes are polled. */
@@ -274,8 +287,8 @@ export type ClusterFeeds = {
 }
 
 /**
- * The status that the members of one Proxmox cluster report about the configured hosts. Hosts that are not nodes of the
- * cluster are omitted.
+ * The status of the configured hosts in one Proxmox cluster, as reported by the cluster's nodes. Hosts that do not
+ * belong to the cluster are omitted.
  */
 export type ClusterPeerStatus = {
   /** The time at which this view of the cluster was read from a reliable node. */
@@ -293,31 +306,34 @@ export type ClusterPeerStatus = {
    */
   readonly unmatched?: Readonly<Record<string, string>>
   /**
-   * The node that runs the watchdog's guest, if no host is matched to that node. It is set only if there are
-   * `unmatched` hosts, because it may be one of them.
+   * The node that runs the watchdog's own guest. It is set only if that node matches no configured host and `unmatched`
+   * is not empty. Any of the unmatched hosts could then be this node.
    */
   readonly ownNodeWithoutHost?: string
-  /** The hosts that the nodes with quorum report as cluster members. */
+  /** The hosts that are cluster members, according to the nodes that have quorum. */
   readonly members: readonly string[]
   /** A description of any disagreement between the nodes about the state of the cluster. */
   readonly viewsDisagree?: string
   readonly haBusy?: string
   /**
-   * The hosts that HA is fencing. HA activity is the expected result of their failure, so the `ha-transition` safety
-   * guard does not apply to them.
+   * The hosts that HA is fencing. The `ha-transition` safety guard does not apply to these hosts, because HA is
+   * expected to react to their failure.
    */
   readonly fencedNodes: readonly string[]
   readonly costsQuorum: readonly string[]
   readonly storageTrouble?: string
   /**
-   * The time since which the cluster has had any storage problem. The core sets this field when it receives the
+   * The time at which the cluster's current storage problems began. The core sets this field when it receives the
    * cluster's status.
    */
   readonly storageTroubleSince?: Instant
   readonly tasks: Readonly<Record<string, string>>
   readonly cleanStops: Readonly<Record<string, { readonly kind: 'rebooting' | 'shut-down'; readonly at: Instant }>>
   readonly inMaintenance: readonly string[]
-  /** The hosts that run a guest with one of the watchdog's own addresses. */
+  /**
+   * The hosts that run the watchdog in a guest. Such a guest is recognized by having one of the watchdog's own
+   * addresses.
+   */
   readonly watchdogHosts: readonly string[]
   /**
    * The boot time of each host, calculated from the uptime that the host reports. `readAt` is when the uptime was read.
@@ -325,7 +341,10 @@ export type ClusterPeerStatus = {
   readonly boots?: Readonly<Record<string, { readonly at: Instant; readonly readAt: Instant }>>
   /** The number of nodes in the cluster, including those that are not configured as hosts. */
   readonly size?: number
-  /** What the other nodes report about each host that is a cluster node. A host's report about itself is excluded. */
+  /**
+   * The other nodes' reports about each host in the cluster, keyed by host name. A host's report about itself is
+   * excluded.
+   */
   readonly words?: Readonly<Record<string, PeerReports>>
 }
 
@@ -337,13 +356,16 @@ export type PeerReports = {
   /** The nodes that saw the host as a member at their last poll. */
   readonly seenBy: readonly string[]
   /**
-   * The votes of the unreachable nodes and the QDevice. If none of the reporting nodes has quorum, these voters may
-   * have formed a quorum of their own. The field is undefined until their votes are known.
+   * The votes of the unreachable nodes and the QDevice, or undefined if they are not known yet. If no reporting node
+   * has quorum, the unreachable side may have quorum instead.
    */
   readonly elsewhere?: UnreachableVotes
 }
 
-/** The quorum votes that may be on the other side of a network partition from the responding nodes. */
+/**
+ * The quorum votes of cluster members that cannot be reached. These members may still be running on the other side of a
+ * network partition.
+ */
 export type UnreachableVotes = {
   readonly neededVotes: number
   /** The votes of configured hosts, by name. */
@@ -392,7 +414,7 @@ export type Event = {
   readonly device?: string
   readonly outlet?: string
   readonly operation?: string
-  /** The guest as `CLUSTER/qemu/100`, for the labels of the notification. It is not stored. */
+  /** The guest, such as `main/qemu/100`. It is used for notification labels and is not stored. */
   readonly guest?: string
   readonly guards?: readonly string[]
   /** A message that says what happened, why, and what comes next. It never contains a secret. */
@@ -425,7 +447,8 @@ export type Input =
     }
   /**
    * A batch of breadcrumb files (records of outlets that were turned off). This input is used if there were too many
-   * files to read at start-up. The first batch arrives once all of the files have been read.
+   * files to read at start-up. The files are then scanned in the background, and batches start to arrive once the scan
+   * is complete.
    */
   | { readonly kind: 'marks-found'; readonly breadcrumbs: readonly FoundBreadcrumb[] }
   /** A new configuration. `readdressedHosts` lists the hosts whose address or probes have changed. */
@@ -437,10 +460,7 @@ export type Input =
    */
   | { readonly kind: 'probed'; readonly evidence: readonly Evidence[] }
   | DevicePoll
-  /**
-   * Several device polls, which are delivered as one batch to save work, because every decision iterates over all
-   * hosts.
-   */
+  /** A batch of device polls. Batching saves CPU time, because each input causes the core to iterate over all hosts. */
   | { readonly kind: 'devices-looked-at'; readonly devicePolls: readonly DevicePoll[] }
   | { readonly kind: 'command-result'; readonly command: string; readonly result: CommandResult }
   | { readonly kind: 'operator'; readonly order: OperatorRequest }
@@ -461,8 +481,8 @@ export type Input =
     }
   | { readonly kind: 'store'; readonly ok: boolean; readonly sentence: string }
   /**
-   * An event from outside the core that has to be reported and stored, such as a rejected configuration or a late probe
-   * round.
+   * An event from outside the core, such as a rejected configuration or a late probe round. The core reports and stores
+   * it.
    */
   | {
       readonly kind: 'noted'
@@ -474,9 +494,8 @@ export type Input =
       readonly severity?: Severity
     }
   /**
-   * A report from a component outside the core on the state of one of its alerts. Repeating the same state has no
-   * effect. Components report their alerts again after the watchdog starts, and any alert that is not reported keeps
-   * its state.
+   * The state of an alert that is evaluated by a component outside the core. Reporting the same state again has no
+   * effect. After a restart, an alert keeps its stored state until its component reports it again.
    */
   | {
       readonly kind: 'observed'
@@ -559,7 +578,7 @@ export type Decision = {
    */
   readonly incoming: readonly InboxItem[]
   readonly effects: readonly Effect[]
-  /** The time of the next decision, unless an input arrives earlier. */
+  /** The time at which the core must run again if no input arrives first. */
   readonly wakeAt?: Instant
 }
 
@@ -577,7 +596,10 @@ export type PairInput = {
   /** The changes that make the local rows equal to those in etcd. */
   readonly rows?: readonly Change[]
   readonly takeover?: Takeover
-  /** The reason why the rows may be incomplete. Automatic switching is then suspended until an operator resumes it. */
+  /**
+   * Set if the stored state may be incomplete, and holds the reason. Automatic switching is then suspended until an
+   * operator resumes it.
+   */
   readonly uncertaintyReason?: string
   /** Whether this process was stalled for so long that its etcd lease expired unnoticed. */
   readonly wasStalled?: boolean

@@ -7,7 +7,7 @@ export type RequestPurpose = (typeof REQUEST_PURPOSES)[number]
 
 export type PowerGoal = 'on' | 'off' | 'cycle' | 'hands-off'
 
-/** When a power request expires. A request with the value `release` lasts until its owner releases it. */
+/** The expiry of a power request. `release` means that the request lasts until its owner releases it. */
 export type RequestExpiry =
   | { readonly at: Instant }
   | { readonly renewedAt: Instant; readonly ttlMs: number }
@@ -19,10 +19,7 @@ export type RequestExpiry =
  */
 export type PowerRequest = {
   readonly id: string
-  /**
-   * A counter that increases with each change, so that an operation knows which version of the request it is carrying
-   * out.
-   */
+  /** Increases each time the request changes. An operation records the revision that it is carrying out. */
   readonly revision: number
   /**
    * The target, which is a host's name, `outlet:DEVICE/OUTLET` for an outlet without a host, or `*` to pause all hosts.
@@ -33,15 +30,18 @@ export type PowerRequest = {
   readonly by: string
   readonly reason: string
   readonly goal: PowerGoal
-  /** The kinds of request that are ignored for the same target while this request exists. */
+  /** The purposes that this request blocks. Other requests with these purposes cannot act on the target. */
   readonly blocks: readonly RequestPurpose[]
   readonly until: RequestExpiry
   readonly madeAt: Instant
   /** Whether the operator allows a protected outlet to be switched for this request. */
   readonly overridesProtected?: boolean
-  /** Whether this is an operator's or a test's power cycle that verifies that the configured outlet powers the host. */
+  /**
+   * Whether the power cycle also verifies that the configured outlets power the host. It is set by an operator or by a
+   * recovery test.
+   */
   readonly verifiesMapping?: boolean
-  /** Overrides the configured time between OFF and ON, for an operator's cycle. */
+  /** Overrides how long the outlets stay off in a power cycle that an operator requested. */
   readonly holdMs?: number
 }
 
@@ -57,7 +57,7 @@ export function formatOutletList(outlets: readonly { readonly ref: DeviceRef }[]
   return `${outlets.length === 1 ? 'outlet' : 'outlets'} ${formatList(outlets.map(({ ref }) => outletKey(ref)))}`
 }
 
-/** The name of each kind of power operation in messages. */
+/** The display names of the kinds of power operation. */
 export const OPERATION_NAMES = { cycle: 'power cycle', off: 'power-off', on: 'power-on' } as const
 
 /**
@@ -83,7 +83,7 @@ export type OutletStep = 'planned' | 'arming' | 'turning-off' | 'off' | 'turning
 /** The progress of one outlet in a power operation. */
 export type OutletProgress = {
   readonly ref: DeviceRef
-  /** The reading from before the operation switched the outlet, or undefined until it has been read. */
+  /** The outlet's state before the operation switched it, or undefined if it has not been read yet. */
   readonly before?: TimedOutletReading
   readonly last?: TimedOutletReading
   readonly step: OutletStep
@@ -95,7 +95,7 @@ export type OutletProgress = {
   /** The time at which the device's timer will turn the outlet on, if it is armed. */
   readonly deviceTimerAt?: Instant
   readonly timerArmed?: 'yes' | 'refused' | 'disarmed'
-  /** The time until which an OFF that was sent may still take effect. */
+  /** An OFF command that was already sent may still take effect until this time. */
   readonly offMayLandUntil?: Instant
   /**
    * The time at which the first OFF command was committed to the journal. From then on, the outlet may be off, so the
@@ -124,16 +124,16 @@ export type PowerOperation = {
   readonly purpose: RequestPurpose
   readonly reason: string
   /**
-   * The index into the host's `levels` of the outlets being switched. 0 is the primary set of outlets, and higher
-   * indexes are fallbacks.
+   * The set of outlets being switched, as an index into the host's `levels`. Level 0 is the primary set, and higher
+   * levels are fallbacks.
    */
   readonly level: number
   readonly outage?: string
   readonly epoch: number
   readonly request: { readonly id: string; readonly revision: number }
   /**
-   * A hash of the target's outlets when the operation was created, so that a configuration reload cannot redirect the
-   * operation to other outlets.
+   * A hash of the target's outlets, taken when the operation was created. It prevents a configuration reload from
+   * redirecting the operation to other outlets.
    */
   readonly mappingHash: string
   readonly outlets: readonly OutletProgress[]
@@ -144,8 +144,8 @@ export type PowerOperation = {
   readonly holdMs: number
   readonly allOffAt?: Instant
   /**
-   * The time at which the watchdog first found the outlets off after it restarted. The outlets stay off for at most
-   * `holdMs` from then.
+   * The time at which the watchdog first found the outlets off after a restart. The current version never sets this
+   * field.
    */
   readonly holdSeenAt?: Instant
   readonly mustBeOnBy?: Instant
@@ -165,16 +165,16 @@ export type PowerOperation = {
   readonly aborted?: { readonly code: string; readonly sentence: string }
   readonly overridesProtected?: boolean
   readonly verifiesMapping?: boolean
-  /** Whether the target stopped responding after the power cut, as it must if the right outlet is configured. */
+  /** Whether the target stopped responding after the power cut. This is expected if the right outlet is configured. */
   readonly stoppedResponding?: boolean
   /**
-   * The hosts that were responding when the power cut was decided. If one of them goes down right after the cut, the
+   * The other hosts that were responding just before the power cut. If one of them goes down right after the cut, the
    * wrong outlet is configured.
    */
   readonly othersAlive?: readonly string[]
   /**
-   * The hosts other than the target that have missed one probe since the power cut. They are probed again before they
-   * are considered to have lost power too.
+   * The other hosts that have missed one probe since the power cut. The watchdog probes them again before it concludes
+   * that they lost power too.
    */
   readonly othersUnresponsive?: readonly string[]
   readonly mappingProbes?: number
@@ -193,14 +193,17 @@ export function isRecoveryTestCut({
   return purpose === 'update' && verifiesMapping === true
 }
 
-/** An OFF command is dropped unless it is sent within this time of the final probe or the operator's request. */
+/**
+ * The time limit for sending an OFF command, after which the command is dropped. It is measured from the final probe of
+ * the host, or from when the command was issued if there is no such probe.
+ */
 export const OFF_SEND_DEADLINE_MS = 5_000
 
 export type CommandOp = 'identify' | 'read' | 'arm' | 'disarm' | 'off' | 'on'
 
 /**
- * One command to a power device. It is committed to the journal before it is sent, so that after a restart the watchdog
- * knows which commands may have reached the device.
+ * One command to a power device. Each command is committed to the journal before it is sent. After a restart, the
+ * watchdog therefore knows which commands may have reached the device.
  */
 export type Command = {
   readonly id: string
@@ -210,7 +213,7 @@ export type Command = {
   readonly op: CommandOp
   readonly attempt: number
   readonly epoch: number
-  /** The deadline for sending an OFF command. After it, the command is dropped. */
+  /** An `off` or `arm` command is dropped if it has not been sent by this time. */
   readonly sendBefore: Instant
   /**
    * The number of seconds after which the device turns the outlet on by itself. It is set for the `arm` command and for

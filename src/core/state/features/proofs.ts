@@ -11,7 +11,7 @@ export type RecoveryTimes = {
   readonly bootMs?: number
   /** The time from power-on until the node had quorum and its storages were active. */
   readonly readyMs?: number
-  /** The total time for which the host was unreachable. A test keeps the outlet off for less time than a recovery. */
+  /** The host's total downtime. A test keeps the outlet off for a shorter time than a real recovery does. */
   readonly downMs?: number
   /**
    * `drainMs` is the time taken to move the guests off the host, and `returnMs` is the time taken to move them back.
@@ -21,7 +21,7 @@ export type RecoveryTimes = {
 }
 
 /**
- * Records that a host went down when its outlets were cycled and came back afterwards, in a test or in a real recovery.
+ * A record of a successful power cycle: the host went down and then came back. It comes from a test or a real recovery.
  */
 export type RecoveryProof = RecoveryTimes & {
   readonly at: Instant
@@ -50,9 +50,9 @@ export type ProofOptions = {
 export type MeterSample = Readonly<Record<string, number>>
 
 /**
- * The progress of a recovery test or load test, which is stored in the host's entry in an update run. A test uses only
- * update steps that older versions support. If an instance with an older version takes over, it ignores this record,
- * finds nothing to install or reboot, and puts the host back into service.
+ * The progress of a recovery test or load test. Tests run as part of an update run, and use only the update steps that
+ * older watchdog versions support. If an older instance takes over, it ignores this record and finds nothing to install
+ * or reboot. It then puts the host back into service.
  */
 export type ProofProgress = {
   readonly kind: ProofKind
@@ -68,12 +68,12 @@ export type ProofProgress = {
   /** The evidence that the outlets power this host. The power is never cut while this is undefined. */
   readonly evidence?: 'proven' | 'load' | 'accepted'
   /**
-   * The progress of the load test, which is removed once the test has a result. The samples alternate between idle and
-   * under load, starting with idle.
+   * The progress of the load test. The field is removed once the test has a result. `samples` alternates between idle
+   * readings and readings under load, starting with an idle one.
    */
   readonly load?: { readonly pulses: number; readonly samples: readonly MeterSample[] }
   readonly cut?: RecoveryTestCut
-  /** The time at which Wake-on-LAN was first tried, because the host had not booted by itself. */
+  /** The time of the first Wake-on-LAN attempt. It is set only if the host did not boot by itself. */
   readonly wokenAt?: Instant
   readonly times: RecoveryTimes
   readonly outcome?: { readonly ok: boolean; readonly code: string; readonly sentence: string; readonly at: Instant }
@@ -85,13 +85,16 @@ export type RecoveryTestCut = {
   readonly node: string
   readonly askedAt: Instant
   /**
-   * The epoch (start count) of the watchdog process that checked the host before requesting the power cut. If the
-   * watchdog restarts, the host is checked again.
+   * The epoch (start count) of the watchdog process that requested the power cut. If the watchdog has restarted since
+   * then, it repeats its checks of the host.
    */
   readonly epoch: number
-  /** Whether the power operation has passed its checks, so that an OFF may have been sent. */
+  /** Whether the power operation has passed its checks. If so, an OFF command may have been sent. */
   readonly hasBegun?: boolean
-  /** The times at which the outlets were verified off and turned on. They are set only if the cycle completed. */
+  /**
+   * `offAt` is when the outlets were confirmed to be off, and `onAt` is when they were turned on. Both are undefined
+   * unless the power cycle completed.
+   */
   readonly offAt?: Instant
   readonly onAt?: Instant
   /** The reason why the operation was cancelled or ended early. */

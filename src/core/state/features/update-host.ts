@@ -18,11 +18,13 @@ export type HostFacts = {
   readonly servicesDown: readonly string[]
   readonly problems: readonly HostProblem[]
   /**
-   * The storage that this host serves to other machines. Each entry is either the name of a cluster storage or a
-   * connection from a storage client, as `SERVICE to ADDRESS`.
+   * The storage that this host serves to other machines. An entry is either the name of a cluster storage or an open
+   * client connection, formatted as `SERVICE to ADDRESS`.
    */
   readonly servedStorages?: readonly string[]
-  /** The server addresses of the cluster storages that this host does not serve, keyed by storage name. */
+  /**
+   * The server addresses of each cluster storage, keyed by storage name. Storages that this host serves are omitted.
+   */
   readonly storageServers?: Readonly<Record<string, readonly string[]>>
   /** The state of the systemd unit that runs the upgrade, if it was queried. */
   readonly upgrade?: UpgradeUnit
@@ -39,8 +41,8 @@ export type BootFacts = {
   /** Whether the administrator has pinned `nextKernel`. */
   readonly pinned: boolean
   /**
-   * The reason why the boot loader cannot clear a one-shot entry, such as `GRUB cannot write to LVM`. The field is
-   * undefined if one-shot entries work.
+   * The reason why the host cannot boot a kernel just once, such as `GRUB cannot write to LVM`. In that case the boot
+   * loader cannot clear its one-shot entry. The field is undefined if one-shot entries work.
    */
   readonly oneShotUnsupportedReason?: string
   /** The previous kernel, which is the boot default while a new kernel is being tried. */
@@ -70,8 +72,8 @@ export type HostProblem = {
 export type UpgradeUnit = {
   readonly state: 'missing' | 'running' | 'done' | 'failed'
   /**
-   * A message that depends on `state`: apt's progress if `running`, the error if `failed`, or the configuration files
-   * that were kept if `done`.
+   * Details of the upgrade. This is apt's progress while it is running, or the error if it failed. After a successful
+   * upgrade, it lists the configuration files that were kept.
    */
   readonly sentence?: string
 }
@@ -112,8 +114,8 @@ export type HostAction =
   /** Undoes `try-kernel` by removing the one-shot entry and making `nextKernel` the default again. */
   | { readonly do: 'end-trial' }
   /**
-   * Reboots the host if its boot ID is still `bootId`, and otherwise succeeds without a reboot. It is refused while
-   * dpkg runs.
+   * Reboots the host. If the host's boot ID is no longer `bootId`, the action succeeds without rebooting again. The
+   * action is refused while dpkg is running.
    */
   | { readonly do: 'reboot'; readonly bootId: string }
   /**

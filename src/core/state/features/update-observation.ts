@@ -4,7 +4,7 @@ import type { HaRequestedState } from './cluster-actions.ts'
 import type { HostFacts, PendingUpgrade } from './update-host.ts'
 import type { PowerPlanGuest } from './ups-observation.ts'
 
-/** The hosts whose state an update needs for its next step. The cluster of each host is read as well. */
+/** The hosts to inspect before the next step of a rolling update. The state of each host's cluster is read as well. */
 export type ObservationRequest = readonly {
   readonly host: string
   readonly cluster: string
@@ -46,11 +46,11 @@ export type MigrationConstraints = {
   readonly localResources: readonly string[]
   /** The storages that hold the guest's disks. */
   readonly storages: readonly string[]
-  /** The guest's volumes, including those that only a snapshot or a pending change refers to. */
+  /** The guest's volumes. This includes volumes that are referenced only by a snapshot or a pending change. */
   readonly volumes?: readonly Volume[]
-  /** The reason why each excluded node cannot take the guest. */
+  /** The nodes that the guest cannot migrate to, with the reason for each. */
   readonly exclusionReasons: Readonly<Record<string, string>>
-  /** The nodes to which a strict HA rule or a restricted HA group confines the guest. */
+  /** The nodes that the guest may run on, if a strict HA rule or a restricted HA group applies to it. */
   readonly haAllowedNodes?: readonly string[]
 }
 
@@ -58,7 +58,7 @@ export type Volume = {
   /** The volume ID, such as `local-lvm:vm-100-disk-0`. */
   readonly id: string
   readonly storage: string
-  /** The content type that the volume's storage has to allow. */
+  /** The volume's content type. A storage must allow this type to hold the volume. */
   readonly content: 'images' | 'rootdir' | 'iso'
   /** Whether a snapshot refers to the volume. This is false for a volume that only holds a snapshot's saved memory. */
   readonly hasSnapshot: boolean
@@ -72,15 +72,12 @@ export type QuorumMargin = {
   readonly expectedVotes: number
   readonly neededVotes: number
   readonly presentVotes: number
-  /**
-   * The number of further node failures that the cluster can tolerate without losing quorum, regardless of which nodes
-   * fail.
-   */
+  /** The number of additional nodes that can fail, in the worst case, without the cluster losing quorum. */
   readonly survivesFailures: number
   readonly qdevice: QDevice['state']
   /**
-   * The votes of the QDevice, whether or not it is connected. They are derived from its algorithm, because the API does
-   * not report them.
+   * The QDevice's vote count, whether or not it is connected. The API does not report this number, so it is derived
+   * from the QDevice's algorithm.
    */
   readonly qdeviceVotes: number
   /** The votes that are missing because nodes are offline or the QDevice is not responding. */
@@ -88,9 +85,9 @@ export type QuorumMargin = {
   /** For each online node, whether the cluster would lose quorum without it. */
   readonly isQuorumCritical: Readonly<Record<string, boolean>>
   /**
-   * The quorum margin of the nodes that still reach the QDevice. It is set only if some nodes have lost contact with
-   * the QDevice. The other fields then describe the nodes without contact, and are used for decisions because those
-   * nodes lose quorum first.
+   * Set if some nodes have lost contact with the QDevice. This field then holds the margin of the nodes that are still
+   * connected. The other fields describe the disconnected nodes, which lose quorum first, so decisions are based on
+   * those fields.
    */
   readonly withQdevice?: QuorumMargin
 }
@@ -98,7 +95,7 @@ export type QuorumMargin = {
 /** The state of a quorate cluster, limited to what a rolling update needs. */
 export type UpdateClusterState = {
   readonly margin: QuorumMargin
-  /** The node that also runs the server of the cluster's QDevice, if any. */
+  /** The node that runs the QDevice server, if that server runs on a cluster node. */
   readonly qdeviceNode?: string
   /** A description of any disagreement between the nodes about the state of the cluster. */
   readonly uncertaintyReason?: string
@@ -110,20 +107,17 @@ export type UpdateClusterState = {
     readonly busy?: string
     /** The resources that HA manages, with their requested states. */
     readonly services: readonly HaRequestedState[]
-    /** The nodes whose HA local resource manager (LRM) may be keeping the node's watchdog armed. */
+    /** The nodes on which the HA watchdog may still be armed by the local resource manager (LRM). */
     readonly nodesHoldingWatchdog: readonly string[]
     /** Whether HA can be disarmed for the whole cluster, which requires pve-ha-manager 5.1.3 or later. */
     readonly canDisarm: boolean
-    /** The reason why there is no way to make HA release the nodes' watchdogs, such as a missing privilege. */
+    /** The reason why HA cannot be made to release the nodes' watchdogs, such as a missing privilege. */
     readonly disarmBlocker?: string
   }
   /** One message for each node that is running a backup, migration or similar task. */
   readonly tasks: readonly string[]
   readonly replication: readonly { readonly job: string; readonly isStale: boolean }[]
-  /**
-   * The state of Ceph, if it is installed. `failingChecks` lists its health checks, except muted ones and the one about
-   * `noout`.
-   */
+  /** The state of Ceph, if it is installed. `failingChecks` omits muted health checks and the warning about `noout`. */
   readonly ceph?: { readonly noout: boolean; readonly failingChecks: readonly string[] }
   /** The privileges that the API token lacks, such as `VM.Migrate on /vms`. */
   readonly missingPrivileges: readonly string[]
@@ -156,8 +150,8 @@ export type UpdateStorage = {
   /** The allowed content types, separated by commas. */
   readonly content?: string
   /**
-   * Whether the node itself has just reported the storage as active. The status in `/cluster/resources` is not
-   * reliable, because it repeats the last good reading for five minutes, even across a reboot.
+   * Whether the node itself has just reported the storage as active. The status in `/cluster/resources` can be stale:
+   * Proxmox keeps reporting the last good status for five minutes, even across a reboot.
    */
   readonly confirmed?: boolean
 }
@@ -169,11 +163,11 @@ export type UpdateGuest = PowerPlanGuest & {
   /** All replication jobs of the guest, including inactive ones. */
   readonly replicationJobs?: readonly { readonly target: string; readonly isRemoved: boolean }[]
   /**
-   * The error of the guest's last start or migration. It is set only for HA guests, whose tasks the watchdog does not
-   * start itself.
+   * The error from the guest's last start or migration. The field is set for HA guests only, because their tasks are
+   * started by HA rather than by the watchdog.
    */
   readonly lastFailure?: string
-  /** Whether the guest's requested HA state is `stopped`, so that HA shuts it down if it runs. */
+  /** Whether the guest's requested HA state is `stopped`. HA shuts such a guest down if it is running. */
   readonly isStoppedInHa?: boolean
   /** The guest's IP addresses, as far as they are known. */
   readonly addresses?: readonly string[]

@@ -49,8 +49,8 @@ export type UpdateOrder = { readonly by: string } & (
   | { readonly order: 'pause' }
   | { readonly order: 'resume'; readonly now?: boolean }
   /**
-   * Puts the current host back into service and ends the run. With `force`, the run ends at once and lists what is left
-   * to undo.
+   * Puts the current host back into service and ends the update run. With `force`, the run ends immediately and reports
+   * the changes that it has not undone.
    */
   | { readonly order: 'abort'; readonly force?: boolean }
 )
@@ -61,27 +61,27 @@ export type UpdateRun = {
   readonly by: string
   readonly startedAt: Instant
   /**
-   * The start time in Unix seconds, which is part of the systemd unit names on the hosts. The names cannot be derived
-   * from `startedAt`, because that value changes when another watchdog instance converts it to its own clock.
+   * The start time in Unix seconds. It is used in the names of the systemd units on the hosts. `startedAt` is
+   * unsuitable for this, because it changes when another watchdog instance converts it to its own clock.
    */
   readonly startedS: number
   readonly securityOnly: boolean
   readonly ignoresWindows: boolean
-  /** Whether the run only tests a single host, without installing anything. */
+  /** Whether this run is a recovery test or load test of a single host. Such a run installs nothing. */
   readonly isProof?: true
   /** Whether every host has passed the initial check, which runs before any host is changed. */
   readonly surveyed: boolean
   /** The hosts, in the order in which they are updated. */
   readonly hosts: readonly HostUpdate[]
   /**
-   * A counter that increases with each step, action, result and operator request. An observation is discarded if the
-   * counter has changed since the observation began.
+   * Increases with each step, action, result and operator request. It is used to discard stale observations: an
+   * observation is ignored if this counter changed while it was being collected.
    */
   readonly turn: number
   readonly lastAction?: SentAction
   /**
-   * Set while a temporary condition blocks the run. The deadline for the wait, if any, is measured from `since`.
-   * `briefSince` is the start of a wait that has the shorter limit `BRIEF_WAIT_MS`.
+   * Set while a temporary condition blocks the run. If the wait has a timeout, it is measured from `since`. A wait
+   * during which the host may be down is limited to `BRIEF_WAIT_MS`, measured from `briefSince`.
    */
   readonly waiting?: {
     readonly code: string
@@ -126,8 +126,8 @@ export type HostUpdate = {
    */
   readonly result: 'not-updated' | 'incomplete' | 'updated' | 'up-to-date'
   /**
-   * The pending work that the last check for updates found. `restartsCluster` is true if upgrading one of the packages
-   * restarts corosync, HA or the network.
+   * The result of the last check for updates. `restartsCluster` is true if the upgrade will restart corosync, HA or the
+   * network.
    */
   readonly work?: {
     readonly at: Instant
@@ -138,12 +138,9 @@ export type HostUpdate = {
   /** The storages that were active before the update, and must be active again after a reboot. */
   readonly storages: readonly string[]
   readonly guests: readonly GuestMove[]
-  /**
-   * The stopped guests that the reboot will start because of their `onboot` setting. Each is shut down again
-   * afterwards.
-   */
+  /** The guests that are stopped but have `onboot` set. The reboot starts them, so the update shuts them down again. */
   readonly keptStopped?: readonly string[]
-  /** Whether a guest that the reboot started unintentionally could not be shut down again. */
+  /** Set if the reboot started a guest in `keptStopped` and the update failed to shut it down again. */
   readonly leftRunning?: true
   /**
    * The fields `maintenance`, `noout` and `trial` record changes that have to be undone. Each is set before the change
@@ -153,20 +150,20 @@ export type HostUpdate = {
   readonly noout?: 'requested' | 'set'
   readonly trial?: 'requested' | 'set'
   /**
-   * The method used to make HA release the nodes' watchdogs in a two-node cluster without a QDevice. The field is set
-   * before the action is sent, and removed once HA has been restored.
+   * How HA was made to release the nodes' watchdogs. This is needed in a two-node cluster without a QDevice. The field
+   * is set before the action is sent, and removed once HA has been restored.
    */
   readonly haRelease?: HaReleaseMethod & { readonly isUndoing?: true }
   /**
-   * Whether an earlier run left the running kernel configured as the fallback. The fallback remains the boot default
-   * until a newer kernel has booted.
+   * Whether an earlier run had already configured a fallback kernel on the host. The fallback kernel remains the boot
+   * default until a newer kernel has booted.
    */
   readonly hadFallback?: boolean
   /** Whether the host has replied to probes since the update gave up waiting for it to boot. */
   readonly upSinceStop?: true
   /**
-   * The state of the systemd unit that runs the upgrade. It is recorded as `running` before the unit starts and until
-   * the host reports otherwise, because dpkg may be active.
+   * The state of the systemd unit that runs the upgrade. The state is set to `running` before the unit starts. It stays
+   * `running` until the host reports otherwise, because dpkg may be active.
    */
   readonly upgrade?: {
     readonly attempt: number
@@ -174,20 +171,26 @@ export type HostUpdate = {
     readonly since: Instant
     readonly unreachableSince?: Instant
   }
-  /** The boot ID before the reboot, the kernel expected after it, and the number of power cycles requested. */
+  /**
+   * The progress of the reboot. `bootId` is the boot ID before the reboot, and `kernel` is the kernel that should boot.
+   * `cycles` is the number of power cycles requested.
+   */
   readonly reboot?: {
     readonly bootId: string
     readonly kernel: string
     readonly cycles: number
-    /** The node that has no quorum until this host is back. */
+    /** The other node of a two-node cluster, if it loses quorum while this host is down. */
     readonly survivor?: string
   }
   /**
-   * The first observed uptime of each other node in seconds, which is used to detect that one of them has rebooted. The
-   * field is cleared if the update stops or mains power fails.
+   * The uptimes of the other nodes in seconds, as first observed. A lower uptime later on shows that a node has
+   * rebooted. The field is cleared if the update stops or mains power fails.
    */
   readonly uptimes?: Readonly<Record<string, number>>
-  /** The boot ID of the canary host at the start of its observation period, which is used to detect a reboot. */
+  /**
+   * The boot ID of the canary host when its observation period began. A different boot ID shows that the host has
+   * rebooted.
+   */
   readonly observedBootId?: string
   /** The progress of the host's recovery test or load test, if this run includes one. */
   readonly proof?: ProofProgress
@@ -198,9 +201,13 @@ export type HostUpdate = {
 }
 
 /**
- * The way a guest is handled during its host's update. With `ha`, HA moves it to a node of its choice. With
- * `with-host`, it stops and starts with the reboot. With `stay`, it keeps running because there is no reboot. `blocked`
- * prevents the update.
+ * What happens to a guest while its host is updated:
+ * - `ha`: HA chooses another node and moves the guest there.
+ * - `migrate`: the watchdog migrates the guest to another node.
+ * - `shut-down`: the watchdog shuts the guest down.
+ * - `with-host`: the guest stops and starts with the host's reboot.
+ * - `stay`: the guest keeps running, because the host does not reboot.
+ * - `blocked`: the guest prevents the update.
  */
 export type GuestHandling = 'ha' | 'migrate' | 'shut-down' | 'with-host' | 'stay' | 'blocked'
 
@@ -246,8 +253,8 @@ export type SentAction = ActionAttempt & {
   /** A description of the action for use in messages, phrased as an imperative. */
   readonly what: string
   /**
-   * For a migration, the guest and its source node. Attempts with the same subject are counted together, even if the
-   * target node changes.
+   * For a migration, the guest and its source node, such as `qemu/100 from pve1`. Attempts are counted per subject, so
+   * choosing another target node does not reset the count.
    */
   readonly subject?: string
   /**
@@ -255,7 +262,7 @@ export type SentAction = ActionAttempt & {
    * result will never arrive.
    */
   readonly epoch: number
-  /** The time at which the action finished, or was sent if it has no result yet. */
+  /** The time at which the action finished. Until there is a result, it is the time at which the action was sent. */
   readonly at: Instant
   readonly result?: ActionResult
 }

@@ -30,8 +30,8 @@ export type UpsReading = {
   readonly at: Instant
   readonly hearing: UpsPollOutcome
   /**
-   * The sequence number of the connection to upsd, starting at 1. If it differs between two readings, changes in
-   * between may have been missed.
+   * The sequence number of the connection to upsd, starting at 1. A new number means that the watchdog reconnected and
+   * may have missed status changes.
    */
   readonly connection: number
   /**
@@ -84,9 +84,12 @@ export type PowerPlanCluster = {
   readonly ceph: boolean
   /** The cluster-wide Ceph flags, regardless of who set them. */
   readonly cephFlags?: readonly string[]
-  /** Ceph's health checks, except for muted ones and the one about `noout`. */
+  /** Ceph's failing health checks. Muted checks and the warning about `noout` are omitted. */
   readonly cephTroubles?: readonly string[]
-  /** The API privileges that the plan lacks, such as `VM.PowerMgmt on /vms`, or undefined if that is unknown. */
+  /**
+   * The API privileges that the power failure plan needs but does not have, such as `VM.PowerMgmt on /vms`. The field
+   * is undefined if the privileges are unknown.
+   */
   readonly lacks?: readonly { readonly for: 'nodes' | 'guests' | 'ha' | 'ceph'; readonly sentence: string }[]
   readonly replication: readonly {
     readonly job: string
@@ -133,12 +136,15 @@ export type PowerPlanGuest = {
 }
 
 export type PowerPlanHaState = {
-  /** True if no node can fence itself, because HA manages no resources or is disarmed in a mode other than `freeze`. */
+  /**
+   * True if no node can fence itself. This is the case if HA manages no resources, or if it is disarmed in a mode other
+   * than `freeze`.
+   */
   readonly quiet: boolean
-  /** The nodes whose HA local resource manager (LRM) may be keeping the node's watchdog armed. */
+  /** The nodes on which the HA watchdog may still be armed by the local resource manager (LRM). */
   readonly holding?: readonly string[]
   readonly disarmed?: boolean
-  /** The method for making HA release the watchdogs. If it is `none`, `why` gives the reason. */
+  /** How HA can be made to release the nodes' watchdogs. If the value is `none`, `why` holds the reason. */
   readonly way: 'disarm' | 'ignore' | 'none'
   readonly why?: string
   /** The resources that HA manages, with their requested states. */

@@ -5,7 +5,10 @@ import type { UpsReading } from './ups-observation.ts'
 
 export type UpsPowerSource = 'mains' | 'battery' | 'unknown'
 
-/** The stored state of one UPS. It is written on each significant change and periodically, more often on battery. */
+/**
+ * The stored state of one UPS. It is saved after each significant change and at regular intervals. The interval is
+ * shorter while the UPS is on battery.
+ */
 export type StoredUpsState = {
   readonly unit: string
   /** The last reported power source. */
@@ -14,22 +17,22 @@ export type StoredUpsState = {
   readonly since: Instant
   readonly lastReplyAt: Instant
   /**
-   * The last time at which the UPS was found on mains power after being on battery or unreachable. Its hosts may have
-   * lost power before then.
+   * The time at which the UPS last came back after being on battery, unreachable or switched off. Its hosts may have
+   * lost power during that period.
    */
   readonly restoredAt?: Instant
   readonly low: boolean
   /**
-   * The state of the UPS's forced shutdown (FSD) flag. `latched` means that the flag was already set at the first poll,
-   * in which case the watchdog only reports it. `ordered` means that the flag appeared later, in which case the
-   * watchdog shuts the hosts down.
+   * The state of the UPS's forced shutdown (FSD) flag:
+   * - `latched`: the flag was already set at the first poll, so the watchdog only reports it.
+   * - `ordered`: the flag was set later, so the watchdog shuts the hosts down.
    */
   readonly fsd: 'none' | 'latched' | 'ordered'
   readonly chargePercent?: number
   readonly runtimeMs?: number
   /**
-   * The sensors that have reported a non-zero value at least once. A reading of zero from a sensor that is not listed
-   * here is taken to mean that the UPS does not have that sensor.
+   * The sensors that have reported a non-zero value at least once. If a sensor has only ever reported zero, the
+   * watchdog assumes that the UPS does not have it.
    */
   readonly tells?: readonly ('charge' | 'volts')[]
 }
@@ -41,14 +44,14 @@ export type LiveUpsState = {
   readonly reading: UpsReading
   /** The most recent poll that showed the power source. */
   readonly heard?: UpsReading
-  /** The time since which no poll has shown the power source. */
+  /** The time at which polls stopped returning the power source. */
   readonly silentSince?: Instant
   /**
    * The time and battery charge when the UPS began to report `OL DISCHRG`. That status is ambiguous: the UPS may be on
    * mains or on battery.
    */
   readonly discharging?: { readonly at: Instant; readonly chargePercent: number }
-  /** The ongoing problems that have been reported, so that each is reported only once. */
+  /** The ongoing problems that were already reported. This list prevents duplicate reports. */
   readonly reportedProblems: readonly (
     | 'silent'
     | 'not-awaited'
@@ -66,8 +69,10 @@ export type PowerOutage = {
   readonly id: string
   readonly startedAt: Instant
   /**
-   * In `on-battery`, the shutdown stages run. In `returning`, mains is stable and hosts and guests are being restarted.
-   * An outage that is `over` is kept for the history.
+   * The phase of the power failure:
+   * - `on-battery`: the shutdown stages are running.
+   * - `returning`: mains power is stable, and hosts and guests are being restarted.
+   * - `over`: the power failure has ended, and its record is kept for the history.
    */
   readonly phase: 'on-battery' | 'returning' | 'over'
   /** Whether the plan runs in dry-run mode, in which its steps are reported but not carried out. */
@@ -97,7 +102,7 @@ export type PowerOutage = {
 export type UpsOutageUsage = {
   readonly unit: string
   /**
-   * The time spent on battery before `since`, or the total time if `since` is undefined. It is reset to zero if mains
+   * The accumulated time on battery, excluding the current period that began at `since`. It is reset to zero if mains
    * power fails again while hosts and guests are being restarted.
    */
   readonly onBatteryMs: number
@@ -109,7 +114,10 @@ export type UpsOutageUsage = {
   readonly meteredAt?: Instant
   readonly lowestChargePercent?: number
   readonly lowestRuntimeMs?: number
-  /** Set if the UPS was unreachable at some point or reported its output off, so that its hosts may have lost power. */
+  /**
+   * Set if the UPS was ever unreachable or reported that its output was off. In either case, its hosts may have lost
+   * power.
+   */
   readonly unseen?: true
 }
 
@@ -121,8 +129,8 @@ export type StageProgress = {
   readonly name: string
   readonly plan: StagePolicy
   /**
-   * The time on battery after which a postponed stage begins. It replaces the configured time while an operator's
-   * postponement applies.
+   * Set while an operator has postponed the stage. The stage is then due after this much time on battery, instead of
+   * the configured time.
    */
   readonly postponedToMs?: number
   readonly begunAt?: Instant
@@ -133,13 +141,14 @@ export type StageProgress = {
   readonly lastOnBatteryAt?: Instant
   readonly why?: string
   /**
-   * The time at which the first node's shutdown was committed. From then on, the stage completes even if mains returns.
+   * The time at which the plan committed to shutting down the stage's first node. From then on, the stage runs to
+   * completion even if mains power returns.
    */
   readonly committedAt?: Instant
   readonly finishedAt?: Instant
   /**
-   * The reason why this stage is deferred until the last stage. A stage is deferred if shutting down its hosts would
-   * make the cluster lose quorum while HA is armed.
+   * The reason why this stage is deferred until the last stage. This happens if HA is armed and the cluster would lose
+   * quorum without the stage's hosts.
    */
   readonly deferred?: string
 }
@@ -165,7 +174,10 @@ export type HostProgress = {
   readonly cluster: string
   readonly node: string
   readonly hostPlan: UpsHostPolicy
-  /** The index of the host's shutdown stage, or -1 if the host is in no stage and runs until the battery is empty. */
+  /**
+   * The index of the host's shutdown stage. It is -1 if the host belongs to no stage and therefore runs until the
+   * battery is empty.
+   */
   readonly stage: number
   /**
    * The host's load before the failure, in percent of its UPS's capacity. It is undefined if no UPS reported its load.
@@ -185,7 +197,7 @@ export type HostProgress = {
   /** The index of the start method that is being tried, and when it began. */
   readonly startMethodIndex?: number
   readonly startMethodSince?: Instant
-  /** The latest time at which a Wake-on-LAN packet or the outlet may have switched the host on. */
+  /** The last time that the host may have been powered on, either by Wake-on-LAN or through its outlet. */
   readonly switchedOnAt?: Instant
   readonly rounds?: number
   readonly onAt?: Instant
@@ -196,7 +208,7 @@ export type ClusterProgress = {
   readonly cluster: string
   /**
    * The progress of disarming and rearming HA. `free` means that there was nothing to disarm. `refused` means that
-   * disarming failed, in which case the plan continues as far as is safe.
+   * disarming failed. In that case, all nodes shut down together if shutting down one would break quorum.
    */
   readonly ha: 'armed' | 'quieting' | 'quiet' | 'free' | 'refused' | 'arming' | 'rearmed'
   readonly haMethod?: 'disarm' | 'ignore'
@@ -210,8 +222,8 @@ export type ClusterProgress = {
   readonly haAttempt: ActionAttempt
   readonly ceph: 'clear' | 'setting' | 'set' | 'clearing'
   /**
-   * The Ceph flags that the plan may have set. It is undefined in records from earlier versions, which always set six
-   * flags.
+   * The Ceph flags that the power failure plan may have set. Earlier versions always set `LEGACY_CEPH_FLAGS` and did
+   * not record this field.
    */
   readonly cephFlags?: readonly CephFlag[]
   readonly cephAttempt: ActionAttempt
