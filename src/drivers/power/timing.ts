@@ -20,7 +20,9 @@ export const timingSchemaFields = (timeout = '5s', verifyWithin = '5s') => ({
  */
 export const callBudgetMs = ({ timeout, verifyWithin }: Timing): number => 4 * timeout + verifyWithin
 
-/** A margin on top of the call timeout, which allows for an aborted call to finish and for event loop delays. */
+/**
+ * Extra time added to the call timeout. It covers event loop delays and the time that an aborted call needs to finish.
+ */
 const TIMEOUT_MARGIN_MS = 1000
 
 export const slowestCommandMs = (timing: Timing): number => callBudgetMs(timing) + TIMEOUT_MARGIN_MS

@@ -57,8 +57,8 @@ export type DeviceOptions = {
    */
   readonly hasSlowReads?: boolean
   /**
-   * Whether a slow external program does the switching. Such a program only has to be started before the power-off
-   * deadline. It then keeps running until it finishes, its own timeout expires or the host responds again.
+   * Whether a slow external program does the switching. If true, the power-off deadline applies only to starting the
+   * program. The program may keep running until its own timeout expires or the host responds again.
    */
   readonly hasSlowSwitching?: boolean
 }
@@ -91,7 +91,8 @@ export class VerifiedDevice implements PowerDevice {
   readonly #protocol: DeviceProtocol
   readonly #activeCalls = new Set<AbortController>()
   /**
-   * The ID that the device reported in the last `identify` call. The caller has verified that it is the expected one.
+   * The device ID from the last successful `identify` call. The caller is responsible for checking that it is the
+   * expected ID.
    */
   #deviceId: string | undefined
 
@@ -206,8 +207,8 @@ export class VerifiedDevice implements PowerDevice {
   async #readBack({ outlet, state }: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<OutletReading>> {
     const deadlineMs = performance.now() + this.#options.timing.verifyWithin
     for (;;) {
-      // One last reading is taken after the deadline, because a server such as upsd may return cached values until
-      // then.
+      // Read the outlet once more after the deadline. A server such as upsd may return a cached state until the
+      // deadline.
       const isLast = performance.now() >= deadlineMs
       const read = await this.#read(outlet, call)
       if (!read.ok) {
@@ -226,7 +227,7 @@ export class VerifiedDevice implements PowerDevice {
           true,
         )
       }
-      // If the call is cancelled during this pause, the next reading reports the cancellation.
+      // Ignore an abort during this sleep. The next read fails and reports the abort.
       await sleep(READ_BACK_INTERVAL_MS, undefined, { signal: call.signal }).catch(() => {})
     }
   }
@@ -260,7 +261,8 @@ export class VerifiedDevice implements PowerDevice {
       return failed('timeout', `timed out after ${formatDurationText(ms)}`, outcome.error.mayHaveTakenEffect)
     } catch (error) {
       if (!(error instanceof SecretMissing)) throw error
-      // The secret may have become unreadable only after the command was sent, so the command may have taken effect.
+      // Report that the command may have taken effect. The secret could have become unreadable after the command was
+      // sent.
       return failed('credentials-refused', error.message, true)
     } finally {
       clearTimeout(timer)

@@ -12,9 +12,11 @@ export type LookupResult = Result<{ address: string }, Failure<{ noSuchName?: bo
 export type Resolver = (name: string, timeoutMs: number) => Promise<LookupResult>
 
 /**
- * Creates a resolver that returns the first address of a name from the system resolver, so /etc/hosts applies. At most
- * two lookups run at a time, because a dead name server blocks one of Node's four worker threads per lookup, and file
- * I/O needs them too. Concurrent lookups of the same name are shared.
+ * Creates a resolver that returns the first IP address of a hostname. It uses the system resolver, so /etc/hosts
+ * applies. Concurrent requests for the same name share one lookup.
+ *
+ * At most two lookups run at a time. If the name server is down, each lookup blocks one of Node's four worker threads,
+ * which file I/O also needs.
  *
  * Results are not cached. A stale address may now belong to another machine, and a failure of that machine must not be
  * attributed to the probed host.

@@ -33,7 +33,7 @@ export type ActionRunnerDeps = {
   readonly state: () => State
   /** Confirms that this instance is the leader. Undefined on a standalone instance. */
   readonly gate?: LeaderGate
-  /** Returns the host name under which a Proxmox node is configured. */
+  /** Returns the name of the configured host that corresponds to a Proxmox node. */
   readonly findHostName: (cluster: string, node: string) => string | undefined
   readonly watches: () => readonly WritableCluster[]
   readonly shells?: () => readonly WritableShell[]
@@ -51,10 +51,11 @@ const DONE: ActionResult = { outcome: 'done', code: 'done', sentence: 'The actio
 const TIMED_OUT: ActionResult = { outcome: 'unclear', code: 'timeout', sentence: 'The action timed out.' }
 
 /**
- * Runs actions through the Proxmox API and over SSH. No other code in the daemon has write access to either. Once the
- * caller has committed an action, the runner confirms that this instance is the leader, checks that no safety rule
- * blocks the action, and sends it. The runner then verifies the result if possible, because an accepted request may not
- * have taken effect yet.
+ * Runs actions through the Proxmox API and over SSH. No other code in the daemon has write access to either.
+ *
+ * The caller commits an action before passing it to the runner. The runner confirms that this instance is the leader
+ * and that no safety rule blocks the action. It then sends the request and verifies the result if possible, because an
+ * accepted request may not have taken effect yet.
  */
 export class ActionRunner implements Actions {
   readonly #deps: ActionRunnerDeps
@@ -212,8 +213,8 @@ export class ActionRunner implements Actions {
       if (!outcome.ok) return failureToActionResult(outcome)
       if (outcome.value?.ok !== true) return taskFailedResult('not-stopped', outcome.value)
       if (running === undefined) return DONE
-      // For a guest that HA manages, the Proxmox task succeeds before the guest has stopped, because the task only asks
-      // HA to stop it.
+      // Keep polling until the guest has stopped. For an HA-managed guest, the Proxmox task only passes the stop
+      // request to HA, so the task succeeds while the guest is still running.
       if (signal.aborted) return { outcome: 'unclear', code: 'timeout', sentence: 'The guest is still running.' }
       await this.#deps.clock.sleep(VERIFY_INTERVAL_MS, signal)
     }
@@ -262,9 +263,9 @@ async function verifyStarted(watch: ClusterWatch, guest: string, outcome: Cluste
 }
 
 /**
- * Reports whether Proxmox HA has applied the action. Disarming HA is only complete once the local resource manager on
- * every node has also released its watchdog. Setting a service to `ignored` is only complete once the HA manager has
- * dropped the service, one manager cycle after the request. Until then, HA would restart a guest that is stopped.
+ * Reports whether Proxmox HA has applied the action. HA is fully disarmed once the local resource manager on every node
+ * has released its watchdog. A service is ignored once the HA manager has stopped managing it, which takes one manager
+ * cycle. Until then, HA would restart a stopped guest.
  */
 function hasHaApplied(watch: ClusterWatch, action: ClusterActionByKind<'quiet-ha' | 'arm-ha'>, now: Instant): boolean {
   const views = Object.values(watch.views().views)

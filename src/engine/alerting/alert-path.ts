@@ -386,8 +386,8 @@ export type RecoveredState = { readonly channels: ReadonlyMap<string, unknown>; 
 const MAX_QUIET_HOURS_MS = 90_000_000
 
 /**
- * Recovers the state of the previous process by requeuing interrupted deliveries and clamping due times that are too
- * far in the future. Returns undefined if the store is not writable yet.
+ * Recovers the state that the previous process left in the store. Requeues interrupted deliveries and clamps due times
+ * that are too far in the future. Returns undefined if the store is not writable yet.
  */
 function recoverState(
   transactions: TransactionRunner,
@@ -408,9 +408,9 @@ function recoverState(
 }
 
 /**
- * Returns how far in the future each kind of stored due time may be. The limit for deliveries is 0, which makes them
- * due immediately. Otherwise they would be delayed if the clock was set back while the daemon was down. A backoff that
- * a notification service requested still applies, because it is stored with the channel.
+ * Returns the maximum delay for each kind of scheduled work at startup. Without these limits, work would be postponed
+ * if the clock was set back while the daemon was down. The limit for deliveries is 0, so they are due immediately. A
+ * backoff requested by a notification service still applies, because it is stored with the channel.
  */
 function computeDueTimeLimits({ setup }: AlertTransaction): DueTimeLimits {
   const { policy, relayWaitMs } = setup

@@ -10,8 +10,8 @@ import type { Notifier } from '../../ports/notifier.ts'
 import type { RelayPeer } from '../../ports/relay-peer.ts'
 
 /**
- * The failures and recoveries that the alert pipeline reports about itself, which the core turns into alerts.
- * `dead-letter` means that a message could not be delivered, and is reported at most once an hour per channel.
+ * The codes with which the alert pipeline reports its own failures and recoveries. The core turns them into alerts.
+ * `dead-letter` means that a message could not be delivered. It is reported at most once an hour per channel.
  * `dead-letter-gone` is reported once the channel has no undelivered messages left.
  */
 export const ALERT_OBSERVATION_CODES = [

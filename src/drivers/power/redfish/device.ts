@@ -67,9 +67,10 @@ export function createRedfishDevice(name: string, settings: Settings): PowerDevi
 }
 
 /**
- * Controls a system over Redfish. Each request uses basic authentication instead of a session, because a BMC allows
- * only a few sessions and a crash would leak one. Power consumption is not read, because a sensor that reports 0 W
- * would make a hung host appear to be shut down.
+ * Controls a system over Redfish. Each request uses basic authentication instead of a session. A BMC allows only a few
+ * sessions, and a crash of the watchdog would leave a session open.
+ *
+ * The driver does not read power consumption. A sensor that reports 0 W would make a hung host appear to be shut down.
  */
 class RedfishProtocol implements DeviceProtocol {
   readonly #settings: Settings
@@ -105,8 +106,8 @@ class RedfishProtocol implements DeviceProtocol {
   }
 
   /**
-   * Switches the power. It never uses `PushPowerButton`, which toggles, or `GracefulShutdown`, which a hung host
-   * ignores.
+   * Turns the system on or off. The reset types `PushPowerButton` and `GracefulShutdown` are never used: the first
+   * toggles the power, and a hung host ignores the second.
    */
   async switch({ state }: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<void>> {
     if (this.#resetAction === undefined) return NO_RESET_ACTION_FAILURE
@@ -132,7 +133,7 @@ class RedfishProtocol implements DeviceProtocol {
     const current = await this.inspect({ signal: call.signal })
     if (current.ok && current.value.outlets[0]?.state === state) return SUCCESS_OUTCOME
     const reason = /"MessageId"\s*:\s*"([\w.]{1,100})"/.exec(response.value.text)?.[1]
-    // An HTTP 302 or 303 may redirect to the result of a command that was accepted.
+    // A BMC may accept the command and then respond with a 302 or 303 redirect to the result.
     const mayHaveLanded = status >= 500 || status === 302 || status === 303
     return failed(
       'refused',
@@ -142,8 +143,8 @@ class RedfishProtocol implements DeviceProtocol {
   }
 
   /**
-   * Reads the service root without credentials first, so that the password is not sent to a server that is not a BMC.
-   * The root is public, so a success does not validate the login.
+   * Reads the Redfish service root. The first request has no credentials, so that the password is not sent to a server
+   * that is not a BMC. The service root is public, so a successful read does not prove that the credentials are valid.
    */
   async #readRoot(call: DeviceCall): Promise<DeviceOutcome<z.output<typeof serviceRootSchema>>> {
     const response = await this.#request('/redfish/v1/', call)
@@ -205,9 +206,9 @@ class RedfishProtocol implements DeviceProtocol {
 }
 
 /**
- * Returns the URL to follow for a redirect, or undefined if it must not be followed. Some firmware redirects to add a
- * trailing slash. The result always has the configured scheme, address and port. A command follows a redirect only to
- * the same resource, so that a redirect cannot cause another system to be switched.
+ * Returns the URL to follow for a redirect, or undefined if the redirect must not be followed. The URL always has the
+ * configured scheme, address and port. For a power command, the paths may differ only by a trailing slash, which some
+ * firmware adds. Any other redirect could switch the wrong system.
  */
 function resolveRedirect({ status, headers }: HttpResponse, url: string, isCommand: boolean): string | undefined {
   if (![301, 302, 307, 308].includes(status) || typeof headers.location !== 'string') return undefined

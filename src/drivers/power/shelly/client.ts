@@ -43,9 +43,9 @@ export class ShellyClient {
   }
 
   /**
-   * Sends a request and follows the redirect to HTTPS that firmware 2.0 and later may send. Only the port is taken from
-   * the redirect, so the request never goes to another address. Without `tls`, the device's own certificate is not
-   * verified, which is no weaker than the configured plain HTTP.
+   * Sends a request. Firmware 2.0 and later may redirect it to HTTPS. The client takes only the port from the redirect,
+   * so the request never goes to another address. If `tls` is not configured, the certificate is not verified after
+   * such a redirect. That is no less secure than the plain HTTP that the user configured.
    */
   async #send(path: string, call: DeviceCall, body?: object) {
     const { address, https, tls } = this.#settings

@@ -19,8 +19,8 @@ import { type ResolvedSettings, ShellyClient } from './client.ts'
 import { GEN_1_API, GEN_2_API, type ShellyConfig, type ShellyRelay, type ShellyRelaySettings } from './generations.ts'
 
 /**
- * The maximum age of the relay state that `disarm` writes back to the device to cancel a timer. Writing an older state
- * could undo a change that a user has made in the meantime.
+ * `disarm` cancels a timer by reading the relay state and writing it back. The write must start within this time after
+ * the read. A later write could undo a change that a user has made in the meantime.
  */
 const MAX_STATE_AGE_MS = 2000
 
@@ -66,9 +66,9 @@ export function createShellyDevice(name: string, settings: ResolvedSettings): Po
 }
 
 /**
- * Controls a Shelly device. The built-in timer toggles the relay, so a timer on an outlet that is on would cut power to
- * a running host. The timer is therefore set only as part of a power-off command, and a power-on succeeds only if no
- * timer is left running.
+ * Controls a Shelly device. The built-in timer toggles the relay, so setting it while the outlet is on would cut power
+ * to a running host. The driver therefore sets the timer only as part of a power-off command. A power-on is reported as
+ * failed if a timer is still running afterwards.
  */
 class ShellyProtocol implements DeviceProtocol {
   readonly #client: ShellyClient

@@ -24,7 +24,7 @@ export type ShellyRelaySettings = {
   readonly hasAutoOff: boolean
 }
 
-/** The settings made in the app: the name of the device, and the settings of each relay by outlet. */
+/** The settings that the user made in the Shelly app: the device name, and the relay settings keyed by outlet. */
 export type ShellyConfig = { readonly device?: string; readonly relays: ReadonlyMap<string, ShellyRelaySettings> }
 
 /** The operations that differ between the Gen 1 and Gen 2 APIs. */

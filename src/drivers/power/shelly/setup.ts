@@ -59,8 +59,8 @@ async function detectWebInterface({ address, port, overrides }: SetupTarget): Pr
     const redirectPort = response.ok ? httpsRedirectPort(response) : undefined
     if (response.ok && redirectPort === undefined)
       return { port, generation: Number(parseJsonObject(response.text)?.gen ?? 1) }
-    // If the user has overridden the scheme or the port with `--set`, the detected values cannot be saved, so the
-    // driver has to follow the redirect at run time.
+    // The detected HTTPS settings cannot be saved if the user has overridden the scheme or the port with `--set`. In
+    // that case, the driver follows the redirect at run time.
     const isFixed = overrides.https === false || (redirectPort !== undefined && overrides.port !== undefined)
     if (isFixed || (!response.ok && response.code === 'timeout')) return fallback
     securePort = redirectPort ?? securePort

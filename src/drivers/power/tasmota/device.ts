@@ -104,8 +104,8 @@ class TasmotaProtocol implements DeviceProtocol {
   }
 
   /**
-   * Checks that the firmware supports a power-on timer by sending the command that clears the timer. The timer is
-   * started later, as part of the power-off command.
+   * Checks that the firmware supports a power-on timer. The check sends `TimedPower` without arguments, which only
+   * clears the timer. The timer is started later, as part of the power-off command.
    */
   async arm(outlet: string, seconds: number, call: DeviceCall): Promise<DeviceOutcome<void>> {
     if (seconds * 1000 >= 2 ** 31) return failed('not-supported', 'the delay is too long for the built-in timer')
@@ -115,15 +115,15 @@ class TasmotaProtocol implements DeviceProtocol {
   async disarm(outlet: string, call: DeviceCall): Promise<DeviceOutcome<void>> {
     const response = await this.#sendCommand(`TimedPower${outlet}`, call)
     if (!response.ok) return response
-    // Verify that the firmware recognised `TimedPower`. A power-off with a timer is sent as that command, so it would
-    // otherwise be ignored.
+    // Verify that the firmware recognised `TimedPower`. A timed power-off uses the same command, so firmware without it
+    // would ignore the power-off.
     const isSupported = Object.keys(response.value).some((key) => /^TimedPower/i.test(key))
     return isSupported ? SUCCESS_OUTCOME : failed('not-supported', 'the device ignores the TimedPower command')
   }
 
   /**
-   * Queries `PulseTime` without changing it. If the query fails, the previous result is kept and the error is ignored,
-   * so that the failure does not prevent turning an outlet on.
+   * Reads the `PulseTime` setting. On failure, the previous result is kept and the error is ignored, because the error
+   * must not block a power-on.
    */
   async #readPulseTimes(call: DeviceCall): Promise<void> {
     const response = await this.#sendCommand('PulseTime', call)
@@ -146,7 +146,7 @@ class TasmotaProtocol implements DeviceProtocol {
     const response = parseJsonResponse(await httpRequest(request, call), jsonObjectSchema, call, authErrorMessage)
     if (!response.ok) return response
     const warning = sanitizeDeviceText(response.value.WARNING)
-    // Older firmware rejects a login with status 200.
+    // Older firmware returns HTTP 200 even if the login fails, and reports the failure as a warning in the body.
     if (warning?.includes('password=')) return failed('credentials-refused', authErrorMessage)
     if (warning !== undefined) return failed('refused', `the device reports: ${warning}`, call.canSend !== undefined)
     if (response.value.Command === undefined) return response
@@ -170,7 +170,7 @@ function toOutletReadings(
     return {
       outlet: String(index + 1),
       state: isOn ? 'on' : 'off',
-      // A single meter for a whole strip cannot be attributed to one outlet.
+      // Report the power draw only if each outlet has its own meter. Some strips have one meter for all outlets.
       watts: meters.length === relays.length ? meters[index] : undefined,
       alias: sanitizeDeviceText(Status.FriendlyName[index]),
       faults: detectFaults(Status, pulses, index),

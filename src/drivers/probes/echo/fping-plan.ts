@@ -6,8 +6,8 @@ export type FpingPlan = {
   readonly attemptTimeoutMs: number
   readonly tries: number
   /**
-   * The number of addresses that can be pinged in the probe round. It is lower than requested if even the fastest send
-   * rate is too slow for all of them.
+   * The number of addresses that can be pinged in this probe round. If time is too short even at the fastest send rate,
+   * this is less than the number requested.
    */
   readonly capacity: number
 }
@@ -20,13 +20,16 @@ const PACKET_OVERHEAD_MS = 0.1
 /** The time reserved for starting both fping runs, reading their final output, and killing one that hangs. */
 const PROCESS_OVERHEAD_MS = 500
 /**
- * The preferred time for sending one packet to every address. The resulting interval is clamped to between 1 ms and 10
- * ms, a rate that switches and old hosts can handle.
+ * The preferred duration of one pass over all addresses. The send interval is this duration divided by the number of
+ * addresses, clamped to between 1 ms and 10 ms. Switches and old hosts can handle those rates.
  */
 const SEND_WINDOW_MS = 1_000
 const SLOWEST_INTERVAL_MS = 10
 const DEFAULT_INTERVAL_MS = 1
-/** At a shorter interval, replies overflow the socket buffers and healthy hosts would appear not to respond. */
+/**
+ * The minimum delay between two packets. If packets were sent faster, the replies would overflow the socket buffers and
+ * healthy hosts would appear to be down.
+ */
 const FASTEST_INTERVAL_MS = 0.3
 /**
  * The fractions of the configured timeout to try, in order of preference. With less than half of the timeout, a missing
@@ -35,10 +38,12 @@ const FASTEST_INTERVAL_MS = 0.3
 const TIMEOUT_FRACTIONS = [1, 0.75, 0.5]
 
 /**
- * Plans how to ping `count` addresses within `budgetMs`, even if none replies, with `minTries` to `maxTries` echo
- * requests each. `timeoutMs` covers all attempts for one address. If the budget is too small, the plan first raises the
- * send rate, then reduces the number of attempts, then shortens the timeout by up to half, and finally skips addresses.
- * Returns undefined if the budget does not allow even half of the timeout.
+ * Plans how to ping `count` addresses within `budgetMs`, assuming that none replies. Each address gets `minTries` to
+ * `maxTries` echo requests, and `timeoutMs` covers all of them. Returns undefined if `budgetMs` is too short to wait
+ * for even half of `timeoutMs`.
+ *
+ * If time is short, the plan first raises the send rate. If that is not enough, it reduces the number of attempts and
+ * then shortens the timeout by up to half. As a last resort, it skips addresses.
  */
 export function planFping(
   count: number,

@@ -18,9 +18,9 @@ export type FpingRoundOptions = {
 const INTERVAL_TOO_SHORT_MESSAGE = 'the probe interval is too short to wait for ping replies'
 
 /**
- * Pings all addresses once, then pings those that did not reply in a second run, together with the loopback addresses.
- * The second run is skipped if all replied. Only the second run can prove that a host is not responding. Each run is a
- * single process.
+ * Pings the addresses in up to two fping runs, each a single process. The first run pings every address once. The
+ * second run retries the addresses that did not reply, if any, and also pings the loopback addresses. A host is never
+ * reported as not responding based on the first run alone.
  */
 export async function runFpingRound(round: FpingRoundOptions): Promise<EchoReport | 'missing'> {
   const { addresses, timeoutMs, retries, endsMs, signal, env } = round
@@ -98,9 +98,9 @@ const UNREACHABLE_MARKER = ' is unreachable'
 const SEND_ERROR_MARKER = ': error while sending ping: '
 
 /**
- * Sends one echo request to each address and reads a single summary, which is cheap for any number of addresses. The
- * summary does not distinguish a missing reply from a request that the local system refused to send, so only the
- * replies are used.
+ * Sends one echo request to each address and parses fping's summary, which is cheap even for many addresses. In the
+ * summary, a local send error looks the same as a missing reply. The result therefore lists only the addresses that
+ * replied.
  */
 async function pingAllOnce(options: FpingRunOptions): Promise<FpingRun | 'missing'> {
   const child = await runFping(options, ['-q', '-C', '1', '-p', formatWholeMs(options.plan.attemptTimeoutMs)])

@@ -30,9 +30,11 @@ export const isLoopback = (address: string) => (LOOPBACK_ADDRESSES as readonly s
 
 /**
  * Returns a function that looks up the probe result for an address in `report`. An address that replied is always
- * reported as alive, even if other errors occurred. An address is only reported as not responding if the ping program
- * exited normally, listed the address as unanswered, and got a reply from the loopback address of the same family in
- * the same round. Otherwise the result is `probe-broken`.
+ * reported as alive, even if other errors occurred.
+ *
+ * An address is reported as not responding only if the ping program exited normally and listed it as unanswered. The
+ * loopback address of the same IP version must also have replied in that probe round. In all other cases, the result is
+ * `probe-broken`.
  */
 export function interpretEchoReport(report: EchoReport): (address: string) => EchoResult {
   const { rttMsByAddress, unanswered, unsent, unreliableReason, waitedMs, skippedAddresses } = report

@@ -67,7 +67,8 @@ export async function probeAllTargets<Settings extends { readonly timeout: numbe
     previousStartedCount += newlyStartedCount
     const projectedMs =
       newlyStartedCount === 0 ? Number.POSITIVE_INFINITY : (remainingCount / newlyStartedCount) * checkIntervalMs
-    // Add workers if, at the current rate, the last target would be started with less than one full timeout left.
+    // Add workers if the probe round is falling behind. The last target must start at least one full timeout before the
+    // deadline.
     if (remainingCount > 0 && projectedMs > remainingMs - maxTimeoutMs)
       growPoolTo(workers.length + requiredConcurrency(remainingCount, maxTimeoutMs, remainingMs, 0))
   }

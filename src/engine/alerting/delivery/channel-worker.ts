@@ -32,7 +32,7 @@ export type ChannelWorkerDeps = AlertResenderDeps & {
  */
 const MAX_IDLE_SLEEP_MS = 3_600_000
 const ERROR_PAUSE_MS = 60_000
-/** The minimum time since the last send attempt before an urgent message may interrupt a channel's retry backoff. */
+/** An urgent message ends a channel's retry backoff early, but only if the last attempt was at least this long ago. */
 const MIN_URGENT_RETRY_INTERVAL_MS = 30_000
 const MAX_JOBS = 200
 

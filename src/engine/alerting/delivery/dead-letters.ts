@@ -61,8 +61,8 @@ export class RemovedChannels {
 const BACKFILL_PAGE_SIZE = 50
 
 /**
- * Sends the alerts that fired while no channel was configured and are still firing, as soon as the first channel is
- * added.
+ * Sends missed alerts when the first channel is added. These are the alerts that fired while no channel was configured
+ * and that are still firing.
  */
 export class FirstChannelBackfill {
   /**

@@ -39,7 +39,7 @@ export type DirectDeliveryDeps = {
 const MAX_ATTEMPTS = 6
 const MAX_TRACKED_DELIVERIES = 2_000
 
-/** Identifies an alert event without an incident ID, using only the data that the alert's source reported. */
+/** The fields that identify an alert event before it has an incident ID. They use only data from the alert's source. */
 export type AlertEventIdentity = Pick<Incident, 'fingerprint' | 'startsMs'> & { readonly kind: AlertEventKind }
 
 type DirectDeliveryState = 'waiting' | 'sent' | 'left'

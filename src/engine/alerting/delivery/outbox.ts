@@ -133,8 +133,8 @@ export class Outbox {
     const next = shouldPrefetch && attemptResult.pauseMs === 0 ? this.#prepare(tx) : undefined
     tx.afterCommit(() => {
       this.#health = healthUpdate.health
-      // Only keep a delivery that is ready to send. If an `idle` result were kept, the worker would miss a message that
-      // is queued after this transaction, and go to sleep.
+      // Cache the prefetched result only if it is ready to send. A cached `idle` result would put the worker to sleep
+      // even if a message was queued after this transaction.
       this.#prefetched = next?.kind === 'send' ? next : undefined
       if (healthUpdate.observation !== undefined) tx.effects.observe(healthUpdate.observation)
     })
@@ -234,7 +234,8 @@ function recordDelivered(
     { kind: 'sent', sentence: `${describeDelivery(outgoing, setup.getEditSupport(channel))} ${channel}${note}` },
   ])
   for (const merged of outgoing.merged) mergeCoveredDelivery(tx, merged, delivery.id)
-  // An older message may still show the alert as firing, for example after a reminder or a grouped notification.
+  // Update any older message that still shows the alert as firing. Reminders and grouped notifications can leave such
+  // messages behind.
   if (isFinal) for (const incident of rows.incidents(outgoing.incidents)) queueMessageEdits(tx, incident, channel)
   reviewNotification(tx, delivery.notification)
 }
@@ -261,9 +262,9 @@ function describeDelivery({ edit, update }: OutgoingMessage, edits: Notifier['ed
 }
 
 /**
- * Queues a separate delivery for the recipients that a partly successful message did not reach. The original delivery
- * is still treated as successful, so it stops escalation. The new delivery uses events of the kind `update`, because
- * the original events would be dropped as duplicates.
+ * Queues a new delivery for the remaining recipients after a message reached only some of them. The original delivery
+ * is still treated as successful, so it stops escalation. The new delivery uses `update` events, because the original
+ * events would be dropped as duplicates.
  */
 function queueRemainingRecipients(
   tx: AlertTransaction,

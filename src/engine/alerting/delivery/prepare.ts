@@ -32,8 +32,7 @@ import type { AlertEventIdentity } from './direct.ts'
 import type { Relay } from './relay.ts'
 
 /**
- * Another queued delivery that is merged into the outgoing message. `incidents` lists the IDs of the delivery's
- * incidents that the message includes.
+ * A queued delivery that is merged into another delivery's message. `incidents` holds the IDs of the merged incidents.
  */
 export type MergedDelivery = { readonly delivery: number; readonly incidents: readonly number[] }
 
@@ -217,9 +216,9 @@ function formatLikeProblem({ setup, nowMs }: AlertTransaction, entry: NotifiedIn
 }
 
 /**
- * Handles incidents that were resolved while their message was queued, and that the message therefore already shows as
- * resolved. Queues their resolution events as a separate delivery and returns that delivery for merging into the
- * message, so that the resolutions are not sent a second time.
+ * Prevents a resolution from being sent twice. If an incident was resolved while its message was queued, the message
+ * already shows it as resolved. This function queues a delivery for such resolutions and returns it, so that the caller
+ * can merge it into the message.
  */
 function recordIncludedResolutions(
   { rows, nowMs }: AlertTransaction,
@@ -279,8 +278,9 @@ function isFiringAgain(rows: AlertTransaction['rows'], { id, status, fingerprint
 }
 
 /**
- * Returns the incident that identifies the message thread. This is the oldest incident among `notified` and the
- * incidents that shared an earlier message with them, so the thread stays the same as alerts are added and resolved.
+ * Returns the incident that identifies the message thread, which is the oldest one. The candidates are the incidents in
+ * `notified` and any others that appeared in an earlier message with them. This keeps the thread stable as alerts are
+ * added and resolved.
  */
 function findThreadRootIncident({ rows }: AlertTransaction, channel: string, notified: readonly NotifiedIncident[]) {
   const ids = notified.flatMap(({ incident }) => [
@@ -324,14 +324,14 @@ export type OtherDeliveryPaths = {
 }
 
 /**
- * The age at which a queued delivery is checked against the other relay instance before sending. Such a delivery was
- * probably delayed by an outage, so the other instance may have sent it already.
+ * If a delivery has been queued for this long, the other relay instance is queried before it is sent. Such a delivery
+ * was probably delayed by an outage, so the other instance may have sent it already.
  */
 const RELAY_RECHECK_AGE_MS = 60_000
 
 /**
- * Returns the keys of the events that cannot be sent until the other relay instance has reported whether it delivered
- * them.
+ * Returns the keys of the events that must wait for a query to the other relay instance. The query determines whether
+ * that instance has already delivered them.
  */
 function listRelayQueryKeys(
   tx: AlertTransaction,

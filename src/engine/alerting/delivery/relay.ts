@@ -18,8 +18,9 @@ const MAX_CACHED_RESPONSES = 5_000
 type CachedRelayResponse = { readonly delivered: boolean; readonly atMs: number }
 
 /**
- * Queries the other watchdog instance that relays the same alerts, to find out which events it has delivered, and
- * caches the responses. If there is no other instance or a query fails, events are delivered locally.
+ * Checks which alert events another watchdog instance has already delivered, and caches the responses. This avoids
+ * duplicates when two instances relay the same alerts. If there is no other instance or a query fails, this instance
+ * delivers the events.
  */
 export class Relay {
   readonly #clock: Clock

@@ -43,15 +43,15 @@ const MAX_RESPONSE_TIME_MS = 90_000
 /** The number of alerts per request. Prometheus' notifier uses 256 (`DefaultMaxBatchSize`). */
 const ALERTS_PER_REQUEST = 200
 /**
- * The interval for reloading firing alerts from the store. The reload picks up alerts that the other relay instance
- * sent, so it must run often enough to resend them before Alertmanager expires them.
+ * The interval for reloading firing alerts from the store. A reload finds the alerts that the other relay instance
+ * sent. The interval must be short enough to resend those alerts before Alertmanager expires them.
  */
 const RELOAD_INTERVAL_MS = 4 * ALERT_RESEND_INTERVAL_MS
 
 /**
- * Resends all current alerts to each server of a stateful channel such as Alertmanager, every minute and as soon as a
- * server recovers. Each server has its own schedule, so a slow or unreachable server does not delay the others. The
- * class does nothing for other kinds of channel.
+ * Resends the current alerts to channels that would otherwise expire them, such as Alertmanager. Other channels are not
+ * affected. Each server of the channel receives the alerts every minute, and immediately after it recovers. The servers
+ * have separate schedules, so a slow or unreachable server does not delay the others.
  */
 export class AlertResender {
   readonly #channel: string
@@ -76,8 +76,8 @@ export class AlertResender {
   }
 
   /**
-   * Starts the resend loop if the channel needs one. Call this whenever the channel may have changed to a kind that
-   * needs alerts to be resent.
+   * Starts the resend loop if the channel requires periodic resends. Call this again whenever the channel's type may
+   * have changed.
    */
   begin(): void {
     if (this.#running === undefined && this.#servers.length > 0 && !this.#stopping.signal.aborted)
@@ -149,7 +149,7 @@ export class AlertResender {
     }
   }
 
-  /** Starts a resend if one is due, and returns the latest time at which to check the server again. */
+  /** Starts a resend to `server` if one is due. Returns the time by which the server must be checked again. */
   #checkServer(server: StatefulServer): number {
     const { monoMs: nowMs, wallMs } = this.#deps.clock.now()
     const state = this.#serverStates.get(server) ?? {
@@ -304,8 +304,9 @@ class TrackedAlerts {
   }
 
   /**
-   * Returns the current state of the alerts in `keys`, with firing alerts first. In any other order, a server that has
-   * lost its state could see one alert resolve before it learns that other alerts in the same group are still firing.
+   * Returns the current state of the alerts in `keys`, with firing alerts first. The order matters if a server has lost
+   * its state. If it received a resolved alert first, it would not yet know that others in the same group are still
+   * firing.
    */
   read(keys: readonly string[], resolvedRetentionMs: number): readonly NotifiedIncident[] {
     const alerts = keys.flatMap((key) => this.#read(key, resolvedRetentionMs))
@@ -362,8 +363,8 @@ class TrackedAlerts {
 
   #addRecent({ id, status, fingerprint, updatedMs }: Incident, expiresAtMs: number): void {
     if (status === 'notice') this.#alerts.set(`#${id}`, { incident: id, expiresAtMs })
-    // An alert that was resolved before its first delivery was sent as a one-off alert. Such an alert expires by
-    // itself, so it is not tracked.
+    // Skip an alert that was resolved before its first delivery. It was sent as a one-off alert, which expires by
+    // itself.
     else if (
       status === 'resolved' &&
       this.#listDeliveries(id).every(({ deliveredMs = updatedMs }) => deliveredMs >= updatedMs)
@@ -393,8 +394,8 @@ class TrackedAlerts {
   }
 
   /**
-   * Reports whether an incident should be resent to this channel. A channel that never received the incident also
-   * qualifies if it is now in the incident's first escalation step, because the channel may be new or renamed.
+   * Reports whether an incident should be resent to this channel. A new or renamed channel has no deliveries for older
+   * incidents. It still receives an incident if it is in the first step of that incident's escalation chain.
    */
   #belongsOnChannel(incident: Incident): boolean {
     if (!isResentPeriodically(incident)) return false

@@ -23,8 +23,8 @@ import { openNotifications, queueMessageEdits } from './notifications.ts'
 // This file groups alert events. Each event is buffered per receiver until its group is due to be sent.
 
 /**
- * Buffers an alert event for each of its receivers. The event stays buffered for the group wait or until quiet hours
- * end. An event from a webhook is also delayed to give the other relay instance time to deliver it first.
+ * Buffers an alert event for each of its receivers until the grouping delay (`groupWaitMs`) or quiet hours end. An
+ * event from a webhook is also delayed, so that the other relay instance can deliver it first.
  */
 export function queueEventForReceivers(
   tx: AlertTransaction,
@@ -88,7 +88,7 @@ const MAX_EVENTS_PER_FLUSH = 100
 export type FlushResult = {
   /** True if more events may be due. */
   readonly hasMore: boolean
-  /** The keys of the events that cannot be sent until the other relay instance has been queried about them. */
+  /** The keys of the events that are waiting for a query to the other relay instance. */
   readonly relayQueryKeys: readonly string[]
 }
 

@@ -38,10 +38,7 @@ export type NotificationGroup = {
   readonly isDigest: boolean
 }
 
-/**
- * The limit for querying the deliveries of an incident. It is higher than the number of deliveries that one incident
- * can have.
- */
+/** The maximum number of deliveries to load for one incident. An incident never has this many. */
 const MAX_DELIVERIES = 100
 const UPLINK_DOWN_ALERT: BuiltInAlertName = 'WatchdogUplinkDown'
 
@@ -95,14 +92,14 @@ function openNotification(
     events,
   )
   if (targets.length === 0) return recordMissingChannel(tx, notification, receiver, events, incidents)
-  // If every channel already got these events through another receiver, nothing is queued, so the notification is
-  // evaluated right away.
+  // Nothing is queued if every channel has already received these events through another receiver. In that case,
+  // evaluate the notification immediately.
   if (queueDeliveries(tx, notification, targets, events, incidents) === 0) reviewNotification(tx, notification.id)
 }
 
 /**
- * Adds all channels that work without internet access if the alert reports that the watchdog's own uplink is down,
- * because no other channel can deliver that alert.
+ * Returns `targets` plus all local channels if an incident reports that the watchdog's own uplink is down. Local
+ * channels work without internet access, so only they can deliver that alert.
  */
 function withLocalChannels(
   { setup }: AlertTransaction,
@@ -118,8 +115,8 @@ function withLocalChannels(
 }
 
 /**
- * Returns the highest escalation step that the resolved alerts in `events` reached while they were firing, so that
- * their resolution can be sent to the same channels.
+ * Returns the highest escalation step reached by any resolved alert in `events`. The caller uses it to send the
+ * resolution to the same channels as the firing alert.
  */
 function findReachedStep(
   { listDeliveries }: AlertTransaction,
@@ -260,9 +257,8 @@ function stillFiringIncidents(events: readonly AlertEvent[], incidents: readonly
 }
 
 /**
- * Reports whether a channel in the escalation steps reached so far has already delivered all of `events` for another
- * receiver. If a channel has delivered the resolution of an incident, all events of that incident are treated as
- * delivered.
+ * Reports whether a channel has already delivered all of `events` for another receiver. Only channels in the current or
+ * an earlier escalation step are considered. A delivered resolution covers all events of its incident.
  */
 function wasDeliveredElsewhere(
   tx: AlertTransaction,

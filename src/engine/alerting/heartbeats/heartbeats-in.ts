@@ -55,7 +55,7 @@ export class HeartbeatMonitor implements Port {
   #expectations = new Map<string, ExpectedSender>()
   /** The label matchers for each sender whose heartbeat arrives as an alert. */
   #alertMatchers: readonly (readonly [ExpectedSender, readonly Matcher[]])[] = []
-  /** The time since which this process has been listening for heartbeats without a restart or a stall. */
+  /** The time at which this process started listening for heartbeats. It is reset after the process stalls. */
   #listeningSince: Instant
   #checkedAt: Instant
   #emitInFlight: Promise<void> | undefined
@@ -237,7 +237,7 @@ function parseSenderMatchers({ alertMatchers = [] }: ExpectedSender): readonly M
   return matchers.length === 0 || matchers.length < alertMatchers.length ? undefined : matchers
 }
 
-/** The minimum interval between writes for heartbeats that change nothing but the timestamp. */
+/** The minimum interval between two saves of a sender's record if only the heartbeat timestamp has changed. */
 const SAVE_INTERVAL_MS = 10_000
 
 /** Persists the state of the expected heartbeats. A failed write is retried on the next save. */
