@@ -8,12 +8,12 @@ const MAX_BUFFERED_EVENTS = 1_000
 /** The maximum number of inbox alerts that are buffered while the disk is not writable. */
 const MAX_BUFFERED_ALERTS = 1_000
 
-/** The result of a commit, with the inbox alerts that were part of it. */
+/** The outcome of a commit and the alerts that it tried to add to the inbox. */
 export type CommitResult = {
   readonly outcome: CommitOutcome
   /**
-   * After a successful commit, all alerts that were newly stored. After a failure, the alerts that this decision added
-   * to the buffer.
+   * If the commit succeeded, all alerts that it stored, including those buffered earlier. If it failed, only the new
+   * alerts from this decision.
    */
   readonly incoming: readonly InboxItem[]
 }
@@ -61,8 +61,8 @@ export class BufferedStateStore {
   }
 
   /**
-   * Saves the rows that an operator command changed to the preallocated reserve file, after a normal commit has failed.
-   * Uncommitted rows of earlier commands are included. Returns whether all these rows will survive a restart.
+   * Saves an operator command's changes to the preallocated reserve file. This is the fallback when a database commit
+   * fails. Uncommitted changes from earlier commands are saved too. Returns true if all of them will survive a restart.
    */
   saveToReserveFile({ changes }: Decision): boolean {
     for (const change of changes.filter(isOrderRow)) this.#orderRowKeys.add(rowKey(change))
@@ -113,8 +113,8 @@ const ORDER_COLLECTIONS: ReadonlySet<string> = new Set(['updateRuns', 'hosts', '
 
 /**
  * Reports whether a row may be saved to the reserve file, which holds operator commands while the database is not
- * writable. Requests to switch power are excluded, because such a request must not survive a restart if its power
- * operation was never stored.
+ * writable. Requests to switch power are excluded, because they must not be restored after a restart without their
+ * power operation.
  */
 function isOrderRow(change: Change): boolean {
   if (change.collection !== 'requests') return ORDER_COLLECTIONS.has(change.collection)

@@ -5,7 +5,9 @@ import type { DeviceQueues } from './device-queues.ts'
 import type { Engine } from './engine.ts'
 import { outletsPoweringHosts } from './unlisted-outlets.ts'
 
-/** After processing check results, the loop pauses for this multiple of the time that the processing took. */
+/**
+ * Limits CPU use. If processing a batch of check results took 10 ms, the loop then sleeps for 10 ms times this factor.
+ */
 const PAUSE_FACTOR = 20
 
 /** Checks each power device periodically, so that a broken one is noticed before it is needed. */
@@ -19,8 +21,8 @@ export class DeviceChecks {
   #isSubmitting = false
 
   /**
-   * `hasPendingPowerOn` reports whether a device has an outlet that the watchdog may have left switched off and that is
-   * not yet tracked by a power operation. Such a device is not checked.
+   * A device is not checked while `hasPendingPowerOn` returns true for it. That means the watchdog may have left one of
+   * its outlets off, and no power operation tracks the outlet yet.
    */
   constructor(
     engine: Engine,
@@ -64,8 +66,8 @@ export class DeviceChecks {
   }
 
   /**
-   * Passes the check results to the engine in batches. With thousands of hosts, each input takes the engine a long
-   * time, so this method pauses after each batch and collects the results that arrive in the meantime.
+   * Passes the check results to the engine in batches. The engine is slow to process an input when there are thousands
+   * of hosts, so this method sleeps after each batch. Results that arrive during the sleep form the next batch.
    */
   async #submitResults(): Promise<void> {
     if (this.#isSubmitting) return

@@ -100,8 +100,8 @@ export class DeviceQueues {
   }
 
   /**
-   * Aborts every in-flight power-off command that is no longer needed. There can be time to do so, because a command
-   * that is sent through a fence agent can take a minute to take effect.
+   * Aborts every in-flight power-off command that is no longer needed. This can still prevent the power cut, because a
+   * fence agent may take a minute to switch the outlet.
    */
   abortUnwantedPowerOffs(): void {
     for (const powerOff of this.#powerOffsInFlight) if (!powerOff.isStillNeeded()) powerOff.abortController.abort()

@@ -119,8 +119,8 @@ export class Engine {
     const previous = this.state
     this.dispatch({ kind: 'service-changes', changes })
     if (this.#stateKeeper.hasCommitted(changes)) return true
-    // Undo the change. Otherwise the rows would be committed once the disk recovers, which would execute a request that
-    // the service has refused.
+    // Undo the change, because the service will reject the request that caused it. Otherwise the rows would be
+    // committed once the disk recovers, and the rejected request would take effect.
     const undo = changes.map(({ collection, key }) => ({ collection, key, value: previous[collection][key] }))
     this.dispatch({ kind: 'service-changes', changes: undo as ServiceChange[] })
     return false
@@ -246,9 +246,8 @@ export class Engine {
   }
 
   /**
-   * Returns a function that reports whether the leadership term is still the same as when this method was called.
-   * Results of commands and actions from an earlier term must be ignored, because another leader may have reused their
-   * IDs.
+   * Captures the current leadership term and returns a function that reports whether the term is unchanged. Results of
+   * commands and actions from an earlier term must be ignored, because another leader may have reused their IDs.
    */
   #createTermCheck(): () => boolean {
     const { leadership } = this.#deps

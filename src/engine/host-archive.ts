@@ -12,14 +12,13 @@ export const ARCHIVE_RETENTION_DAYS = ARCHIVE_RETENTION_MS / DAY_MS
 const SLOT_MS = 1_800_000
 const SLOTS_PER_DAY = DAY_MS / SLOT_MS
 /**
- * The interval between writes, and therefore the most history that a crash can lose. It is long to limit wear on SD
- * cards.
+ * The interval between writes. A crash can lose up to this much history, but frequent writes would wear out SD cards.
  */
 const SAVE_EVERY_MS = 15 * 60_000
 /** A host that was not observed for longer than this may have restarted, so its uptime is reset. */
 const MAX_UNSEEN_MS = 30 * 60_000
 /**
- * If two probe rounds are more than this many probe intervals apart, the gap is recorded as neither uptime nor
+ * The longest allowed gap between two probe rounds, in probe intervals. A longer gap is recorded as neither uptime nor
  * downtime.
  */
 const MAX_GAP_INTERVALS = 3
@@ -82,8 +81,8 @@ export class HostArchive implements HostArchiveSource {
   }
 
   /**
-   * Writes the history if the save interval has elapsed, or if a host has just gone down, so that a crash cannot lose
-   * the record of the outage.
+   * Writes the history if the save interval has elapsed. It also writes as soon as a host goes down, so that a crash
+   * cannot lose the record of the outage.
    */
   saveIfDue(): void {
     if (this.#lastRound === undefined || this.#savedAt === undefined) return

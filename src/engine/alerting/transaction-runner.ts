@@ -50,13 +50,13 @@ export type TransactionRunnerDeps = {
 export const STORE_RETRY_MS = 5_000
 
 /**
- * During a burst of incoming alerts, processing pauses for this multiple of the last transaction's duration, so that
- * storing new alerts has priority.
+ * Slows down processing during a burst of incoming alerts, so that storing new alerts has priority. If a transaction
+ * took 10 ms, the next one waits for 10 ms times this factor.
  */
 const STORM_PAUSE_FACTOR = 9
 /**
- * The maximum pause between transactions during a burst of incoming alerts. It ensures that alerts that were already
- * accepted are still sent promptly.
+ * The maximum pause between transactions during a burst of incoming alerts. The limit keeps notifications for stored
+ * alerts from being delayed for long.
  */
 const MAX_STORM_PAUSE_MS = 250
 
@@ -112,10 +112,11 @@ export class TransactionRunner {
   }
 
   /**
-   * Runs a task in a transaction shared with all other tasks submitted in the same event loop iteration, so that they
-   * need only one disk sync. A task may run twice if a task in its batch throws. During a burst of incoming alerts,
-   * batches are spaced out so that clients posting alerts are not kept waiting. This is safe because accepted alerts
-   * are already stored.
+   * Runs a task as part of a batch. Tasks submitted in the same event loop iteration share one transaction and one disk
+   * sync. If any task in the batch throws, the tasks may run twice.
+   *
+   * During a burst of incoming alerts, batches are delayed so that clients posting alerts do not have to wait. The
+   * delay is safe because accepted alerts are already stored.
    */
   runBatched<T>(task: Task<T>): Promise<TransactionResult<T>> {
     return new Promise((resolve, reject) => {
@@ -192,8 +193,8 @@ export class TransactionRunner {
 }
 
 /**
- * The threshold above which a change of the wall clock is treated as a jump. It exceeds an ordinary NTP correction, and
- * smaller changes do not delay an alert noticeably.
+ * A wall clock change larger than this is treated as a jump. Ordinary NTP corrections are smaller, and do not delay
+ * alerts noticeably.
  */
 const CLOCK_JUMP_THRESHOLD_MS = 60_000
 
@@ -209,8 +210,8 @@ class ClockJumpDetector {
   }
 
   /**
-   * Returns undefined if the wall clock has not jumped. Otherwise returns the size of the jump (`offsetMs`) and the
-   * start time of this process by the old clock (`sinceMs`), from which stored timestamps must be shifted.
+   * Returns the wall clock jump, or undefined if there was none. `offsetMs` is the size of the jump. `sinceMs` is the
+   * start time of this process according to the old clock. Stored timestamps from `sinceMs` onward must be shifted.
    */
   detectJump(now: Instant): { readonly sinceMs: number; readonly offsetMs: number } | undefined {
     const byMs = now.wallMs - now.monoMs - this.#offsetMs

@@ -17,9 +17,9 @@ const MIN_EVALUATION_INTERVAL_MS = 1_000
 const MAX_EVALUATION_INTERVAL_MS = 5_000
 
 /**
- * Evaluates the state reported by the nodes of each Proxmox cluster, and sends the core the resulting alerts and the
- * data that its safety guards need. Create the monitor even if no cluster is configured, so that it resolves alerts
- * left over from an earlier configuration.
+ * Evaluates the state of each Proxmox cluster. It sends the resulting alerts to the core, along with the data for the
+ * safety guards. Create the monitor even if no cluster is configured, so that it resolves alerts left over from an
+ * earlier configuration.
  */
 export class ClusterMonitor implements CheckData {
   readonly #deps: ClusterMonitorDeps

@@ -33,7 +33,7 @@ export type ClusterMonitorDeps = {
   readonly settings?: () => CheckSettings
   readonly createReadingStore?: (cluster: string) => ReadingStore
   readonly listClusterHosts: (cluster: string) => readonly ClusterHost[]
-  /** Returns the hosts that can be power-cycled and do not belong to a monitored cluster. */
+  /** Returns the power-cyclable hosts that are outside every monitored cluster. */
   readonly externalHosts?: () => readonly ClusterHost[]
   /** Returns the addresses of this machine. */
   readonly ownAddresses: () => readonly string[]
@@ -50,8 +50,8 @@ export type ClusterMonitorDeps = {
   readonly isGuestStartBlocked: (cluster: string, node: string) => boolean
   readonly actions: Pick<Actions, 'perform'>
   /**
-   * Returns the facts that were extracted from the journals of a cluster's nodes. An alert condition is not evaluated
-   * if the facts that it needs are missing.
+   * Returns the facts extracted from the journals of a cluster's nodes. Alert conditions that depend on a missing fact
+   * are skipped.
    */
   readonly evidence?: (cluster: string) => Omit<ExternalFacts, 'nodesExpectedDown' | 'powerFailure'>
   /** Returns the clean shutdowns that were found in the nodes' journals, keyed by node. */

@@ -7,14 +7,14 @@ import type { ClusterMonitorDeps } from './deps.ts'
 type ObservedAlertsDeps = Pick<ClusterMonitorDeps, 'alerts' | 'dispatch' | 'clock'>
 
 /**
- * Reports changes in the alert conditions of the health checks to the core, without repeating a report. What was
- * reported before a restart is read from the core's stored alert records.
+ * Forwards the alert conditions found by the health checks to the core, and suppresses duplicates. After a restart, the
+ * core's stored alert records show which conditions were already reported.
  */
 export class ObservedAlerts {
   readonly #deps: ObservedAlertsDeps
   /**
-   * The conditions that were reported as active. The core stores nothing for a disabled alert or on a follower, but the
-   * metrics and views still need to know which conditions are active.
+   * The alert conditions that were reported as active. Metrics and views need this copy, because the core stores no
+   * record if the alert is disabled or this instance is a follower.
    */
   readonly #reported = new Map<string, AlertObservation & { readonly since: Instant }>()
   /** The conditions that must be reported again even if they have not changed. */

@@ -22,16 +22,19 @@ const MAX_SLEEP_MS = 15_000
 const RETRY_MS = 2 * MINUTE_MS
 const FORBIDDEN_RETRY_MS = 10 * MINUTE_MS
 /**
- * The retry delays for a reading whose request has hung once, twice, or more times in a row. They are long because a
- * slow request that got no response may still occupy one of pvedaemon's three workers, and there is no way to tell when
- * it finishes.
+ * The retry delays after the first, second and any further consecutive hung request for a reading. The delays are long
+ * because a hung request may still occupy one of pvedaemon's three workers. There is no way to tell when the worker is
+ * free again.
  */
 const HUNG_RETRY_MS = [15 * MINUTE_MS, 2 * HOUR_MS, 24 * HOUR_MS]
-/** How long all slow readings of a node are paused after one hung request, and after more than one. */
+/**
+ * How long to pause all slow API requests to a node after one of them hangs. The second value applies after repeated
+ * hangs.
+ */
 const HUNG_NODE_PAUSE_MS = [15 * MINUTE_MS, HOUR_MS]
 
 /**
- * A target that can currently be polled: a node, or the whole cluster or Backup Server if `node` is empty. `boot`
+ * A target that is available for polling. If `node` is empty, the target is the whole cluster or Backup Server. `boot`
  * changes when the node reboots.
  */
 export type ReadTarget = { readonly node: string; readonly boot?: number }
@@ -163,7 +166,7 @@ export class ReadingPoller {
     const { clock, source, clusters, journals } = this.#deps
     const key = readingKey(reading, node)
     const record = this.#records.get(key)
-    // Stop using the stored value if the reading failed to parse it, for example because another version wrote it.
+    // Ignore the stored value after a parse error. It may have been written by another version of this program.
     const usesStore = reading.isStored === true && record?.error?.code !== 'malformed-answer'
     const last = record?.last?.value ?? (usesStore ? this.#deps.store?.load(key) : undefined)
     const previous = last === NOT_APPLICABLE ? undefined : last

@@ -13,8 +13,8 @@ import type { GuestMonitor } from './monitor.ts'
 import { formatGuestWithNode } from './tracker.ts'
 
 /**
- * If the VM's watchdog does not fire, the panicked kernel reboots by itself this many seconds after the watchdog's
- * timeout, so that a failed test does not leave the VM hung.
+ * Keeps a failed test from leaving the VM hung. If the VM's watchdog does not fire, the panicked kernel reboots itself
+ * this many seconds after the watchdog timeout.
  */
 const FALLBACK_REBOOT_DELAY_S = 120
 const BOOT_TIMEOUT_MS = 300_000

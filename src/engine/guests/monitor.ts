@@ -29,8 +29,8 @@ export class GuestMonitor {
   readonly guestStates: GuestTracker
   #recovery: GuestRecovery
   /**
-   * The IDs of the VMs whose watchdog device was discovered while handling an operator command. They are tracked here
-   * because the polled cluster data can take an hour to show a new device.
+   * The IDs of the VMs on which an operator command found a watchdog device. The polled cluster data can take an hour
+   * to show a new device, so these VMs are tracked separately.
    */
   readonly #vmsWithWatchdog = new Set<string>()
   readonly #unreadableNodes = new Set<string>()
@@ -57,8 +57,8 @@ export class GuestMonitor {
   }
 
   /**
-   * Reloads the stored VM records after this instance's role has changed. While another instance was the leader, it may
-   * have reported resets or reset VMs itself, which counts against their daily reset limits.
+   * Reloads the stored VM records after this instance's role has changed. Another leader may have recorded or performed
+   * VM resets in the meantime, and its resets count against the daily limits.
    */
   handleRoleChange(): void {
     this.guestStates.reload()
@@ -194,8 +194,8 @@ export class GuestMonitor {
     const { observations, record } = this.guestStates.getState(guest.id)
     const boot = await vms.readBootInfo(guest, observations.boot)
     if (!boot.ok) return
-    // The guest reports a new boot that was caused by its watchdog. Read the VM's status again first, because a
-    // snapshot rollback may have restored an earlier boot together with its `causedBoot` flag.
+    // The guest reports that its watchdog caused a reboot. Refresh the VM's status before recording this, because a
+    // snapshot rollback can bring back the `causedBoot` flag of an earlier boot.
     if (boot.value.timer?.causedBoot === true && boot.value.id !== record.run.bootId) {
       const sample = await vms.sample(guest)
       if (!sample.ok) return

@@ -16,9 +16,7 @@ type GuestProbeDeps = {
 const MAX_ADDRESSES = 4
 const DEADLINE_MS = 8_000
 
-/**
- * Returns the configured host that has the same name as the guest or, if there is none, one of the guest's addresses.
- */
+/** Finds the configured host that corresponds to a guest. Hosts are matched by name first, and then by address. */
 export function findHostForGuest(
   hosts: readonly Host[],
   guest: Guest,
@@ -50,8 +48,7 @@ export class GuestProbes {
       const isAlive = verdict === 'up' || verdict === 'wedged'
       return { responded: isAlive ? [host.address] : [], unresponsive: verdict === 'down' ? [host.address] : [] }
     }
-    // Addresses that this machine also has, such as that of a Docker bridge, are skipped because they would always
-    // reply.
+    // Skip addresses that are also assigned to this machine, such as a Docker bridge address. They would always reply.
     const localAddresses = ownAddresses()
     const addresses = [...new Set([...knownAddresses, ...guest.addresses])].filter(
       (address) => !localAddresses.includes(address),

@@ -18,7 +18,7 @@ const TASK_LOOKBACK_S = 3_600
 export class GuestRecovery {
   readonly #deps: GuestMonitorDeps
   readonly #tracks: GuestTracker
-  /** The last reported reason why each hung VM was not reset. */
+  /** The most recently reported reason for not resetting a hung VM, keyed by VM ID. */
   readonly #reportedReasons = new Map<string, { readonly code: string; readonly reportedAt: Instant }>()
 
   constructor(deps: GuestMonitorDeps, tracks: GuestTracker) {
@@ -76,9 +76,7 @@ export class GuestRecovery {
     if (decision.action === 'hold') this.#reportBlockedReset(guest, decision.hold)
   }
 
-  /**
-   * Fetches the current state of the cluster and the VM, and resets the VM only if the decision is still to reset it.
-   */
+  /** Fetches the current state of the cluster and the VM, and resets the VM if a reset is still needed and allowed. */
   async #resetAfterFinalCheck(guest: GuestModel): Promise<void> {
     const { watch, vms, clock, signal } = this.#deps
     const reportCheckFailure = (sentence: string) => this.#reportBlockedReset(guest, { code: 'last-look', sentence })

@@ -38,7 +38,10 @@ export type DisarmServiceDeps = Pick<DisarmRunDeps, 'clock' | 'actions' | 'store
   readonly shells: () => readonly NodeShell[]
 }
 
-/** Disarms and arms node watchdogs. The record needed to arm a watchdog again is stored before anything is disarmed. */
+/**
+ * Disarms and arms node watchdogs. It stores a record before disarming, so that the watchdog can be rearmed after a
+ * restart.
+ */
 export class DisarmService implements NodeWatchdogs {
   readonly #deps: DisarmServiceDeps
   readonly #runs = new Map<string, DisarmRun>()
@@ -164,8 +167,8 @@ export class DisarmService implements NodeWatchdogs {
   }
 
   /**
-   * Builds a disarm record for a node whose watchdog was disarmed outside this program, so that it can be rearmed.
-   * Returns a response instead if there is nothing to arm or the cluster's status is unknown.
+   * Builds a disarm record so that a watchdog can be rearmed even though it was disarmed outside this program. Returns
+   * a response for the operator instead if there is nothing to arm or the cluster's status is unknown.
    */
   async #recordForExternalDisarm(
     node: string,
@@ -289,8 +292,8 @@ export class DisarmService implements NodeWatchdogs {
   }
 
   /**
-   * Returns the clusters that have a disarm record for a node, so that the node's watchdog can be armed even while its
-   * cluster is not responding.
+   * Returns the clusters that have a disarm record for `node`. This lookup lets an operator arm the node's watchdog
+   * even while its cluster is not responding.
    */
   #clustersWithRecord(candidates: readonly ClusterWatch[], node: string): readonly ClusterWatch[] {
     return candidates.filter(({ cluster }) => this.#runs.get(disarmKey({ cluster, node }))?.row !== undefined)

@@ -15,8 +15,8 @@ export type NodeFactsDeps = {
 }
 
 /**
- * How many seconds of the journal are read, starting at boot. watchdog-mux and softdog log at boot, and HA logs when it
- * acquires or releases the watchdog.
+ * The boot log consists of the journal entries up to this many seconds after boot. It covers the startup messages of
+ * watchdog-mux and softdog. HA also logs when it acquires or releases the watchdog.
  */
 const BOOT_LOG_WINDOW_S = 600
 const TAIL_LINES = 2_000

@@ -42,10 +42,7 @@ const PERMANENT_FAILURES: ReadonlySet<string> = new Set([
   'unauthorized',
 ])
 
-/**
- * Disarms and rearms one node's watchdog step by step. The run continues until every change made for disarming has been
- * undone.
- */
+/** Disarms and rearms one node's watchdog step by step. The run ends when it has undone all of its changes. */
 export class DisarmRun {
   readonly #deps: DisarmRunDeps
   readonly #closing = new AbortController()
@@ -99,7 +96,8 @@ export class DisarmRun {
       if (before === undefined) return
       const row = rearmIfExpired(before, { now: this.#deps.clock.now() })
       if (row !== before) {
-        // Arming proceeds even if this write fails, because a restarted process would also find the deadline expired.
+        // Rearm even if this write fails. After a restart, the old record's deadline would have expired too, so
+        // rearming would resume.
         this.#saveRow(row)
         this.#addProgress(row.note)
         // If the deadline passed before disarming finished, report the cancellation, because an operator may still be
@@ -179,8 +177,8 @@ export class DisarmRun {
     // Ignore a failure if the operator sent a new request for this node during the API call.
     if (result.outcome === 'done' || this.#row !== requestedRow) return
     this.#addProgress(result.sentence)
-    // HA refused this request, so there is nothing new to undo. Restore the previous `mustRearmHa`, because a change
-    // made by an earlier request must still be undone.
+    // If HA refused the request, it changed nothing. Restore the previous `mustRearmHa` instead of clearing it, because
+    // an earlier request may have disarmed HA.
     if (PERMANENT_FAILURES.has(result.code))
       this.#cancelDisarm({ ...requestedRow, mustRearmHa: row.mustRearmHa }, result.sentence)
   }

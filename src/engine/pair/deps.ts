@@ -14,13 +14,14 @@ export type PairSettings = WitnessPolicy & {
 }
 
 /**
- * How far this instance has replicated: the number of transactions seen, and the mapping between its local clock and
- * the shared clock. It is stored so that it survives a restart.
+ * The replication progress of this instance, stored so that it survives a restart. `count` is the number of
+ * transactions seen. `anchor` maps the local clock to the shared clock.
  */
 export type ReplicationPosition = { readonly count: number; readonly anchor: SharedClockMapping }
 
 /**
- * Gives access to the silences, which are replicated to every instance although they are not part of the core's state.
+ * Provides the alert silences for replication. They are copied to every instance, although they are not part of the
+ * core's state.
  */
 export interface ExtraReplicatedRows {
   ownsPath(path: string): boolean

@@ -45,9 +45,9 @@ export class Election {
   #leaseToRevoke: string | undefined
   #etcdError: string | undefined
   #stateLossReason: string | undefined
-  /** The last time at which this instance saw another leader in etcd or had its own leadership confirmed. */
+  /** When this instance last saw a leader in etcd, either another instance or itself. */
   #leaderSeenMs: number
-  /** The last time at which no other instance was healthier than this one. */
+  /** When this instance was last at least as healthy as every other instance. */
   #lastHealthiestMs: number
   #isSyncedWithLeader = false
   #tickWaiters: (() => void)[] = []
@@ -274,8 +274,8 @@ export class Election {
   }
 
   /**
-   * Detects that etcd was restored from a backup before this instance became the leader. The only sign of this is that
-   * another instance has seen more transactions than etcd contains.
+   * Checks whether etcd was restored from a backup before this instance became the leader. A restore is detectable only
+   * if another instance has seen more transactions than etcd now contains.
    */
   #detectRestoredEtcd(term: LeadershipTerm): void {
     const aheadMember = this.roster.others().find(({ ahead = 0 }) => ahead > term.transactionCount)

@@ -116,8 +116,8 @@ export class LeadershipCoordinator implements Leadership, PairControl {
   }
 
   /**
-   * Decides whether a power-on command may be sent. It is permitted even if etcd is unreachable, and refused only if
-   * this instance is no longer the leader. Waits at most a third of the lease period for etcd to respond.
+   * Permits a power-on command unless this instance has lost the leadership. An unreachable etcd does not block the
+   * command: the wait for etcd is limited to a third of the lease period.
    */
   async #permitPowerOn(): Promise<LeaderPermit> {
     const { clock, settings } = this.#deps

@@ -21,18 +21,21 @@ type HeartbeatSchedulerDeps = {
   /** The name of this watchdog, which is reported as the sender. */
   readonly name: string
   /**
-   * Called when a heartbeat fails after all retries, or fails for a new reason. It is also called, with `failure`
-   * undefined, when sending succeeds again.
+   * Called when a heartbeat has failed and will not be retried, unless the same failure code was already reported. It
+   * is called with an undefined `failure` when sending succeeds again.
    */
   readonly onFailureChange?: (heartbeat: string, failure: HeartbeatFailure | undefined) => void
 }
 
-/** Health changes within this time are reported together, because several checks often fail at once. */
+/**
+ * The delay between a request for a health check and the check itself. Several checks often fail at once, and the delay
+ * lets one heartbeat report them all.
+ */
 export const DEBOUNCE_MS = 250
 
 /**
- * Sends regular heartbeats to external services while the watchdog's health checks pass, and notifies the services at
- * once when a check fails.
+ * Sends regular heartbeats to external monitoring services while the watchdog is healthy. If a health check fails, the
+ * services are notified immediately.
  */
 export class HeartbeatScheduler {
   readonly #deps: HeartbeatSchedulerDeps
@@ -105,7 +108,10 @@ export const SEND_TIMEOUT_MS = 90_000
 export const HEARTBEAT_RETRY_DELAYS_MS = [2_000, 8_000] as const
 /** If a timer fires more than this many milliseconds late, the whole process is assumed to have stalled. */
 export const STALL_THRESHOLD_MS = 30_000
-/** How long failed health checks are ignored after the process has stalled, because they may be based on stale data. */
+/**
+ * How long to ignore failed health checks after a process stall. The checks may still be using data from before the
+ * stall.
+ */
 export const GRACE_AFTER_STALL_MS = 45_000
 
 type CallKind = 'start' | 'beat'
@@ -121,7 +127,7 @@ class HeartbeatLoop {
   #sleepAbort = new AbortController()
   /** The time at which the next regular heartbeat is due. */
   #dueMs: number
-  /** Whether the last heartbeat reported the watchdog as healthy, even if that heartbeat was not delivered. */
+  /** The health status that the last heartbeat carried. It is set even if sending the heartbeat failed. */
   #lastReportedHealthy: boolean | undefined
   /** The number of failed attempts for the current heartbeat. */
   #failedAttempts = 0

@@ -24,7 +24,10 @@ const MAX_SKIPPED_ROWS = 100
 export class InboxProcessor {
   readonly #clock: Clock
   readonly #skippedRowIds = new Set<number>()
-  /** The number of rows that must still be processed individually to find the one that caused an internal error. */
+  /**
+   * After a batch throws, rows are processed one at a time to find the faulty row. This counts down the rows that are
+   * left to process in that way.
+   */
   #rowsToIsolate = 0
   #currentRowId: number | undefined
 
@@ -40,8 +43,8 @@ export class InboxProcessor {
     tx.afterCommit(() => {
       this.#rowsToIsolate = remainingToIsolate
     })
-    // Start with one row and double the number on each read. A row may hold up to fifty alerts, so the time limit can
-    // be reached after a few rows, and any remaining rows would have been read for nothing.
+    // Read one row first, then two, four and so on. A row can hold fifty alerts, so a few rows may use up the time
+    // limit. Reading a full batch up front would then be wasted work.
     for (let count = 1; count <= MAX_ROWS; count *= 2) {
       const rows = tx.rows.inbox(count + this.#skippedRowIds.size).filter(({ id }) => !this.#skippedRowIds.has(id))
       for (const row of rows) {
@@ -55,9 +58,9 @@ export class InboxProcessor {
   }
 
   /**
-   * Handles an exception from processing a batch by retrying the rows one at a time. Returns `looking` until the
-   * failing row is identified, and then the row's ID. That row is skipped until the next restart. Returns undefined if
-   * no row caused the error, or if too many rows have already been skipped.
+   * Handles an exception from `processBatch`. The first call switches to processing one row at a time and returns
+   * `looking`. If a single row then fails, its ID is returned and the row is skipped until the next restart. Returns
+   * undefined if no row caused the error, or if too many rows have already been skipped.
    */
   handleBatchFailure(): number | 'looking' | undefined {
     const rowId = this.#currentRowId
@@ -119,8 +122,8 @@ function computeIncidentChanges(tx: AlertTransaction, receivedUpdate: AlertUpdat
 }
 
 /**
- * Removes the severity label that the watchdog added when it forwarded an alert to Alertmanager, so that the copy which
- * Alertmanager sends back matches the original alert.
+ * Removes the severity label from an alert that Alertmanager has sent back, if the watchdog added that label when
+ * forwarding the alert. Without the label, the returned copy matches the original alert.
  */
 function withoutAddedSeverity(rows: AlertTransaction['rows'], update: AlertUpdate): AlertUpdate {
   if (update.source !== 'alertmanager' || rows.lastIncident(update.fingerprint) !== undefined) return update

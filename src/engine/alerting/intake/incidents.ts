@@ -57,8 +57,8 @@ function isDisabled({ setup }: AlertTransaction, { source, labels }: Incident): 
 function scheduleMutingSweep(tx: AlertTransaction, incident: Incident, wasInhibiting: boolean): void {
   const inhibits = tx.muting.inhibits(incident)
   if (inhibits && !wasInhibiting) tx.afterCommit(() => tx.effects.reevaluateMuting('firing'))
-  // Silencing an incident disables its inhibition rules that have `unlessSilenced` set, so the alerts that it inhibits
-  // must be re-evaluated in that case too.
+  // An inhibition rule with `unlessSilenced` stops applying when its source incident is silenced. Silencing this
+  // incident may therefore unmute other alerts.
   const inhibitsLess = !inhibits || incident.muted?.by === 'silence'
   if (inhibitsLess && (wasInhibiting || incident.status === 'resolved') && tx.rows.countInhibitedBy(incident.id) > 0) {
     tx.afterCommit(() => tx.effects.reevaluateMuting('muted'))
@@ -93,8 +93,8 @@ function sendReminder(tx: AlertTransaction, incident: Incident): void {
 }
 
 /**
- * Reports whether the incident has an open notification that no channel has delivered yet. No reminder is sent in that
- * case.
+ * Reports whether one of the incident's open notifications is still undelivered on every channel. Reminders are skipped
+ * for such an incident.
  */
 function isStillUndelivered({ rows }: AlertTransaction, { id }: Incident): boolean {
   return rows

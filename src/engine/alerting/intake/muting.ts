@@ -14,7 +14,10 @@ import type { AlertRows } from '../../../ports/alert-store.ts'
 const PAGE_SIZE = 500
 /** The longest chain of inhibitions to follow. A longer chain is assumed to be a cycle. */
 const MAX_INHIBITION_DEPTH = 8
-/** The maximum number of inhibiting alerts to examine per inhibition key. One match is enough to mute an alert. */
+/**
+ * The maximum number of inhibiting alerts to examine for each inhibition key. There is no need to examine them all,
+ * because one match is enough to mute an alert.
+ */
 const MAX_SOURCES_EXAMINED = 64
 
 type CachedFiringIncident = {

@@ -28,8 +28,8 @@ type SiteSnapshot = { readonly context: ProblemContext; readonly causes: readonl
 const recordCaches = new WeakMap<AlertTransaction, Map<number, ProblemRecord>>()
 
 /**
- * How long the list of current root causes is cached. One decision of the core can raise alerts that take many
- * transactions to process, and each transaction would otherwise recompute the list.
+ * How long to cache the list of current root causes. A burst of alerts is processed in many transactions, and the cache
+ * avoids recomputing the list in each of them.
  */
 const SNAPSHOT_CACHE_MS = 1_000
 const snapshotCache = new WeakMap<ProblemContext['state'], SiteSnapshot>()
@@ -127,8 +127,8 @@ export function joinProblem(tx: AlertTransaction, incident: Incident): ProblemRe
   const { context, causes } = snapshot
   const alert = toProblemAlert(incident, context)
   const openRecords = listProblemRecords(tx).filter(isProblemOpen)
-  // An alert that reports a step or a reboot reason can arrive after the root cause has cleared, so it is also matched
-  // against the causes of problems that are still open. Any other alert is matched only against the current causes.
+  // Alerts about a recovery step or a reboot reason can arrive after the root cause has cleared. Match them against the
+  // causes of all open problems as well as the current causes.
   const mayBeLate = ['step', 'why'].includes(findCorrelationRule(alert.name)?.role ?? '')
   const placement = assignAlertToCause(
     context,
@@ -147,8 +147,8 @@ export function joinProblem(tx: AlertTransaction, incident: Incident): ProblemRe
   const { host, cluster } = cause
   const isHostCause = cause.kind === 'host' && host !== undefined && cluster !== undefined
   const guests = isHostCause ? listExpectedGuests(context, host, cluster).map(({ id }) => `${cluster}/${id}`) : []
-  // The key is normally the incident's ID, but it must be higher than all existing keys. An incident that is still
-  // firing after its problem has ended can start a second problem, which needs a different key.
+  // Use the incident's ID as the key, but raise it above all existing keys if necessary. The ID alone is not unique,
+  // because an incident can outlast its first problem and start a second one.
   const key = listProblemRecords(tx).reduce((nextKey, candidate) => Math.max(nextKey, candidate.key + 1), incident.id)
   return saveRecord(tx, { key, cause, members: [member], guests, channels: {} })
 }
@@ -187,8 +187,8 @@ export function listRelatedIncidentIds(tx: AlertTransaction, incident: Incident)
 }
 
 /**
- * Returns the other firing, unacknowledged incidents in the same problem as `incident`. Returns an empty list unless
- * the problem is just a group of alerts of the same kind (`cause.isGroup`).
+ * If `incident` belongs to a group of alerts of the same kind (`cause.isGroup`), returns the other members that are
+ * firing and unacknowledged. Otherwise returns an empty list.
  */
 export function listSiblingIncidents(tx: AlertTransaction, incident: Incident): readonly Incident[] {
   if (findIncidentProblem(tx, incident)?.cause.isGroup !== true) return []
@@ -199,9 +199,9 @@ export function listSiblingIncidents(tx: AlertTransaction, incident: Incident): 
 }
 
 /**
- * Returns `incidents` with their problem's acknowledgement applied. A problem is treated as acknowledged if one of its
- * primary or urgent alerts is firing, acknowledged and routed to `receiver`. Urgent alerts do not inherit the
- * acknowledgement and must be acknowledged separately.
+ * Copies a problem's acknowledgement to those of `incidents` that belong to the problem. The acknowledgement comes from
+ * a primary or urgent alert that is still firing and is routed to `receiver`. Urgent alerts do not inherit it and must
+ * be acknowledged separately.
  */
 export function withProblemAcknowledged(
   tx: AlertTransaction,

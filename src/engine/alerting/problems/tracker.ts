@@ -22,12 +22,17 @@ import {
   saveRecord,
 } from './records.ts'
 
-/** The interval at which open problems are re-evaluated, because the state can change without raising an alert. */
+/**
+ * How often open problems are re-evaluated. Polling is needed because a root cause can change without raising an alert.
+ */
 const ACTIVE_INTERVAL_MS = 5_000
 const IDLE_INTERVAL_MS = 60_000
-/** The minimum interval between edits of a sent message, if the edits only report progress. */
+/** The minimum interval between progress updates to a message that has already been sent. */
 const MIN_EDIT_INTERVAL_MS = 60_000
-/** How long an alert may keep firing after its root cause has cleared before it is reported separately. */
+/**
+ * How long to wait for a problem's alerts to resolve once the root cause has cleared. Alerts that are still firing
+ * after this time are reported separately.
+ */
 export const CONSEQUENCE_GRACE_MS = 120_000
 /** How long an ended problem is retained. This is long enough for events deferred by quiet hours to be sent. */
 const ENDED_RETENTION_MS = 26 * 3_600_000
@@ -113,8 +118,8 @@ export function advanceProblem(tx: AlertTransaction, record: ProblemRecord): Pro
   const members = loadProblemMembers(tx, record)
   const firing = members.filter(({ alert, role }) => alert.status === 'firing' && role !== 'why')
   const currentCause = causes.find(({ id }) => id === record.cause.id)
-  // Treat a host failure as cleared once an operator has put the host into maintenance and none of the problem's alerts
-  // is firing.
+  // Treat a host failure as cleared if the host has since been put into maintenance and no alert of the problem is
+  // still firing.
   const isNowInMaintenance =
     currentCause?.kind === 'host' && currentCause.planned && !record.cause.planned && firing.length === 0
   if (currentCause !== undefined && !isNowInMaintenance) {
@@ -141,8 +146,8 @@ export function advanceProblem(tx: AlertTransaction, record: ProblemRecord): Pro
 }
 
 /**
- * Reports whether two causes are similar enough that the stored record need not be rewritten. Their details and
- * countdowns are ignored, because those change too often to justify a write.
+ * Compares two root causes to decide whether the stored record is still up to date. Details and countdowns are ignored,
+ * because they change too often to justify a write.
  */
 function isSameForStorage(a: Cause, b: Cause): boolean {
   const serialize = ({ title, doing, planned, milestones }: Cause) =>
@@ -160,8 +165,8 @@ function detachConsequence(tx: AlertTransaction, member: StoredMember, { cause, 
     { kind: 'note', sentence: `This alert is no longer part of the problem “${cause.title}”.` },
   ])
   const next = joinProblem(tx, incident)
-  // An urgent alert already had its own notification, and a problem that did not end cleanly sends another with its
-  // closing summary. No reminder is needed in that case, unless the alert has joined a new problem.
+  // Skip the reminder for an urgent alert if the problem did not end cleanly. The alert had its own notification, and
+  // the problem's closing summary sends a second one. This does not apply if the alert has joined a new problem.
   const isAlreadyReported = isUrgentRole(member) && next === undefined && ending?.isClean === false
   if (!incident.told || incident.muted !== undefined || isAlreadyReported) return
   if (incident.acknowledged === undefined) queueEventForReceivers(tx, incident, 'reminder', tx.nowMs)

@@ -82,13 +82,11 @@ export function parseStoredHealth(value: unknown, nowMs: number, maxPauseMs: num
   }
 }
 
-/**
- * The internet uplink is considered down once every recently tried external channel has been unreachable for this long.
- */
+/** How long external channels must be unreachable before the internet uplink is considered down. */
 const UPLINK_DOWN_MS = 60_000
 /**
- * Delivery attempts older than this are ignored when checking the uplink. The limit exceeds the maximum retry backoff,
- * so that a channel that is still being retried is taken into account.
+ * The uplink check ignores delivery attempts older than this. The value exceeds the maximum retry backoff, so a channel
+ * is not ignored while it waits for its next retry.
  */
 const MAX_ATTEMPT_AGE_MS = 1_200_000
 const UNREACHABLE_CODES: readonly string[] = ['unreachable', 'timeout']
@@ -139,8 +137,8 @@ export class UplinkMonitor {
 const DEAD_LETTER_REPORT_INTERVAL_MS = 3_600_000
 
 /**
- * Forwards the problems and recoveries that the alert pipeline reports about itself. Undeliverable messages are
- * reported at most once an hour per channel, because each report may raise an alert that is undeliverable too.
+ * Reports failures and recoveries of the alert pipeline itself. Undeliverable messages are reported at most once an
+ * hour per channel, because each report may raise another undeliverable alert.
  */
 export class AlertHealthReporter {
   readonly #clock: Clock

@@ -116,8 +116,8 @@ export class DrillRunner {
   }
 
   /**
-   * Returns the time of the next drill, or undefined if drills are disabled or there are no channels. Computes and
-   * stores a new time if none is stored or the stored time is later than the settings allow.
+   * Returns the time of the next drill, or undefined if drills are disabled or there are no channels. The drill is
+   * rescheduled if its stored time is missing or too far in the future for the configured interval.
    */
   #scheduledDrillMs(nowMs: number): number | undefined {
     const settings = this.#settings
@@ -141,8 +141,8 @@ export class DrillRunner {
   async #runFullDrill(): Promise<DrillReport> {
     const settings = this.#settings
     const nowMs = this.#deps.transactions.nowMs()
-    // The next due time is stored first, so that a drill that crashes the process does not run again right after the
-    // restart.
+    // Schedule the next drill before running this one. Otherwise a drill that crashes the process would run again right
+    // after the restart.
     if (settings !== undefined) this.#saveState({ ...this.#storedState, dueMs: this.#nextDrillMs(settings, nowMs) })
     const report = await this.#drillChannels(this.#channels(undefined))
     if (this.#closed) return report
@@ -235,7 +235,8 @@ type TestMessageAttempt = { readonly outcome: SendOutcome; readonly found: ReadB
 export class TestMessageSender {
   readonly #deps: TestMessageSenderDeps
   /**
-   * Callbacks for the test alerts that Alertmanager is expected to send back to the watchdog's webhook, by message key.
+   * One callback per pending test alert, keyed by message key. It is called when Alertmanager sends the alert back to
+   * the watchdog's webhook.
    */
   readonly #pendingRoundTrips = new Map<string, () => void>()
 
