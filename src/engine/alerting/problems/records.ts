@@ -127,8 +127,8 @@ export function joinProblem(tx: AlertTransaction, incident: Incident): ProblemRe
   const { context, causes } = snapshot
   const alert = toProblemAlert(incident, context)
   const openRecords = listProblemRecords(tx).filter(isProblemOpen)
-  // Alerts about a recovery step or a reboot reason can arrive after the root cause has cleared. Match them against the
-  // causes of all open problems as well as the current causes.
+  // Alerts that report progress (such as a power cycle) or a reboot reason can arrive after the root cause has cleared.
+  // Match them against the causes of all open problems as well as the current causes.
   const mayBeLate = ['step', 'why'].includes(findCorrelationRule(alert.name)?.role ?? '')
   const placement = assignAlertToCause(
     context,
