@@ -3,8 +3,8 @@ import { escapeAndTruncate, noEscape } from './escape-and-truncate.ts'
 import { alertLines, oneLine, severityLabel, titleContainsSummary, titleLine } from './format.ts'
 
 /**
- * The size limits of one post. `measure` returns the size of a text as the channel counts it. The size must be at least
- * `text.length`, and must not decrease as the text grows.
+ * The size limits of one post. `measure` returns the size of a text in the channel's own unit. Its result must be at
+ * least `text.length`, and must not decrease as the text grows.
  */
 export type TextLimits = {
   readonly maxTitle: number
@@ -31,8 +31,8 @@ const PARAGRAPH_SEPARATOR = '\n\n'
 
 /**
  * Splits a message into plain-text posts for channels with a length limit, starting with the alert at `startIndex`. An
- * alert is never split across posts and keeps at least the start of its summary. Resuming at the `endIndex` of an
- * earlier post yields the same remaining posts.
+ * alert is never split across posts. A long alert is truncated, but the start of its summary is always kept. A retry
+ * can pass the `endIndex` of the last sent post as `startIndex`, and the remaining posts will be the same.
  */
 export function splitIntoTextParts(message: Message, limits: TextLimits, startIndex = 0): readonly TextPart[] {
   const { measure, maxText } = limits

@@ -70,8 +70,9 @@ export function noResponseFailure({ code, sentence }: HttpFailure): HeartbeatFai
 }
 
 /**
- * Maps an HTTP status to an outcome, for statuses that the service does not document specifically. The response body is
- * omitted because it may echo the secret URL. Redirects are not followed, and are reported as a misconfigured URL.
+ * Maps an HTTP status to an outcome. This is the fallback for statuses that have no service-specific meaning. The
+ * outcome omits the response body, which may echo the secret URL. A redirect is reported as a misconfigured URL,
+ * because redirects are not followed.
  */
 export function outcomeFromStatus({ status, retryAfterMs }: HttpResponse): HeartbeatOutcome {
   if (status >= 200 && status < 300) return HEARTBEAT_ACCEPTED
@@ -86,7 +87,10 @@ export function outcomeFromStatus({ status, retryAfterMs }: HttpResponse): Heart
   return heartbeatFailure('rejected', message)
 }
 
-/** Runs `call` and turns an unreadable secret into a failed outcome whose message does not reveal the secret. */
+/**
+ * Runs `call`. If a secret cannot be read, it returns a failed outcome instead of throwing. The failure message does
+ * not reveal the secret.
+ */
 export async function catchMissingSecret(call: () => Promise<HeartbeatOutcome>): Promise<HeartbeatOutcome> {
   try {
     return await call()

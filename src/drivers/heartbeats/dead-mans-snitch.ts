@@ -39,8 +39,8 @@ export const deadMansSnitchDriver = {
 const MAX_MESSAGE_BYTES = 256
 
 /**
- * Checks in with Dead Man's Snitch by `GET <base>/<token>?m=<message>&s=<exit status>`. An exit status of 0 means
- * success. The service reports any other status immediately, on plans that include error notices.
+ * Checks in with Dead Man's Snitch using `GET <base>/<token>?m=<message>&s=<exit status>`. An exit status of 0 means
+ * success. Any other status triggers an immediate alert, if the user's subscription includes error notices.
  */
 class DeadMansSnitch implements HeartbeatSender {
   readonly name: string

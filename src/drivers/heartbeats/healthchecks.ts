@@ -60,17 +60,21 @@ export const healthchecksDriver = {
   create: async (name, settings) => new Healthchecks(name, settings, await loadHttpCall()),
 } satisfies HeartbeatDriver<HealthchecksSettings>
 
-/** The number of body bytes that a server stores by default (`PING_BODY_LIMIT`). hc-ping.com accepts 100 kB. */
+/**
+ * The number of bytes of a ping's body that a Healthchecks server stores by default (`PING_BODY_LIMIT`). The hosted
+ * service, hc-ping.com, accepts 100 kB.
+ */
 const DEFAULT_BODY_LIMIT = 10_000
 const MAX_BODY_LIMIT = 100_000
 const MAX_RESPONSE_LENGTH = 200
 
 /**
- * Sends heartbeats through the Healthchecks pinging API (https://healthchecks.io/docs/http_api/). The bare URL signals
- * success, and `/start` and `/fail` are appended for the other signals. If a run is started and never finished,
- * Healthchecks marks the check as down after the grace time, even if other pings arrive. Requests therefore carry no
- * run ID (`rid`), so that any ping finishes the run, even if the process that started it was killed. See `Check.ping`
- * and `Check.get_status` in hc/api/models.py, healthchecks 4.3.
+ * Sends heartbeats through the Healthchecks pinging API (https://healthchecks.io/docs/http_api/). A request to the ping
+ * URL reports success. Appending `/start` reports the start of a run, and appending `/fail` reports a failure.
+ *
+ * Requests carry no run ID (`rid`), so any later success or failure ping finishes a run. This matters if the process
+ * that started the run was killed. An unfinished run would mark the check as down after the grace time, even if other
+ * pings arrive. See `Check.ping` and `Check.get_status` in hc/api/models.py, healthchecks 4.3.
  */
 export class Healthchecks implements HeartbeatSender {
   readonly name: string

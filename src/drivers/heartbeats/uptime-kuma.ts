@@ -45,9 +45,13 @@ export const uptimeKumaDriver = {
 const MAX_MESSAGE_BYTES = 1_000
 
 /**
- * Sends heartbeats to an Uptime Kuma Push monitor (`server/routers/api-router.js`). `status` is up or down, `msg` is a
- * human-readable description, and `ping` is the duration of the previous request in milliseconds, which Kuma plots.
- * Kuma responds with `{"ok":true}`, or with 404 and `ok: false` if the token is unknown or the monitor is paused.
+ * Sends heartbeats to an Uptime Kuma Push monitor (see `server/routers/api-router.js`). The query parameters are:
+ * - `status`: `up` or `down`.
+ * - `msg`: a human-readable description.
+ * - `ping`: the duration of the previous request in milliseconds, which Kuma plots.
+ *
+ * Kuma responds with `{"ok":true}`. If the token is unknown or the monitor is paused, it responds with 404 and
+ * `ok: false`.
  */
 class UptimeKuma implements HeartbeatSender {
   readonly name: string

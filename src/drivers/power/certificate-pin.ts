@@ -7,8 +7,9 @@ import { failed } from './verified-device.ts'
 const CONNECT_TIMEOUT_MS = 15_000
 
 /**
- * Returns the fingerprint of the host's certificate, to pin on first use. The value is undefined if the certificate is
- * trusted through a known authority, because a pin would break when the certificate is renewed.
+ * Returns the fingerprint of the host's certificate, so that it can be pinned on first use. The result's value is
+ * undefined if a trusted CA issued the certificate. Such a certificate is not pinned, because renewing it would break
+ * the pin.
  */
 export async function fetchCertificatePin(
   host: string,

@@ -14,8 +14,8 @@ export function basicAuthorization(username: string, password: string): string {
 }
 
 /**
- * Sends one request to a device and returns the response, whatever its HTTP status. A failure is marked as possibly
- * having taken effect only if the request was a switch command and may have reached the device.
+ * Sends one request to a device and returns the response, whatever its HTTP status. On failure, `mayHaveTakenEffect` is
+ * true only for a switch command that may have reached the device.
  */
 export async function httpRequest(request: HttpCall, call: DeviceCall): Promise<DeviceOutcome<HttpResponse>> {
   const response = await httpCall({ ...request, ...call })

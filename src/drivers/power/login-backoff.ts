@@ -9,8 +9,8 @@ const INITIAL_BACKOFF_MS = 60_000
 const MAX_BACKOFF_MS = 900_000
 
 /**
- * Delays further logins with credentials that a device has rejected. After too many failed logins, devices lock the
- * account, which also locks out the owner with the correct password. New credentials are tried immediately.
+ * Delays further logins with credentials that a device has rejected. Devices lock an account after too many failed
+ * logins, and then even the owner cannot log in. New credentials are tried immediately.
  */
 export class LoginBackoff {
   readonly #monoMs: () => number
@@ -20,7 +20,7 @@ export class LoginBackoff {
     this.#monoMs = monoMs
   }
 
-  /** Returns why these credentials must not be tried now, or undefined if they may be. */
+  /** Returns the reason why a login with these credentials is currently blocked, or undefined if it is allowed. */
   getBlockReason(credentials: string): string | undefined {
     const rejection = this.#lastRejection
     if (rejection?.digest !== hash('sha256', credentials) || rejection.count < LOGINS_BEFORE_BACKOFF) return undefined

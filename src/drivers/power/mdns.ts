@@ -16,7 +16,8 @@ const MAX_NAME_PARTS = 128
 
 /**
  * Queries for instances of `service`, such as `_http._tcp.local`, and returns those that `recognise` accepts. The query
- * is not sent from port 5353, so responders reply by unicast (RFC 6762, 6.7) and a local Avahi does not interfere.
+ * uses a source port other than 5353, which makes responders reply by unicast (RFC 6762, 6.7). This also avoids
+ * conflicts with a local Avahi daemon.
  */
 export function searchMdns(
   { bindAddress, mdns, waitMs }: DiscoveryNetwork,

@@ -15,8 +15,8 @@ const MAX_HEADLINE_LENGTH = 300
 export type Post = { readonly text: string; readonly parse_mode?: 'HTML' }
 
 /**
- * Splits the alerts from `startIndex` onward into posts. The more alerts there are, the more each is truncated, but
- * none is omitted. A retry that resumes after some posts were sent produces the same remaining posts.
+ * Splits the alerts into posts, starting at `startIndex`. In a message with many alerts, each alert is shortened, but
+ * none is omitted. A retry can resume at the first unsent alert, and the remaining posts will be the same.
  */
 export function* splitIntoTelegramPosts(
   startIndex: number,

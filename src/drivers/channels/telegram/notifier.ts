@@ -28,12 +28,12 @@ type ProgressByChat = Readonly<Record<string, Progress>>
 
 type ChatFailure = { readonly chat: string; readonly failure: PostFailure }
 
-/** If sending fails for several chats, the retry strategy that comes first in this list is used. */
+/** The kinds of retry advice, highest priority first. If several chats fail, the highest-priority advice is used. */
 const RETRY_ADVICE_PRIORITY = ['anew', 'later', 'plain', 'never'] as const
 
 /**
- * Sends messages through a Telegram bot. It can edit them but not read them back, because bots cannot read chat
- * history. Progress is tracked per chat, so that a failing chat does not delay the others and no chat gets a duplicate.
+ * Sends and edits messages through a Telegram bot. Messages cannot be read back, because bots cannot read chat history.
+ * Progress is tracked per chat, so that a failing chat does not delay the others and no chat gets a duplicate.
  */
 export class TelegramNotifier implements Notifier {
   readonly name: string
@@ -87,8 +87,8 @@ export class TelegramNotifier implements Notifier {
       const id = original[index]
       if (id === undefined) return this.#client.post(chat, body, signal)
       const edited = await this.#client.edit(chat, id, body, signal)
-      // If the edit failed because the chat has blocked the bot, no new message is sent in its place. A new message
-      // would be blocked too, and the other chats would get a duplicate.
+      // Do not fall back to a new message if the chat has blocked the bot. The new message would be blocked too, and
+      // the other chats would get a duplicate.
       return !edited.ok && edited.retryAdvice === 'never' ? edited : resendIfEditRejected(edited, isPlainText)
     }
     const options = { timeLimitMs: this.#settings.timeout, signal, now: this.#now }
@@ -174,7 +174,7 @@ class TelegramClient {
     const { silent, threadId } = this.#settings
     const [id = '', topic] = chat.split(':')
     const thread = topic === undefined ? threadId : Number(topic)
-    // The general topic has the ID 1 and is addressed by omitting the thread ID.
+    // To post to a forum's General topic (ID 1), the thread ID must be omitted.
     const options = {
       disable_notification: silent,
       message_thread_id: thread === 1 ? undefined : thread,
@@ -240,7 +240,8 @@ type TelegramResponse = {
 const CHAT_NOT_FOUND_PATTERN =
   /chat not found|message thread not found|group is deactivated|PEER_ID_INVALID|TOPIC_(?:CLOSED|DELETED)/i
 /**
- * Matches errors for edits that can never succeed. The Bot API passes on the upper-case codes from Telegram's servers.
+ * Matches the errors that mean a message can never be edited. The upper-case codes come from Telegram's servers, and
+ * the Bot API forwards them.
  */
 const NOT_EDITABLE_PATTERN =
   /message to edit not found|message can't be edited|no text in the message to edit|MESSAGE_(?:ID_INVALID|EDIT_TIME_EXPIRED|AUTHOR_REQUIRED)/i

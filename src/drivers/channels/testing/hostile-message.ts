@@ -105,7 +105,7 @@ export const hostileMessage: fc.Arbitrary<Message> = fc.record(
   { requiredKeys: ['key', 'thread', 'kind', 'status', 'severity', 'title', 'alerts', 'createdMs', 'sender'] },
 )
 
-/** Returns the indexes of the alerts whose summaries do not appear in the texts in the expected order. */
+/** Returns the indexes of the alerts whose summaries are missing from `texts` or appear out of order. */
 export function missingAlertIndexes(texts: readonly string[], message: Message): readonly number[] {
   if (titleContainsSummary(message)) return []
   const combinedText = texts.join('\n')

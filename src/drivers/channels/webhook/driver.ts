@@ -55,7 +55,7 @@ function isWebAddress(text: string): boolean {
 const METHODS = ['POST', 'PUT', 'PATCH', 'GET'] as const
 export type WebhookMethod = (typeof METHODS)[number]
 
-/** The body format that a short URL specifies. */
+/** The format of the request body, as configured by a shoutrrr-style `generic://` URL. */
 export type BodyFormat = {
   /**
    * Whether to omit the standard payload and send only the title, the message and the extra fields, as shoutrrr does
@@ -69,7 +69,7 @@ export type BodyFormat = {
 }
 
 export type WebhookSettings = InferSettings<typeof schema> & {
-  /** Only a short URL can set the method and the body format. */
+  /** `method` and `form` can be set only through a `generic://` URL. */
   readonly method?: WebhookMethod
   readonly form?: BodyFormat
 }
@@ -88,17 +88,17 @@ export const webhookDriver = {
 } satisfies ChannelDriver<WebhookSettings>
 
 /**
- * The query parameters that configure the channel and are removed from the target URL. To pass one of these names to
- * the target, prefix it with two underscores (`__title`).
+ * The query parameters that configure the channel itself. They are removed from the target URL. To send a parameter
+ * with one of these names to the target, prefix the name with two underscores, as in `__title`.
  */
 const CHANNEL_URL_PARAMETERS = ['contenttype', 'disabletls', 'template', 'title', 'titlekey', 'messagekey', 'method']
-/** Matches the headers that a short URL may not set, because they are reserved for the HTTP client or the watchdog. */
+/** Matches the headers that are reserved for the HTTP client or the watchdog. A `generic://` URL may not set them. */
 const FORBIDDEN_URL_HEADERS =
   /^(?:content-length|host|connection|transfer-encoding|expect|upgrade|te|trailer|x-watchdog-.*)$/i
 
 /**
- * The query parameters of a short URL, grouped by purpose. `targetParams` holds the parameters that are passed on to
- * the target URL, in their original encoding.
+ * The query parameters of a `generic://` URL, grouped by purpose. `targetParams` holds the parameters to pass on to the
+ * target URL, in their original encoding.
  */
 type ClassifiedQuery = {
   readonly targetParams: readonly string[]
@@ -108,10 +108,12 @@ type ClassifiedQuery = {
 }
 
 /**
- * Parses `generic://HOST/PATH?QUERY`, which uses https unless it has `generic+http://` or `?disabletls=yes`. As in
- * shoutrrr, `@NAME=VALUE` sets a header and `$NAME=VALUE` sets a body field. Both are removed from the target URL,
- * which may be logged by other servers. Other parameters are kept. See pkg/services/specialized/generic in
- * nicholas-fedor/shoutrrr 0.9.1.
+ * Parses `generic://HOST/PATH?QUERY` into webhook settings. The target URL uses HTTPS, unless the scheme is
+ * `generic+http` or a `generic://` URL has `disabletls=yes`.
+ *
+ * As in shoutrrr, `@NAME=VALUE` sets a header and `$NAME=VALUE` sets a body field. These parameters are removed from
+ * the target URL, because other servers may log that URL. Unrecognised parameters are kept. See
+ * pkg/services/specialized/generic in nicholas-fedor/shoutrrr 0.9.1.
  */
 export function fromUrl(url: URL): ShortUrlResult<WebhookSettings> {
   const { protocol, host } = url

@@ -18,8 +18,8 @@ import type { BodyFormat, WebhookSettings } from './driver.ts'
 const MIN_SECRET_LENGTH = 6
 
 /**
- * Posts each message as JSON. Any 2xx status is a success, and redirects are never followed. `X-Watchdog-Delivery`
- * holds the message's key, which is the same for every attempt so that the receiver can deduplicate.
+ * Posts each message as JSON. Any 2xx status is a success, and redirects are never followed. The `X-Watchdog-Delivery`
+ * header holds the message's key. The key is the same for every attempt, so the receiver can detect duplicates.
  */
 export class WebhookNotifier implements Notifier {
   readonly name: string
@@ -84,9 +84,7 @@ export class WebhookNotifier implements Notifier {
   }
 }
 
-/**
- * Returns the parts of a URL that may be secret and could be echoed in an error page, as in `Cannot POST /hooks/T0KEN`.
- */
+/** Returns the parts of a URL that may be secret. An error page could echo them, as in `Cannot POST /hooks/T0KEN`. */
 function secretUrlParts(address: string): string[] {
   if (!URL.canParse(address)) return []
   const { username, password, pathname, search } = new URL(address)
@@ -97,7 +95,9 @@ function secretUrlParts(address: string): string[] {
     .filter((part, index) => (index < 4 ? part !== '' : part.length >= MIN_SECRET_LENGTH))
 }
 
-/** Returns an excerpt of the response body, or an empty string for an HTML page, which would be unreadable. */
+/**
+ * Returns an excerpt of the response body. Returns an empty string for an HTML page, because its markup is unreadable.
+ */
 function extractErrorText({ text, headers }: HttpResponse, secrets: readonly string[]): string {
   const type = String(headers['content-type'] ?? '')
   return /html/i.test(type) || text.trimStart().startsWith('<') ? '' : redactedExcerpt(text, secrets)
@@ -106,8 +106,9 @@ function extractErrorText({ text, headers }: HttpResponse, secrets: readonly str
 const SHORT_FORM_TEXT_LENGTH = 2000
 
 /**
- * Builds the body that a short URL specifies: the standard payload with extra fields, or only the fields that shoutrrr
- * would send. The message text repeats the title, because such a receiver may display nothing else.
+ * Builds the request body for a channel that is configured with a `generic://` URL. The body is either the standard
+ * payload plus extra fields, or only the fields that shoutrrr would send. The message field starts with the title,
+ * because the receiver may display only that field.
  */
 function buildCustomBody(
   { omitsStandardPayload, titleKey, messageKey, extraFields }: BodyFormat,
@@ -127,9 +128,11 @@ function buildCustomBody(
 }
 
 /**
- * Returns the value of `X-Watchdog-Signature`, `t=SECONDS,v1=HEX`, in which HEX is the HMAC-SHA256 of `SECONDS.BODY`. A
- * receiver should compute it over the raw body, compare it in constant time and reject signatures older than a few
- * minutes to prevent replays. Each attempt is signed again.
+ * Returns the value of the `X-Watchdog-Signature` header. The format is `t=SECONDS,v1=HEX`, where HEX is the
+ * HMAC-SHA256 of `SECONDS.BODY`. Each attempt gets a new signature.
+ *
+ * A receiver should compute the HMAC over the raw body and compare it in constant time. To prevent replays, it should
+ * reject signatures that are more than a few minutes old.
  */
 export function computeWebhookSignature(body: string, secret: string, nowMs: number): string {
   const seconds = Math.floor(nowMs / 1000)

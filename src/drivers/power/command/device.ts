@@ -29,8 +29,8 @@ export class CommandDevice implements PowerDevice {
   }
 
   /**
-   * Identifies the device. Its ID is the output of the `identify` command if there is one, otherwise the configured ID,
-   * and otherwise a hash of the status command.
+   * Identifies the device. The device ID is the output of the `identify` command. If there is no such command, the
+   * configured ID is used. If there is no configured ID either, a hash of the status command is used.
    */
   async identify(signal: AbortSignal): Promise<DeviceOutcome<DeviceIdentity>> {
     const { command, id } = this.#settings

@@ -16,7 +16,7 @@ const argvSchema = () =>
 
 const singleLineSchema = () => z.string().regex(/^[^\r\n\0]+$/, 'expected a single line of text')
 
-/** The configuration of a `command` power device. Outlet labels and limits are configured outside the driver. */
+/** The driver-specific settings of a `command` power device. Outlet labels and limits are not part of this schema. */
 export const schema = z.strictObject({
   command: z
     .union(
@@ -74,7 +74,7 @@ export const schema = z.strictObject({
 
 export type CommandSettings = z.output<typeof schema>
 
-/** The time needed to stop a program that timed out: SIGTERM, then SIGKILL, then reading its remaining output. */
+/** The time needed to stop a timed-out program. It covers SIGTERM, SIGKILL and reading the remaining output. */
 const KILL_MARGIN_MS = 3000
 
 /** The power driver that runs a user's program. */
@@ -86,8 +86,8 @@ export const commandDriver = {
     return { outlet: 'required', names: outletNames.filter((name) => typeof name === 'string') }
   },
   endpoint: ({ command }) => JSON.stringify(command),
-  // In the worst case, switching takes one run of the on or off command, the whole verification period, and one more
-  // run of the status command that starts just before that period ends.
+  // The worst case is the sum of three durations: the on or off command, the whole verification period, and a final
+  // status command. That command can start just before the verification period ends.
   slowestCommandMs: (settings) => 2 * (settings.timeout + KILL_MARGIN_MS) + settings.verifyWithin,
   async create(name, settings) {
     const { CommandDevice } = await import('./device.ts')

@@ -17,8 +17,8 @@ import { type AgentRun, parseOutletList, parseOutletState, parseUnknownOptions, 
 const MAX_OUTPUT_BYTES = 256 * 1024
 const KILL_GRACE_MS = 1000
 /**
- * The time limit for querying outlets one by one in `identify`. It is short because a power cycle or a user is waiting
- * for the result.
+ * The time limit for `identify` to query the outlets one by one. The limit is short because `identify` blocks a power
+ * cycle or a waiting user.
  */
 const IDENTIFY_TIME_LIMIT_MS = 8000
 /**
@@ -34,16 +34,17 @@ const DEVICE_WIDE_ERRORS: readonly DeviceErrorCode[] = ['unreachable', 'timeout'
 const ADDRESS_OPTIONS = ['ip', 'ipaddr', 'address', 'hostname', 'devices', 'device', 'ipport', 'port', 'plug'] as const
 
 /**
- * A power device that a ClusterLabs fence agent controls. Each OFF and ON is verified with `status`. The `reboot`
- * action is never used, because it reports success even if turning the power back on failed.
+ * A power device that is controlled through a ClusterLabs fence agent. Each OFF and ON command is verified with the
+ * `status` action. The `reboot` action is never used, because it reports success even if turning the power back on
+ * failed.
  */
 export class FenceDevice implements PowerDevice {
   readonly name: string
   readonly driver = 'fence'
   readonly #settings: FenceSettings
-  /** The most recent outlet list, if the fence agent lists outlets without their states. Otherwise it is empty. */
+  /** The outlets that the fence agent last listed without their states. Empty if the agent's list includes states. */
   #outletsWithoutState: readonly OutletReading[] = []
-  /** The states that `identify` has just read. Any further run of the agent discards them. */
+  /** The outlet states that `identify` has just read. They are discarded the next time the fence agent runs. */
   #recentReadings: { readonly outlets: readonly OutletReading[]; readonly atMs: number } | undefined
 
   constructor(name: string, settings: FenceSettings) {
@@ -67,8 +68,8 @@ export class FenceDevice implements PowerDevice {
     const found = await this.#readOutlets(IDENTIFY_TIME_LIMIT_MS, signal)
     if (found.ok) this.#recentReadings = { outlets: found.value, atMs: performance.now() }
     else {
-      // If the agent cannot list outlets and refuses `status` without an outlet, use `monitor` to check that the device
-      // responds.
+      // Some agents cannot list outlets and also reject `status` without an outlet. For those agents, use `monitor` to
+      // check that the device responds.
       if (found.error.code !== 'refused') return found
       const monitor = await this.#run('monitor', '', signal)
       if ('error' in monitor) return deviceFailure(monitor.error)
@@ -115,9 +116,10 @@ export class FenceDevice implements PowerDevice {
 
   /**
    * Runs `status` for each listed outlet that is not yet in `existingReadings`. This is needed because the agents for
-   * SNMP PDUs and NETIO list every outlet as UNKNOWN. Outlets are queried one at a time, since some devices allow only
-   * one session. Outlets that are not queried within `timeLimitMs` are omitted, so the caller must read them separately
-   * if it needs them.
+   * SNMP PDUs and NETIO list every outlet as UNKNOWN.
+   *
+   * Outlets are queried one at a time, since some devices allow only one session. After `timeLimitMs`, the remaining
+   * outlets are omitted from the result. The caller must read them separately if it needs them.
    */
   async #readEachOutlet(
     existingReadings: readonly OutletReading[],
@@ -222,8 +224,8 @@ export class FenceDevice implements PowerDevice {
 
 /**
  * Reports whether an outlet number is missing from the device's list of outlets. This check is needed because
- * `fence_apc_snmp` reports an outlet that does not exist as OFF: it treats every value other than "on" that way,
- * including the "no such instance" response of SNMP v2c and v3.
+ * `fence_apc_snmp` reports a nonexistent outlet as OFF. That agent treats every value other than "on" as OFF, including
+ * the "no such instance" response of SNMP v2c and v3.
  */
 function isUnlistedOutletNumber(outlet: string, listedOutlets: readonly OutletReading[]): boolean {
   const isNumber = (text: string) => /^\d+$/.test(text)

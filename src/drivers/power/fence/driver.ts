@@ -6,7 +6,7 @@ import { findUnencryptedSecret } from './unencrypted-secret.ts'
 const ONE_LINE = /^[^\r\n\0]*$/
 const OPTION_NAME = /^[a-z][a-z0-9_-]*$/i
 
-/** The configuration of a `fence` power device. Outlet labels and limits are configured outside the driver. */
+/** The driver-specific settings of a `fence` power device. Outlet labels and limits are not part of this schema. */
 export const schema = z.strictObject({
   agent: z
     .string()
@@ -47,7 +47,7 @@ export const schema = z.strictObject({
 
 export type FenceSettings = z.output<typeof schema>
 
-/** The time needed to stop an agent that timed out: SIGTERM, then SIGKILL, then reading its remaining output. */
+/** The time needed to stop a timed-out fence agent. It covers SIGTERM, SIGKILL and reading the remaining output. */
 const KILL_MARGIN_MS = 3000
 
 /**

@@ -7,7 +7,7 @@ export type AgentAction = 'on' | 'off' | 'status' | 'monitor' | 'list' | 'list-s
 /** Matches the options that are treated as secrets even if the configuration gives them as plain values. */
 export const SECRET_OPTION_PATTERN = /pass|secret|token|community|api.?key/i
 
-/** The text for an agent's standard input, and the secret values in it that must be redacted from any output. */
+/** The input for a fence agent. `text` goes to its standard input. `secrets` must be redacted from any output. */
 export type AgentInput = { readonly text: string; readonly secrets: readonly string[] }
 
 /**
@@ -50,8 +50,8 @@ function resolveOptionValue(option: FenceSettings['options'][string]): string | 
 }
 
 /**
- * Quotes a value that would otherwise be altered by the fence agent, which trims each line and strips one pair of
- * double quotes.
+ * Quotes a value if the fence agent would otherwise alter it. Agents trim each line and strip one pair of double
+ * quotes.
  */
 function quoteIfNeeded(value: string): string {
   return value !== value.trim() || /^".*"$/.test(value) ? `"${value}"` : value

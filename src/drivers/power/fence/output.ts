@@ -8,8 +8,8 @@ const MAX_OUTLETS = 1024
 
 /**
  * Interprets the result of `status`: exit code 0 means ON and 2 means OFF. Returns undefined if the output contradicts
- * the exit code. Programs also exit with 2 on a usage error, which must not be mistaken for confirmation that the power
- * is off.
+ * the exit code. The output is checked because programs also exit with 2 on a usage error. Such an error must not be
+ * mistaken for OFF.
  */
 export function parseOutletState(outcome: ChildOutcome): OutletReading['state'] | undefined {
   if (outcome.termination.kind !== 'exited' || outcome.timedOut || outcome.aborted) return undefined
@@ -47,7 +47,7 @@ export type AgentRun = {
   readonly action: string
   readonly outcome: ChildOutcome
   readonly secrets: readonly string[]
-  /** Whether the action switches power. Only such an action can have taken effect despite a failure. */
+  /** Whether the action turns the power on or off. If so, it may have taken effect even if the agent failed. */
   readonly switchesPower: boolean
 }
 
@@ -66,7 +66,7 @@ const ERROR_BY_EXIT_CODE: Readonly<Record<number, DeviceErrorCode>> = {
   12: 'no-such-outlet',
 }
 
-/** Most agents exit with 1 for any error, so the error is classified by their message. */
+/** Maps a fence agent's error messages to error codes. This is needed because most agents exit with 1 for any error. */
 const ERROR_BY_MESSAGE: readonly {
   readonly pattern: RegExp
   readonly code: DeviceErrorCode
@@ -167,7 +167,8 @@ function agentErrorLine(outcome: ChildOutcome, secrets: readonly string[]): stri
 }
 
 /**
- * Removes the value that the agent echoes for an unknown option, because it may be a password under a mistyped name.
+ * Removes the value from an agent's "Ignoring unknown option" message. The value could be a password whose option name
+ * was mistyped.
  */
 function withoutOptionValue(line: string): string {
   return line.replace(/(Ignoring unknown option '[^=']*)=.*/, "$1'")

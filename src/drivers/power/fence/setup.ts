@@ -52,8 +52,8 @@ export const setup: DeviceSetup<FenceSettings> = {
     return { ok: true, value: [{ key: 'options', value: options }] }
   },
   /**
-   * Identifies the device and then reads all outlets, because `identify` may run out of time before it has read every
-   * outlet of a large PDU.
+   * Identifies the device and then reads all outlets. The extra read is needed because `identify` has a time limit and
+   * may skip some outlets of a large PDU.
    */
   async inspect(settings) {
     const device = new FenceDevice('pdu', settings)

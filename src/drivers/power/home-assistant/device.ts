@@ -21,8 +21,8 @@ import {
 import type { HomeAssistantSettings } from './driver.ts'
 
 /**
- * The number of new power readings needed to confirm a state. A single reading is not enough, because the device may
- * have sent it before it received the command.
+ * The number of new power readings needed to confirm that a switch command took effect. One is not enough, because the
+ * device may have sent that reading before the command arrived.
  */
 const READINGS_NEEDED_TO_CONFIRM = 2
 const MIN_LOAD_WATTS = 1
@@ -44,19 +44,22 @@ export function createHomeAssistantDevice(name: string, settings: HomeAssistantS
 }
 
 /**
- * Controls a switch through Home Assistant, which serves cached states. `update_entity` makes Home Assistant poll the
- * device if the integration supports polling, but the call succeeds even if the poll fails. For a push-only integration
- * (MQTT), the call just rewrites the old state with a new `last_reported` (`async_update_ha_state`). Only a changed
- * value proves that the state came from the device. After a command, the state is therefore unknown until the switch
- * changes or its power sensor repeatedly reports values that match the switch state.
+ * Controls a switch through Home Assistant.
+ *
+ * Home Assistant serves cached states, and there is no reliable way to refresh them. `update_entity` polls the device
+ * if the integration supports polling, but it succeeds even if the poll fails. For a push-only integration such as
+ * MQTT, it only gives the old state a new `last_reported` timestamp (see `async_update_ha_state`).
+ *
+ * Only a changed value proves that the state came from the device. After a command, the state is therefore reported as
+ * unknown until the switch state changes. Repeated new power readings that agree with the switch state also confirm it.
  */
 class HomeAssistantProtocol implements DeviceProtocol {
   readonly #settings: HomeAssistantSettings
   #lastState: EntityState | undefined
   #lastWatts: number | undefined
   /**
-   * Whether the switch or its sensor has changed since the watchdog started. Until then, the cached state may not
-   * reflect an OFF command that was sent before the watchdog restarted.
+   * Whether the switch or its sensor has changed since the watchdog started. If not, the cached state may be stale. For
+   * example, it may not reflect an OFF command sent just before the watchdog restarted.
    */
   #hasSeenChange = false
   #unconfirmedCommand: { readonly stateBeforeCommand: EntityState; confirmingReadings: number } | undefined
@@ -93,8 +96,8 @@ class HomeAssistantProtocol implements DeviceProtocol {
   }
 
   async switch({ state }: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<void>> {
-    // Call the service of the entity's own domain. A service of another domain would ignore the entity and still report
-    // success.
+    // Use the service from the entity's own domain, such as `switch.turn_on` for a switch. A service from another
+    // domain would ignore the entity and still report success.
     const [domain] = this.#settings.entity.split('.')
     const sent = await this.#callService(`${domain}/turn_${state}`, call)
     if (this.#lastState !== undefined && (sent.ok || sent.error.mayHaveTakenEffect)) {
@@ -107,8 +110,8 @@ class HomeAssistantProtocol implements DeviceProtocol {
   }
 
   /**
-   * Tracks changes by value, not by timestamp, because Home Assistant gives retained values new timestamps after a
-   * restart.
+   * Records changes of the switch and its power sensor, and uses them to confirm a pending command. Changes are
+   * detected by value, not by timestamp, because Home Assistant gives retained values new timestamps after a restart.
    */
   #trackChanges(entityState: EntityState, watts: number | undefined): void {
     if (toSwitchState(entityState) === 'unknown') return
@@ -121,8 +124,8 @@ class HomeAssistantProtocol implements DeviceProtocol {
     if (pendingCommand === undefined) return
     if (isNewValue && entityState.state === (watts >= MIN_LOAD_WATTS ? 'on' : 'off'))
       pendingCommand.confirmingReadings += 1
-    // If there is no power sensor, an operator can confirm the state only by reloading the integration in Home
-    // Assistant, which changes `last_changed`.
+    // Without a power sensor, an operator can still confirm the state by reloading the integration in Home Assistant. A
+    // reload updates `last_changed`.
     const isReloaded =
       this.#lastWatts === undefined && entityState.last_changed !== pendingCommand.stateBeforeCommand.last_changed
     if (hasSwitched || isReloaded || pendingCommand.confirmingReadings >= READINGS_NEEDED_TO_CONFIRM)

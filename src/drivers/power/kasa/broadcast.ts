@@ -27,7 +27,8 @@ export type DiscoveredKasaDevice = {
   readonly address: string
   readonly model: string
   /**
-   * Only legacy discovery reports the alias and device ID. The `device_id` of the newer protocol is an unrelated hash.
+   * The device's name. Only legacy discovery reports `alias` and `deviceId`. The newer protocol has a `device_id`
+   * field, but it holds an unrelated hash.
    */
   readonly alias?: string
   readonly deviceId?: string

@@ -29,8 +29,8 @@ async function replaceRule(
 }
 
 /**
- * Verifies that the outlet has a turn-on rule if `shouldExist` is true, and that it has none otherwise. If the firmware
- * cannot list its rules, the preceding change is assumed to have succeeded.
+ * Verifies that the presence of a turn-on rule for the outlet matches `shouldExist`. Returns success if the firmware
+ * cannot list its rules, because there is then no way to check.
  */
 async function verifyTimerRule(
   { queue, timers, target }: Countdown,
@@ -52,8 +52,8 @@ async function verifyTimerRule(
 
 /**
  * Arms the device's countdown timer to turn the outlet on after `seconds`. An outlet can have only one countdown rule.
- * If the device reports that a rule already exists, the rules are cleared and the rule is added again, because an
- * earlier attempt may have succeeded even though its response was lost.
+ * If the device reports that a rule already exists, the rule is replaced once more. This can happen if an earlier
+ * attempt succeeded but its response was lost.
  */
 export async function armTimer(countdown: Countdown, seconds: number, signal: AbortSignal): Promise<TimerResult> {
   let added = await replaceRule(countdown, seconds, signal)

@@ -65,11 +65,14 @@ export class KasaDevice implements PowerDevice {
   readonly #queue: RequestQueue
   readonly #closeController = new AbortController()
   readonly #reader: DeviceReader
-  /** The timers that were armed but have not been confirmed as running since their outlet was turned off. */
+  /**
+   * The armed timers that still need to be checked, by outlet. Turning an outlet off can cancel its timer, so the timer
+   * is checked after the outlet is off.
+   */
   readonly #unconfirmedTimers = new Map<string, { readonly deviceId: string; readonly dueMonoMs: number }>()
   /**
-   * The device ID from the last `identify`, which the caller has compared with the expected ID. A device with a
-   * different ID is never switched.
+   * The device ID from the last `identify` call. The caller of `identify` checks it against the expected ID. A device
+   * that later reports a different ID is never switched.
    */
   #deviceId: string | undefined
   #snapshot: { readonly info: DeviceSnapshot; readonly atMonoMs: number } | undefined
@@ -168,7 +171,9 @@ export class KasaDevice implements PowerDevice {
     this.#queue.discardSessions()
   }
 
-  /** Runs one call within its time budget, and adds the device and the operation to the message of any failure. */
+  /**
+   * Runs one device call with a time limit. If the call fails, the error message names the device and the operation.
+   */
   async #call<T>(
     operation: string,
     signal: AbortSignal,
@@ -271,12 +276,12 @@ export class KasaDevice implements PowerDevice {
   /**
    * Sends a switch command.
    *
-   * A command for a single plug contains no outlet ID, so a power strip that had taken over the plug's address would
-   * switch all its outlets. A plug is therefore identified before each attempt. Each retry also starts with a new
-   * handshake, because some firmware drops the session after every request.
+   * A single plug is identified before each attempt, because its commands contain no outlet ID. If a power strip took
+   * over the plug's IP address, such a command would switch all of the strip's outlets. Each retry also starts with a
+   * new handshake, because some firmware drops the session after every request.
    *
-   * A command for a power strip may use the outlet ID from an earlier reading (`snapshot`) without identifying the
-   * device again, because any other device would reject that ID.
+   * A power strip does not need to be identified again if `snapshot` (an earlier reading) has the outlet ID. Any other
+   * device would reject that ID.
    */
   async #switch(
     outlet: string,
@@ -322,12 +327,11 @@ export class KasaDevice implements PowerDevice {
 }
 
 /**
- * A timeout for one call. `signal` aborts when the timeout expires or when any of the source signals passed to
- * `startDeadline` aborts.
+ * A timeout for one call. `signal` aborts when the timeout expires or when a signal passed to `startDeadline` aborts.
  */
 export type Deadline = {
   readonly signal: AbortSignal
-  /** Reports whether the timeout expired before any source signal aborted. */
+  /** Reports whether the timeout caused the abort, rather than a signal passed to `startDeadline`. */
   expired(): boolean
   /** Releases the timer and the listeners. */
   end(): void

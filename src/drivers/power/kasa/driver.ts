@@ -6,7 +6,7 @@ import { callBudgetMs } from './budget.ts'
 
 const HOST_NAME_PATTERN = /^[A-Za-z0-9](?:[A-Za-z0-9._-]*[A-Za-z0-9])?$/
 
-/** The configuration of a `kasa` power device. Outlet labels and limits are configured outside the driver. */
+/** The driver-specific settings of a `kasa` power device. Outlet labels and limits are not part of this schema. */
 export const schema = z
   .strictObject({
     address: z

@@ -28,8 +28,8 @@ export const toOutletReading = ({ outlet, state, alias, faults }: KasaOutlet, wa
 export class DeviceReader {
   readonly #queue: RequestQueue
   /**
-   * The JSON protocol to use with each transport. Each entry starts as the most common protocol for that transport and
-   * is switched if the device replies in the other protocol.
+   * The JSON protocol to use with each transport. Each transport starts with its most common protocol. The entry is
+   * updated if the device replies in a different protocol.
    */
   readonly #dialects: Record<TransportKind, Dialect> = {
     klap: iotDialect,
@@ -74,9 +74,9 @@ export class DeviceReader {
   }
 
   /**
-   * Reads an outlet's power in watts, trying each API method in `meters`. To avoid repeating a failure for the
-   * remaining outlets, it removes unsupported methods from `meters`, and clears `meters` if the device sends no valid
-   * response.
+   * Reads an outlet's power in watts, trying each API method in `meters`. It modifies `meters` so that a failure is not
+   * repeated for the remaining outlets. Unsupported methods are removed, and the set is cleared if the device sends no
+   * valid response.
    */
   async #readWatts({ target }: KasaOutlet, meters: Set<Meter>, signal: AbortSignal): Promise<number | undefined> {
     for (const meter of meters) {

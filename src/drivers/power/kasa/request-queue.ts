@@ -17,8 +17,8 @@ import { requestFailure } from './transports/session.ts'
 const BACKOFF_AFTER_DISCONNECT_MS = 250
 
 /**
- * A device that throttles handshakes responds as if the password were wrong, so a failed authentication is retried
- * after these delays.
+ * The delays before retrying a failed authentication. Retrying can help, because a device that throttles handshakes
+ * responds as if the password were wrong.
  */
 const AUTH_RETRY_DELAYS_MS = [1000, 2000, 4000]
 const MAX_AUTH_FAILURES = AUTH_RETRY_DELAYS_MS.length + 1
@@ -171,8 +171,8 @@ export class RequestQueue {
         mayHaveTakenEffect,
       })
       if (NON_RETRYABLE_CAUSES.includes(result.cause)) return fail(result.cause, result.description)
-      // A cached session may have expired since the last request, so retry once with a new session without counting the
-      // failed attempt.
+      // The cached session may have expired since the last request, so retry once with a new session. This retry does
+      // not count towards the attempt limit.
       if (result.reusedSession === true && result.cause !== 'timeout' && !sessionRenewed) {
         sessionRenewed = true
         continue

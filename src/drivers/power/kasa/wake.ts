@@ -7,8 +7,8 @@ import { crc32 } from 'node:zlib'
 export const DISCOVERY_PORT_V2 = 20_002
 
 /**
- * The fixed probe of the newer discovery protocol, as python-kasa documents it: version 2, no payload, and the CRC-32
- * of the header at the end. The response is a 16-byte header followed by unencrypted JSON.
+ * The fixed discovery request of the newer (v2) protocol, as documented by python-kasa. It is a version 2 header that
+ * ends with its own CRC-32, and it has no payload. The response is a 16-byte header followed by unencrypted JSON.
  */
 export const PROBE_V2 = Buffer.from('020000010000000000000000463cb5d3', 'hex')
 
@@ -16,8 +16,8 @@ let cachedRsaProbe: Promise<Buffer> | undefined
 
 /**
  * Sends discovery datagrams to one device, without waiting for a response. After a power loss, a Tapo plug with
- * firmware 1.4.6 keeps its HTTP port closed until it has been discovered. It is not known whether the plug needs the
- * fixed probe or the RSA probe, so both are sent.
+ * firmware 1.4.6 keeps its HTTP port closed until it has been discovered. Both `PROBE_V2` and the probe with an RSA key
+ * are sent, because it is not known which one the plug needs.
  */
 export function wakeDevice(address: string): void {
   send(PROBE_V2, address)

@@ -22,7 +22,10 @@ import type { NutOutletSettings } from './driver.ts'
 // This driver is based on docs/nut-names.txt, server/netinstcmd.c, server/netuser.c and drivers/snmp-ups.c in NUT
 // 2.8.5.
 
-/** Outlet 0 and commands without a number are excluded, because they switch the whole device. */
+/**
+ * Matches the command that turns off one outlet or outlet group. It excludes outlet 0 and commands without an outlet
+ * number, because they switch the whole device.
+ */
 const OFF_COMMAND_PATTERN = /^outlet\.((?:group\.)?[1-9]\d*)\.load\.off$/
 
 const ERROR_CODE_BY_FAILURE: Readonly<Record<NutFailure, DeviceErrorCode>> = {

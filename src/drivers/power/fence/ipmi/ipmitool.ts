@@ -6,8 +6,8 @@ import { failed } from '../../verified-device.ts'
 import type { IpmiSettings } from './driver.ts'
 
 /**
- * The cipher suites to try by default. ipmitool is always given a suite, because it would otherwise query the BMC for
- * its suites, which takes 10 s if the BMC ignores the query.
+ * The cipher suites to try by default. A suite is always passed to ipmitool explicitly. Otherwise ipmitool would query
+ * the BMC for its supported suites, which takes 10 s if the BMC ignores the query.
  */
 const DEFAULT_CIPHERS = [3, 17]
 const MAX_PASSWORD_BYTES = 20
@@ -37,7 +37,8 @@ const KNOWN_ERRORS: readonly (readonly [RegExp, DeviceErrorCode, string])[] = [
     'no reply: check the address and make sure IPMI over LAN is enabled in the BMC',
   ],
   [/Unable to send RAW command .*rsp=0x(?:c1|d4)/, 'not-supported', 'the command is not supported'],
-  // The BMC responded to the first message, because otherwise the "no reply" pattern above would have matched.
+  // This error is not a connectivity problem. If the BMC had not responded at all, the "no reply" entry above would
+  // have matched first.
   [
     /Unable to establish IPMI v2/,
     'protocol-unsupported',
@@ -45,7 +46,10 @@ const KNOWN_ERRORS: readonly (readonly [RegExp, DeviceErrorCode, string])[] = [
   ],
 ]
 
-/** Reports whether another cipher suite might work. A BMC limits the privilege level separately for each suite. */
+/**
+ * Reports whether a failed command might succeed with another cipher suite. This includes privilege errors, because a
+ * BMC has a separate privilege limit for each suite.
+ */
 function mayNeedOtherCipher(result: DeviceOutcome<string>): boolean {
   return (
     !result.ok &&
@@ -91,8 +95,8 @@ export class Ipmitool {
 
   async #run(command: readonly string[], password: string, signal: AbortSignal): Promise<DeviceOutcome<string>> {
     const { ipmitool, address, port, username, privilege, timeout } = this.#settings
-    // ipmitool tries two kinds of initial request, sends each twice, and waits longer after each attempt. All attempts
-    // must fit in the timeout.
+    // Choose the retry interval so that all attempts fit in the timeout. ipmitool tries two kinds of initial request,
+    // sends each twice, and waits longer after each attempt.
     const retrySeconds = Math.max(1, Math.floor(timeout / 7000))
     const options = {
       I: 'lanplus',

@@ -3,8 +3,8 @@ import { searchByUdp } from '../../udp-search.ts'
 import { failed } from '../../verified-device.ts'
 
 /**
- * The RMCP presence ping, which needs no login, and the first bytes of the reply. Both were tested against OpenIPMI's
- * ipmi_sim.
+ * `PING` is an RMCP presence ping, which needs no login. `PONG` is the start of the expected reply. Both were tested
+ * against OpenIPMI's ipmi_sim.
  */
 const PING = Buffer.from('0600ff06000011be80000000', 'hex')
 const PONG = Buffer.from('06000011be40', 'hex')

@@ -2,7 +2,7 @@ import type { DeviceErrorCode, OutletReading } from '../../../../ports/power-dev
 
 export type JsonObject = Readonly<Record<string, unknown>>
 
-/** The address of exactly one outlet of a strip. TP-Link's API calls the outlets children. */
+/** Identifies one outlet of a power strip. In TP-Link's API, an outlet is called a "child". */
 export type ChildTarget = { readonly kind: 'child'; readonly childId: string }
 
 /** The target of a command. `plug` is a device that reported a single relay and no children. */

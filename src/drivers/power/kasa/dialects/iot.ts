@@ -14,7 +14,10 @@ import {
 } from './dialect.ts'
 import { parseSysinfo } from './iot-sysinfo.ts'
 
-/** These codes mean `module not support`, `member not support` and `entry not exist` (an unknown child). */
+/**
+ * Maps the device's error codes: -1 is `module not support`, -2 is `member not support`, and -14 is `entry not exist`
+ * (an unknown outlet).
+ */
 const DEVICE_ERROR_BY_CODE: Readonly<Record<number, DeviceErrorCode>> = {
   [-1]: 'not-supported',
   [-2]: 'not-supported',
@@ -39,8 +42,8 @@ function buildMessage(
 export const buildSysinfoMessage = (): KasaRequest => buildMessage('device', 'system', 'get_sysinfo', {}, false)
 
 /**
- * Builds a switch command. A strip may switch every outlet if the `context` field is missing, so the field is omitted
- * only for a device that is known to be a single plug.
+ * Builds a switch command. The `context` field selects the outlet, and a power strip may switch every outlet if it is
+ * missing. The field is therefore omitted only for a known single plug.
  */
 export function buildRelayMessage(target: OutletTarget, state: 'on' | 'off'): KasaRequest {
   const message = buildMessage(target, 'system', 'set_relay_state', { state: state === 'on' ? 1 : 0 }, true)

@@ -4,7 +4,10 @@ export type KasaCredentials = { readonly username: string; readonly password: st
 
 export const TAPO_DEFAULT_ACCOUNT: KasaCredentials = { username: 'test@tp-link.net', password: 'test' }
 
-/** These accounts are tried after the configured one, because cloud-bound devices have been seen to revert to them. */
+/**
+ * TP-Link's default accounts, which are tried after the configured account. Even devices that are linked to a cloud
+ * account have been seen to revert to these defaults.
+ */
 const DEFAULT_ACCOUNTS: readonly KasaCredentials[] = [
   { username: 'kasa@tp-link.net', password: 'kasaSetup' },
   TAPO_DEFAULT_ACCOUNT,
@@ -12,8 +15,8 @@ const DEFAULT_ACCOUNTS: readonly KasaCredentials[] = [
 ]
 
 /**
- * The maximum number of words in the username whose capitalization is varied. With three variants per word, there are
- * at most 243 candidates, which take a few milliseconds to hash.
+ * Limits how many words of the username are tried with different capitalization. Three variants per word give at most
+ * 243 candidates, which take a few milliseconds to hash.
  */
 const MAX_RECAPITALIZED_WORDS = 5
 
@@ -41,8 +44,8 @@ export class KasaAccount {
   }
 
   /**
-   * Yields all plausible credentials, most likely first. Use it only with protocols that can check credentials offline,
-   * so that a wrong guess is not a failed login.
+   * Yields all plausible credentials, most likely first. Use this only with protocols that can check credentials
+   * offline. With other protocols, each wrong guess would be a failed login on the device.
    */
   *candidates(): Generator<KasaCredentials> {
     const credentials = this.read()
@@ -52,14 +55,14 @@ export class KasaAccount {
   }
 
   /**
-   * Records the capitalization of the username that the device accepted, for later use by protocols that cannot try
-   * every variant.
+   * Remembers the username exactly as the device accepted it. Protocols that cannot try every capitalization use this
+   * spelling later.
    */
   rememberAccepted({ username }: KasaCredentials): void {
     this.#acceptedUsername = username
   }
 
-  /** Like `read`, but capitalizes the username as the device last accepted it, if known. */
+  /** Like `read`, but uses the capitalization of the username that the device last accepted, if any. */
   preferredCredentials(): KasaCredentials | string {
     const credentials = this.read()
     const username = this.#acceptedUsername

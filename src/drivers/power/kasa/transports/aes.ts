@@ -28,7 +28,10 @@ import {
 
 const HEADERS: Headers = { 'Content-Type': 'application/json', Accept: 'application/json', requestByApp: 'true' }
 
-/** These codes mean wrong credentials, a failed login, and two kinds of unrecognised login format. */
+/**
+ * The error codes for a rejected login: wrong credentials (-1501), login failed (1111), and unrecognised login format
+ * (-1003 and -1008).
+ */
 const LOGIN_REJECTED_CODES = [-1501, 1111, -1003, -1008]
 
 const envelopeSchema = z.object({
@@ -49,9 +52,11 @@ type Tunnel = {
 
 /**
  * Implements the AES ("securePassthrough") handshake, following transports/aestransport.py in python-kasa at a29d061.
- * The device sends a session key encrypted with the client's RSA key, and the client encrypts its credentials with the
- * session key. The device is not authenticated, so any server at its address receives the credentials. The oldest
- * firmware needs the password itself instead of a hash. The password itself is sent only if `mayRevealPassword` is set.
+ * The device sends a session key encrypted with the client's RSA key. The client then encrypts its credentials with the
+ * session key.
+ *
+ * The handshake does not authenticate the device, so any server at the device's address would receive the credentials.
+ * The oldest firmware needs the actual password instead of a hash, but it is sent only if `mayRevealPassword` is set.
  */
 export function aesHandshake(
   { endpoint, account }: TransportContext,

@@ -38,16 +38,19 @@ const CAUSES_BY_RELEVANCE: readonly FailureCause[] = [
 ]
 
 /**
- * Detects and remembers which transport a device supports. The supported transport can change at any time: the
- * account's "Third-Party Compatibility" setting opens the legacy port, a power cut closes that port, and a firmware
- * update replaces AES with KLAP or KLAP with TPAP. If a failure suggests such a change, the other transports are tried
- * immediately. After a timeout, they are not tried until the next attempt.
+ * Detects and remembers which transport a device supports. The supported transport can change at any time:
+ * - The account's "Third-Party Compatibility" setting opens the legacy port.
+ * - A power cut closes the legacy port.
+ * - A firmware update replaces AES with KLAP, or KLAP with TPAP.
+ *
+ * If a failure suggests such a change, the other transports are tried immediately. After a timeout, they are not tried
+ * until the next attempt.
  */
 export class TransportDetector {
   readonly #transports: readonly Transport[]
   #preferredIndex = 0
 
-  /** `transports` is in order of preference, and has a single entry if the configuration selects one. */
+  /** `transports` lists the transports to try, preferred first. It has one entry if the user configured a transport. */
   constructor(transports: readonly Transport[]) {
     this.#transports = transports
   }
@@ -138,8 +141,8 @@ async function exchangeJson(
 }
 
 /**
- * Reports whether the failure may mean that the device does not support this transport. A failure after a successful
- * handshake does not, because the handshake proves that the transport is supported.
+ * Reports whether the failure suggests trying another transport. A failure after a successful handshake never does,
+ * because the handshake proves that the device supports this transport.
  */
 function suggestsOtherTransport(transport: Transport, failure: ExchangeFailure): boolean {
   if (failure.cause === 'aborted' || failure.cause === 'late' || failure.cause === 'unreachable') return false
@@ -150,7 +153,8 @@ function suggestsOtherTransport(transport: Transport, failure: ExchangeFailure):
 function mergeFailures(previous: ExchangeFailure, latest: ExchangeFailure): ExchangeFailure {
   const isLatestMoreRelevant = CAUSES_BY_RELEVANCE.indexOf(latest.cause) < CAUSES_BY_RELEVANCE.indexOf(previous.cause)
   const [first, second] = isLatestMoreRelevant ? [latest, previous] : [previous, latest]
-  // If the device has reported the actual problem, mentioning its closed legacy port would be misleading.
+  // If one transport failed on the login or the protocol, omit the other's "connection refused" error. The closed port
+  // is not the cause, so mentioning it would mislead the user.
   const isNoise = second.cause === 'refused' && ['mismatch', 'denied', 'unsupported'].includes(first.cause)
   return {
     ...first,

@@ -100,7 +100,8 @@ export function classifySocketError(
  * more (`tcp_orphan_retries` in tcp(7)), and a power-off command could arrive long after it was abandoned.
  */
 export function resetConnection(socket: Socket): void {
-  // A socket that is still connecting has sent nothing, and Node would wait for the connection before resetting it.
+  // Destroy a socket that is still connecting, because it has sent nothing yet. `resetAndDestroy` would wait until the
+  // connection is established.
   if (socket.connecting) socket.destroy()
   else socket.resetAndDestroy()
 }

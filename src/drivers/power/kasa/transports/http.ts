@@ -82,7 +82,8 @@ export function post(
   const timer = setTimeout(() => fail(timeoutFailure(endpoint, path, connected)), endpoint.timeoutMs)
   signal.addEventListener('abort', onAbort, { once: true })
   readResponse(outgoing, endpoint.port, settle, fail)
-  // The body is written only after connecting, because earlier writes would be queued and could be sent too late.
+  // Write the body only once the socket is connected. Node would buffer an earlier write and might send it after the
+  // deadline.
   outgoing.on('socket', (socket) =>
     socket.once('connect', () => {
       if (!canSend()) return fail(DEADLINE_PASSED_FAILURE)

@@ -19,8 +19,8 @@ const EXPIRY_MARGIN_SECONDS = 1200
 /** These failures indicate that the firmware has dropped the session. */
 const SESSION_DROP_CAUSES: readonly FailureCause[] = ['session-lost', 'garbage', 'disconnected']
 /**
- * After this many consecutive dropped sessions, the firmware is assumed to allow only one request per session. One drop
- * is not enough, because the phone app can also cause a drop.
+ * If the device drops this many sessions in a row, its firmware is assumed to allow only one request per session. A
+ * single drop proves nothing, because TP-Link's phone app can also cause one.
  */
 const SINGLE_USE_SESSION_DROPS = 2
 
@@ -59,7 +59,7 @@ export const requestFailure = (cause: FailureCause, description: string, wasSent
 
 /**
  * Parses the JSON reply to a protocol's first handshake message. An invalid reply or a disconnect is treated as
- * "protocol not supported", because firmware that lacks the protocol may react in either way.
+ * "protocol not supported". Firmware that lacks the protocol can cause either one.
  */
 export function parseFirstReply(reply: HttpReply, protocol: string): StepResult<Readonly<Record<string, unknown>>> {
   if (!reply.ok && !SESSION_DROP_CAUSES.includes(reply.cause)) return handshakeFailure(reply.cause, reply.description)

@@ -7,8 +7,8 @@ const SIGNATURE_BYTES = 32
 const BLOCK_BYTES = 16
 
 /**
- * The keys of one session. The sequence number is a signed 32-bit integer, as the device parses it from the query
- * string.
+ * The keys of one session. Sequence numbers are signed 32-bit integers, because that is how the device parses them from
+ * the query string.
  */
 export type KlapKeys = {
   readonly key: Buffer
@@ -17,7 +17,7 @@ export type KlapKeys = {
   readonly firstSeq: number
 }
 
-/** Derives the session's keys from both seeds and the account's hash. */
+/** Derives the session keys from the client's seed, the device's seed and the hash of the credentials. */
 export function deriveKeys(localSeed: Uint8Array, remoteSeed: Uint8Array, auth: Uint8Array): KlapKeys {
   const ivAndSeq = sha256('iv', localSeed, remoteSeed, auth)
   return {

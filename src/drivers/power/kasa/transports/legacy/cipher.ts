@@ -2,7 +2,8 @@ const INITIAL_KEY = 171
 const LENGTH_BYTES = 4
 
 /**
- * Applies the legacy obfuscation, which XORs each byte with the previous ciphertext byte and the first byte with 171.
+ * Obfuscates text for the legacy protocol. The first byte is XORed with 171. Each later byte is XORed with the previous
+ * output byte.
  */
 export function xorEncrypt(text: string): Buffer {
   const bytes = Buffer.from(text, 'utf8')

@@ -152,7 +152,8 @@ async function sendLoginStep<T>(
   if (!reply.ok) return handshakeFailure(reply.cause, reply.description)
   const envelope = envelopeSchema.safeParse(parseJson(reply.body.toString())).data
   if (envelope !== undefined && envelope.error_code !== 0) {
-    // Firmware rejects a proof with various codes, and may count each rejection towards a lockout.
+    // Treat any error in the `pake_share` step as a rejected login. The code for a wrong password varies, and each
+    // rejection may count towards a lockout.
     const isRejection = step === 'pake_share' || LOGIN_REJECTED_CODES.includes(envelope.error_code)
     return isRejection
       ? loginDeniedFailure(envelope)

@@ -65,8 +65,8 @@ function computePoints({ w0, w1, x, verifierShare }: ProverInput) {
 }
 
 /**
- * Encodes w0 for the transcript. Unlike the RFC, TPAP strips leading zero bytes, but keeps one if the result has an odd
- * length and its top bit is set.
+ * Encodes w0 for the transcript. Unlike RFC 9383, TPAP strips the leading zero bytes. One zero byte is kept if the
+ * stripped value has an odd length and its top bit is set.
  */
 function encodeW0(w0: bigint): Buffer {
   const bytes = bigIntToBytes(w0)
@@ -101,9 +101,11 @@ function ecdhFromSecret(secret: bigint): ECDH {
 }
 
 /**
- * Computes the scalar multiple kP with OpenSSL, so that the secret k is not multiplied in JavaScript. ECDH yields only
- * the x coordinate, which two points share. To pick the correct point, P is added to one candidate and the x coordinate
- * of the sum is compared with that of (k + 1)P.
+ * Multiplies the point P by the secret scalar k. This uses OpenSSL's ECDH, so that the secret is not multiplied in
+ * JavaScript.
+ *
+ * ECDH returns only the x coordinate, which leaves two candidate points. The correct candidate Q is the one for which Q
+ * + P has the same x coordinate as (k + 1)P.
  */
 function multiply(point: Buffer, k: bigint): Buffer {
   const even = validatePoint(Buffer.concat([Buffer.of(2), ecdhFromSecret(k).computeSecret(point)]))
