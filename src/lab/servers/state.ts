@@ -88,7 +88,7 @@ export type LabState = {
   readonly cuts: readonly PowerCut[]
   readonly relayChanges: readonly RelayChange[]
   readonly violations: readonly ProtocolViolation[]
-  /** One entry, such as `pve1:/dev/sda`, for each time that an API request woke a sleeping disk. */
+  /** The sleeping disks that API requests have woken, such as `pve1:/dev/sda`. A disk is listed once per wake-up. */
   readonly wokenDisks: readonly string[]
 }
 

@@ -76,8 +76,8 @@ function encodeDer(tag: number, ...contents: readonly Buffer[]): Buffer {
 const derSequence = (...contents: readonly Buffer[]) => encodeDer(0x30, ...contents)
 
 /**
- * Encodes a positive integer in DER. Its first non-zero byte must be below 0x80, or the result is read as a negative
- * number.
+ * Encodes a positive integer in DER. The first non-zero byte of `value` must be below 0x80. Otherwise, decoders read
+ * the result as a negative number.
  */
 function derInteger(value: number): Buffer {
   const bytes = Buffer.alloc(4)

@@ -2,8 +2,8 @@ import { once } from 'node:events'
 import { createServer } from 'node:net'
 
 /**
- * The last address octet and the port on which a process listens to reserve a /24 subnet. No lab server or daemon uses
- * this address.
+ * A process reserves a /24 subnet by listening on this address within the subnet. `host` is the last octet. No lab
+ * server or daemon uses this address.
  */
 const RESERVATION_ENDPOINT = { host: 254, port: 8001 }
 

@@ -22,8 +22,7 @@ export function actOnSite(world: World, action: SiteAction): LabActionResult {
 }
 
 function setMainsPower(world: World, on: boolean): LabActionResult {
-  // Update the battery charge first, so that the elapsed time is accounted for at the previous charge or discharge
-  // rate.
+  // Update the battery charge before switching the mains, because switching changes the charge or discharge rate.
   for (const ups of world.upses) updateCharge(world, ups)
   world.mainsOn = on
   for (const ups of world.upses) {

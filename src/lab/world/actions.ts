@@ -11,7 +11,7 @@ type HostActionVariants =
   | { readonly kind: 'panic'; readonly host: string; readonly rebootsAfterMs?: number }
   | { readonly kind: 'cut-net'; readonly host: string }
   /**
-   * Restores the host's network, lets future boots succeed, and recovers the host if its kernel or user space has hung.
+   * Clears the host's faults. The network is restored, future boots succeed, and a hung kernel or user space resumes.
    */
   | { readonly kind: 'heal'; readonly host: string }
   | { readonly kind: 'shutdown'; readonly host: string }
@@ -24,7 +24,7 @@ type HostActionVariants =
   | { readonly kind: 'set-boot-time'; readonly host: string; readonly bootMs: number }
   /** Sets the power, in watts, that the running host draws in addition to its idle power. */
   | { readonly kind: 'set-load'; readonly host: string; readonly watts: number; readonly forMs?: number }
-  /** Toggles the firmware setting that decides whether the host starts or stays off when power returns. */
+  /** Toggles the firmware setting that keeps the host off when power returns. */
   | { readonly kind: 'stay-off'; readonly host: string }
   /** Swaps the host's power cables with those of a neighbouring host. Neither host loses power. */
   | { readonly kind: 'swap-plug'; readonly host: string }
@@ -49,8 +49,8 @@ type StripActionVariants =
 type UpsActionVariants =
   | { readonly kind: 'set-battery'; readonly ups: string; readonly percent: number }
   /**
-   * These actions inject upsd faults. `ups-heard` simulates a restart of upsd, which clears all faults and the forced
-   * shutdown flag.
+   * The first three actions inject upsd faults. `ups-heard` simulates a restart of upsd, which clears all faults and
+   * the forced shutdown flag.
    */
   | { readonly kind: 'ups-silent' | 'ups-stale' | 'ups-driver-gone' | 'ups-heard'; readonly ups: string }
   | { readonly kind: 'ups-fsd'; readonly ups: string }
@@ -59,7 +59,7 @@ type UpsActionVariants =
    * valid value.
    */
   | { readonly kind: 'ups-says'; readonly ups: string; readonly variables: Readonly<Record<string, string>> }
-  /** Switches the circuit breaker of this UPS only. The rest of the site keeps mains power. */
+  /** Cuts or restores mains power to one UPS by switching its circuit breaker. The rest of the site is not affected. */
   | { readonly kind: 'ups-mains-off' | 'ups-mains-on'; readonly ups: string }
   | { readonly kind: 'ups-command'; readonly ups: string; readonly command: UpsCommand }
 

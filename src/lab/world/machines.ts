@@ -76,8 +76,8 @@ export type Host = {
 }
 
 /**
- * The simulated fault of a UPS as seen through the NUT server (upsd): none, stale data, a disconnected driver, or no
- * response at all.
+ * A simulated UPS fault, as seen by a client of the NUT server (upsd). `stale` means stale data, `driver-gone` means
+ * that the driver is disconnected, and `silent` means that upsd does not respond.
  */
 export type UpsFault = 'none' | 'stale' | 'driver-gone' | 'silent'
 

@@ -12,9 +12,11 @@ const KERNEL_REPLY: SimulatedProbeResult = { says: 'life', proves: 'kernel' }
 const USERLAND_REPLY: SimulatedProbeResult = { says: 'life', proves: 'userland' }
 
 /**
- * Returns the result of probing a host from the watchdog, or from the host `from` if it is given. The watchdog's own
- * network faults do not affect probes from a host. A host whose user space has hung accepts `banner` and `http`
- * connections without responding, which proves only that its kernel is running.
+ * Returns the result of probing a host. The probe is sent by the host `from`, or by the watchdog if `from` is omitted.
+ * A fault in the watchdog's network affects only the watchdog's own probes.
+ *
+ * If user space has hung, the host accepts `banner` and `http` connections but sends no response. Such a result proves
+ * that the kernel is running, but not that user space is.
  */
 export function simulateProbe(world: World, host: Host, kind: SimulatedProbeKind, from?: Host): SimulatedProbeResult {
   const isProberOffline =

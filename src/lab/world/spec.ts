@@ -4,7 +4,7 @@ import type { ClusterSpec } from './cluster/spec.ts'
 export type OutletAddress = { readonly strip: string; readonly outlet: number }
 
 /**
- * A host's power draw in each state, in watts. It is split evenly between the host's power supplies that have power.
+ * A host's power draw in each state, in watts. The draw is split evenly between the outlets that are powering the host.
  */
 export type HostWatts = {
   readonly booting: number
@@ -73,7 +73,9 @@ export type UpsSpec = {
   readonly chargingWatts?: number
   /** The initial charge, by default 100 percent. */
   readonly chargePercent?: number
-  /** On battery, the UPS reports a low battery at or below this charge. The default is 20 percent. */
+  /**
+   * The UPS reports a low battery if it is on battery and the charge is at or below this percentage. The default is 20.
+   */
   readonly lowBatteryPercent?: number
 }
 

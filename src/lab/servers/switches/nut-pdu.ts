@@ -11,8 +11,8 @@ type Session = { USERNAME?: string; PASSWORD?: string }
 /** Emulates upsd with one switched PDU, based on server/netinstcmd.c and server/netuser.c of NUT 2.8.5. */
 export class NutPduServer extends SwitchServer {
   /**
-   * Simulates the interval between two polls by the NUT driver. While this is true, upsd serves cached values and does
-   * not detect that the PDU is offline.
+   * If true, upsd serves cached values and does not detect that the PDU is offline. This simulates a NUT driver that
+   * has not yet polled the PDU again.
    */
   isBetweenPolls = false
   protected override readonly isHub = true
@@ -78,8 +78,7 @@ export class NutPduServer extends SwitchServer {
     return 'OK'
   }
 
-  // Returns the supported instant commands. This method and the following ones emulate the NUT driver, so they can also
-  // serve as the driver for a real upsd.
+  // The following methods emulate the NUT driver. They can also serve as the driver for a real upsd.
 
   commands(): string[] {
     const outletNames = this.environment.strip.outlets.map(({ index }) => `outlet.${index + 1}`)

@@ -27,14 +27,12 @@ export abstract class SwitchServer {
   /** The required credentials, or undefined if authentication is disabled. */
   login: Login | undefined
   /**
-   * Simulates an outage of the hub, such as Home Assistant, that controls the device. Call `follow` after changing this
-   * field, to apply the change to the listening socket.
+   * Whether the hub that controls the device, such as Home Assistant, is down. After changing this field, call `follow`
+   * to update the listening socket.
    */
   isHubDown = false
   protected readonly environment: SwitchEnvironment
-  /**
-   * Whether this server is a hub, such as Home Assistant, which keeps responding while the device behind it is offline.
-   */
+  /** Whether this server is a hub such as Home Assistant. A hub keeps responding even if the device is offline. */
   protected readonly isHub: boolean = false
   #listener!: Listener
   #scheduledFault: SwitchFault | undefined
@@ -46,8 +44,8 @@ export abstract class SwitchServer {
   }
 
   /**
-   * Returns the watchdog configuration for this device, without `name`. `secret` is a reference to the password, and
-   * `index` selects one of a hub's switches.
+   * Returns the device's entry for the watchdog's configuration file, without the `name` key. `secret` is the
+   * configuration value that refers to the password or token. For a hub, `index` selects the switch.
    */
   abstract settings(secret: object, index?: number): Record<string, unknown>
 
@@ -93,7 +91,10 @@ export abstract class SwitchServer {
     return isStripReachable(this.environment.world, this.environment.strip)
   }
 
-  /** Switches a relay, subject to any scheduled fault. Returns whether the relay is now in the requested state. */
+  /**
+   * Sends an ON or OFF command to a relay. If a fault is scheduled, it applies to this command. Returns whether the
+   * relay is now in the requested state.
+   */
   protected switchRelay(outlet: Outlet, on: boolean): boolean {
     const { world } = this.environment
     const fault = this.#scheduledFault

@@ -7,8 +7,8 @@ import { HttpSwitchServer, type SwitchRequest, type SwitchResponse } from './swi
  */
 export class TasmotaServer extends HttpSwitchServer {
   /**
-   * Whether to emulate old firmware, which has no `TimedPower` command, reports the relay states as a single number,
-   * and responds to a failed login with HTTP 200.
+   * Whether to emulate old firmware. Old firmware has no `TimedPower` command and reports the relay states as a single
+   * number. It also responds to a failed login with HTTP 200.
    */
   hasOldFirmware = false
   /** Whether all relays share one meter, as they do on most strips. */
@@ -64,7 +64,10 @@ export class TasmotaServer extends HttpSwitchServer {
     return timed !== undefined && payload === undefined ? { TimedPower: 'Done' } : this.#relayStates(outlets)
   }
 
-  /** Handles `TimedPower`. If the payload has no state, the relay turns on now and off later. */
+  /**
+   * Handles the `TimedPower` command, which switches a relay and switches it back after a delay. The payload is
+   * `MILLISECONDS,STATE`, and the state defaults to `on`.
+   */
   #handleTimedPower(outlet: Outlet, payload: string | undefined): void {
     clearTimers(outlet)
     if (payload === undefined) return

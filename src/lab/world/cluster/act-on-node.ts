@@ -7,8 +7,8 @@ import type { Cluster, Node } from './types.ts'
 import { findNode } from './view.ts'
 
 /**
- * The time that a node takes to leave maintenance mode. The HA manager processes the command in its next iteration, and
- * the node's local resource manager follows one iteration later.
+ * The time that a node takes to leave maintenance mode. The HA manager processes the command in its next loop
+ * iteration. The node's local resource manager changes its mode one iteration later.
  */
 const MAINTENANCE_EXIT_DELAY_MS = 20_000
 

@@ -55,14 +55,14 @@ type NodeAction =
       readonly kind: 'updates'
       readonly host: string
       readonly packages: readonly { readonly package: string; readonly from: string; readonly to: string }[]
-      /** A newly installed kernel, which makes the node require a reboot. */
+      /** The version of a newly installed kernel. If set, the node requires a reboot. */
       readonly kernel?: string
     }
   /** Stops watchdog-mux. If an HA daemon is connected to it, the watchdog device resets the machine. */
   | { readonly kind: 'stop-watchdog-mux'; readonly host: string }
   /**
-   * Stops or starts the node's corosync-qdevice daemon. While the daemon is stopped, the node loses the QDevice's vote
-   * and its API reports the QDevice status as `{}`.
+   * Stops or starts the node's corosync-qdevice daemon. While the daemon is stopped, the node does not get the
+   * QDevice's vote. The node's API then reports the QDevice status as `{}`.
    */
   | { readonly kind: 'qdevice-daemon-stop' | 'qdevice-daemon-start'; readonly host: string }
 

@@ -9,7 +9,7 @@ import type { Cluster, Guest, Node, NodeState, Service, ServiceState } from './t
 
 export const CRM_LOOP_INTERVAL_MS = 10_000
 export const FENCE_DELAY_MS = 60_000
-/** The time after which the HA manager lock expires if the master node did not release it. */
+/** The HA manager lock expires this long after it was last renewed, unless the master node releases it first. */
 export const MANAGER_LOCK_TIMEOUT_MS = 120_000
 
 /**
@@ -86,8 +86,8 @@ function isServiceMovable({ state }: Service): boolean {
 }
 
 /**
- * Completes the fencing of a node once its HA agent lock has expired. Until then, the node might still be running its
- * services.
+ * Completes the fencing of a node once its HA agent lock has expired. The wait is necessary because the node might run
+ * its services for as long as it holds the lock.
  */
 function completeFencing(world: World, cluster: Cluster, master: Node, node: Node): void {
   const lockExpiresAtMs = node.lrm.lockMs + AGENT_LOCK_TIMEOUT_MS
@@ -111,7 +111,7 @@ function updateService(world: World, cluster: Cluster, master: Node, service: Se
     const target =
       service.state === 'migrate' ? findMigrationTarget(cluster, service) : selectRecoveryNode(cluster, guest)
     if (target === undefined) {
-      // If no target node is available, a migration is abandoned, whereas a recovery keeps waiting for one.
+      // No target node is available. A migration is abandoned, but a recovery keeps waiting for a target.
       if (service.state === 'migrate') endMigration(world, cluster, master, service, guest)
       return
     }
@@ -137,9 +137,11 @@ function updateService(world: World, cluster: Cluster, master: Node, service: Se
 }
 
 /**
- * Starts a migration that a user requested, or one that moves a service off a node in maintenance or back to that node
- * afterwards. The HA manager does this in its next iteration, does not check for free memory, and retries a failed
- * migration forever (`next_state_started` in PVE/HA/Manager.pm of pve-ha-manager 5.2.0).
+ * Starts migrating a service if a user requested a migration or if the service's node is in maintenance. Also migrates
+ * the service back after the maintenance.
+ *
+ * The migration starts in the HA manager's next loop iteration. The manager does not check for free memory, and it
+ * retries a failed migration forever (`next_state_started` in PVE/HA/Manager.pm of pve-ha-manager 5.2.0).
  */
 function beginMigration(world: World, cluster: Cluster, master: Node, service: Service, guest: Guest): void {
   const isDrained = cluster.ha.nodeStates[service.node] === 'maintenance'
@@ -163,8 +165,8 @@ function beginMigration(world: World, cluster: Cluster, master: Node, service: S
 }
 
 /**
- * Moves a service to its requested state in the HA manager's next iteration, including transitions to and from
- * `ignored`. Returns true if a transition was made or scheduled.
+ * Changes a service to its requested state in the HA manager's next loop iteration. This includes changes to and from
+ * `ignored`. Returns true if the change was made or scheduled.
  */
 function applyRequestedState(world: World, cluster: Cluster, master: Node, service: Service, guest: Guest): boolean {
   const { requestedState, state } = service

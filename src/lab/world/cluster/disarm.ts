@@ -2,7 +2,7 @@ import { actionRefused, actionSucceeded, type LabActionResult } from '../actions
 import type { World } from '../types.ts'
 import type { Cluster } from './types.ts'
 
-/** Disarms HA, which releases all watchdogs as soon as no service is being fenced, recovered or migrated. */
+/** Starts disarming HA. The nodes release their HA watchdogs once no service is being fenced, recovered or migrated. */
 export function disarmHa(world: World, cluster: Cluster, mode: 'freeze' | 'ignore'): LabActionResult {
   const { ha } = cluster
   if (!cluster.disarmsHa) {

@@ -7,7 +7,10 @@ import type { Cluster, Guest, GuestSystem } from './types.ts'
 const GUEST_BOOT_MS = 20_000
 export const GUEST_WATCHDOG_TIMEOUT_S = 30
 
-/** Returns a guest's system state, creating it on first use and updating it after starts and migrations. */
+/**
+ * Returns the state of a guest's QEMU process and operating system. The state is created on first use. It is updated if
+ * the guest has been restarted or migrated since the last call.
+ */
 export function getGuestSystem(guest: Guest): GuestSystem {
   guest.system ??= {
     os: 'debian',

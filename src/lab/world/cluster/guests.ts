@@ -6,12 +6,12 @@ import { isStorageActive } from './storage.ts'
 import { addTask } from './tasks.ts'
 import type { Cluster, Guest, Node } from './types.ts'
 
-/** The delay before a booted node begins to start its onboot guests, one after the other. */
+/** The delay before a node starts its first `onboot` guest, measured from when the node has booted and has quorum. */
 export const AUTOSTART_DELAY_MS = 10_000
 const AUTOSTART_SPACING_MS = 5_000
 export const GUEST_START_MS = 5_000
 
-/** Starts the guests that are due to start, whether because of their `onboot` option, HA or an API request. */
+/** Starts the guests that are due to start. A start is triggered by the `onboot` option, by HA or by an API request. */
 export function stepGuests(world: World, cluster: Cluster): void {
   for (const node of cluster.nodes) startOnbootGuests(world, cluster, node)
   for (const guest of cluster.guests) {
@@ -112,7 +112,8 @@ export function guestLockedMessage({ type, lock }: Guest): string {
 
 /** Returns the reason why the guest cannot start on this node, or undefined if it can. */
 export function findGuestStartError(world: World, cluster: Cluster, node: Node, guest: Guest): string | undefined {
-  // HA starts guests with --skiplock, and a hibernated guest resumes despite its lock.
+  // A lock prevents the start, with two exceptions: HA starts guests with --skiplock, and a hibernated guest can
+  // resume.
   if (guest.lock !== undefined && guest.lock !== 'suspended' && !isHaManaged(cluster, guest))
     return guestLockedMessage(guest)
   const storage = cluster.storages.find(({ name }) => name === guest.storage)

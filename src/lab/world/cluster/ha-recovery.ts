@@ -7,7 +7,10 @@ import type { Cluster, Guest, Node, Service } from './types.ts'
 // node based only on the rules and the number of guests per node. It does not check in advance whether the guest can
 // start there.
 
-/** Returns the guest and all guests that are tied to it by positive affinity rules, directly or transitively. */
+/**
+ * Returns the VMIDs of all guests that must run on the same node as `vmid`, including `vmid` itself. Positive affinity
+ * rules are followed transitively.
+ */
 function findAffinityGroup({ haRules }: Cluster, vmid: number): Set<number> {
   const found = new Set([vmid])
   for (const member of found) {
@@ -35,8 +38,8 @@ function findActiveServiceNode({ ha }: Cluster, guest: Guest): string | undefine
 function computeNodeScore(cluster: Cluster, { name }: Node): number {
   const isManaged = ({ id }: Guest) =>
     cluster.ha.services.some((candidate) => candidate.guest === id && candidate.state !== 'ignored')
-  // Since pve-ha-manager 5.1.2, a node's score also includes running guests that HA does not manage. `disarmsHa` is
-  // used here as the version check.
+  // Since pve-ha-manager 5.1.2, a node's score also includes running guests that HA does not manage. The lab uses
+  // `disarmsHa` as an approximate version check, because disarming was added in 5.1.3.
   const isCounted = (guest: Guest) =>
     isManaged(guest)
       ? findActiveServiceNode(cluster, guest) === name
@@ -127,9 +130,11 @@ function canRelocate(cluster: Cluster, guest: Guest, source: Node, target: Node)
 }
 
 /**
- * Handles a failed start. After a recovery, HA tries other nodes up to `max_relocate` times. If the guest cannot be
- * migrated, HA retries on the current node. For simplicity, any other failed start leads directly to the error state,
- * which is the usual outcome in Proxmox.
+ * Handles an HA service that failed to start. If the service was recovered from a fenced node, HA tries up to
+ * `max_relocate` other nodes. If the guest cannot be migrated, HA retries on the current node.
+ *
+ * For simplicity, a service that was not recovered enters the error state immediately. That is also the usual final
+ * state in Proxmox.
  */
 export function handleFailedStart(world: World, cluster: Cluster, service: Service, guest: Guest, node: Node): void {
   service.failedNodes?.push(node.name)
@@ -148,7 +153,10 @@ export function handleFailedStart(world: World, cluster: Cluster, service: Servi
 /** Returns the nodes that run a Ceph monitor, which are the first three. Every node has an OSD. */
 export const getCephMonitorNodes = ({ nodes }: Cluster) => nodes.slice(0, 3)
 
-/** Reports whether Ceph has a quorum, and every placement group has enough copies. */
+/**
+ * Reports whether Ceph accepts writes. The monitors must have quorum, and every placement group must have at least
+ * `minSize` replicas online.
+ */
 export function isCephWritable(cluster: Cluster): boolean {
   const { nodes, cephPool } = cluster
   const countRunning = (members: readonly Node[]) => members.filter(({ running }) => running).length

@@ -4,8 +4,8 @@ import type { Boot, Cluster, Node } from './types.ts'
 const MAX_LINES = 600
 const MAX_BOOTS = 6
 /**
- * Journal lines written within this time before a power cut are lost, unless they were synced to disk. The value is
- * based on observed losses.
+ * A power cut loses the journal lines that are newer than this, unless they were synced to disk. The value is based on
+ * observed losses.
  */
 const UNSYNCED_WINDOW_MS = 30_000
 

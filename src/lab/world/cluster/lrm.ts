@@ -5,18 +5,16 @@ import { LEAVE_DELAY_MS } from './membership.ts'
 import { scheduleStepAt } from './schedule.ts'
 import type { Cluster, LrmState, Node } from './types.ts'
 
-/**
- * The loop interval of the local resource manager (LRM), and the idle time after which it releases its lock and its
- * watchdog.
- */
+/** The interval between loop iterations of the local resource manager (LRM). */
 export const LRM_LOOP_INTERVAL_MS = 5_000
+/** After this long without HA services, the LRM releases its agent lock and closes its watchdog. */
 export const LRM_IDLE_TIMEOUT_MS = 600_000
 /** A node's HA agent lock expires this long after it was last renewed. */
 export const AGENT_LOCK_TIMEOUT_MS = 120_000
 /**
- * The steps of a watchdog reset, as delays since the LRM last sent a keep-alive: watchdog-mux logs a warning, declares
- * the LRM expired and exits, and finally the watchdog device resets the machine. The delays were observed with
- * pve-ha-manager 5.2.
+ * The next four constants are the timeline of a watchdog reset, measured from the LRM's last keep-alive. First,
+ * watchdog-mux logs a warning. It then logs that the LRM has expired, and exits. Finally, the watchdog device resets
+ * the machine. The delays were observed with pve-ha-manager 5.2.
  */
 export const MUX_WARNING_DELAY_MS = 50_000
 export const MUX_CLIENT_TIMEOUT_MS = 60_000
@@ -52,7 +50,7 @@ function updateLrmState(world: World, cluster: Cluster, node: Node): void {
 function stepActiveLrm(world: World, cluster: Cluster, node: Node): void {
   const { lrm } = node
   if (!node.quorate) {
-    // Count the watchdog timeout from the moment when the link failed, which is a few seconds before corosync detected
+    // The watchdog timeout starts when the link fails. The node loses quorum a few seconds later, when corosync detects
     // the failure.
     lrm.watchdogUnfedSinceMs ??= node.quorumSinceMs - LEAVE_DELAY_MS
     lrm.lockMs = lrm.watchdogUnfedSinceMs

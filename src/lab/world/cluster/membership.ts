@@ -4,8 +4,8 @@ import { scheduleStepAt } from './schedule.ts'
 import type { Cluster, Node, Peer } from './types.ts'
 
 /**
- * With corosync 3 and Proxmox's timings, an unresponsive node is dropped from the cluster after about 7 s, and rejoins
- * 3 s after it responds again.
+ * Corosync drops an unresponsive node from the cluster after about 7 s. The node rejoins 3 s after it responds again.
+ * These delays apply to corosync 3 with Proxmox's settings.
  */
 export const LEAVE_DELAY_MS = 7_000
 export const JOIN_DELAY_MS = 3_000
@@ -30,9 +30,11 @@ export function listVisibleMembers(cluster: Cluster, node: Node): readonly Node[
 }
 
 /**
- * Updates each node's list of cluster members. If a link is cut in one direction, only the node that no longer receives
- * messages drops the other node. In real corosync, the nodes disagree like this for only a few seconds. The lab keeps
- * the disagreement because it is a harder test of the watchdog's safety guards.
+ * Updates each node's list of cluster members.
+ *
+ * A one-way link failure makes the lists inconsistent. If A stops receiving messages from B, A drops B, but B keeps A.
+ * Real corosync resolves this within a few seconds. The lab does not, because that is a harder test of the watchdog's
+ * safety guards.
  */
 export function updateMembership(world: World, cluster: Cluster): void {
   for (const node of cluster.nodes) {

@@ -22,8 +22,8 @@ export function neededVotes(cluster: Cluster): number {
 }
 
 /**
- * Returns the number of quorum votes that the node sees, including the QDevice's votes if the QDevice votes for the
- * node's partition.
+ * Returns the total quorum votes in the node's partition. The QDevice's votes are included if it has chosen that
+ * partition.
  */
 export function presentVotes(cluster: Cluster, node: Node): number {
   const votes = listVisibleMembers(cluster, node).reduce((sum, member) => sum + member.votes, 0)

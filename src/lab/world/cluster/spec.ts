@@ -28,8 +28,8 @@ export type GuestSpec = {
   /** Whether the guest has a PCI device (VM) or a bind mount (container), which prevents migration. */
   readonly passthrough?: boolean
   /**
-   * The only nodes on which HA may run the guest. The API reports them as a strict node affinity rule, or as a
-   * restricted group before Proxmox VE 9.
+   * If set, HA may run the guest only on these nodes. Since Proxmox VE 9, the API reports this as a strict node
+   * affinity rule. Earlier releases report a restricted HA group.
    */
   readonly haNodes?: readonly string[]
   /** The number of other nodes that HA tries after a failed start, by default 1. */
@@ -131,8 +131,8 @@ export type ClusterSpec = {
   /** The Proxmox VE release, by default `9.2`. */
   readonly version?: ProxmoxVersion
   /**
-   * Whether the cluster supports disarming HA and reporting that state, which requires pve-ha-manager 5.1.3. The
-   * default is true for Proxmox VE 9.2.
+   * Whether HA can be disarmed and reports whether it is armed. This requires pve-ha-manager 5.1.3. The default is true
+   * for Proxmox VE 9.2.
    */
   readonly disarmsHa?: boolean
   /** The cluster's nodes. By default, every host of the cluster is a node with one vote. */

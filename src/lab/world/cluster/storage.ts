@@ -17,7 +17,7 @@ export function isStorageEnabled({ disabled, nodes }: Storage, node: string): bo
   return !disabled && nodes?.includes(node) !== false
 }
 
-/** How long pmxcfs keeps a storage's active status after pvestatd last reported it, even if the node reboots. */
+/** pmxcfs still lists a storage as active for this long after pvestatd last reported it, even if the node reboots. */
 const STORAGE_STATUS_TTL_MS = 300_000
 
 /** Reports whether `/cluster/resources` still lists the storage as available although it is no longer mounted. */

@@ -12,8 +12,8 @@ export type Peer = {
    */
   member: boolean
   /**
-   * The time at which the peer left the cluster. The guests that the peer was running are still reported as running for
-   * `GUEST_STATUS_TTL_MS` after this time.
+   * The time at which the peer left the cluster. For `GUEST_STATUS_TTL_MS` after that, this node still reports the
+   * peer's running guests as running.
    */
   lostMs: number
   lastRunningGuestIds: readonly string[]
@@ -36,11 +36,9 @@ export type Lrm = {
   timestampMs: number
   /** The time at which the node's HA agent lock was last renewed. The lock expires 120 s later. */
   lockMs: number
-  /**
-   * The time at which the local resource manager stopped sending updates to watchdog-mux while still connected to it.
-   */
+  /** When the local resource manager stopped sending keep-alives to watchdog-mux without closing its connection. */
   watchdogUnfedSinceMs: number | undefined
-  /** The number of steps that have elapsed in the countdown to a watchdog reset. */
+  /** How many steps of the countdown to a watchdog reset have been completed. */
   fenceCountdownStep: number
 }
 
@@ -144,7 +142,7 @@ export type Node = {
   readonly boots: Boot[]
   bootCount: number
   lineCount: number
-  /** The boot number at which the node last started its `onboot` guests. */
+  /** The value of `bootCount` when the node last started its `onboot` guests. */
   lastAutostartBoot: number
   maintenance: boolean
   /**
@@ -203,11 +201,9 @@ export type Guest = {
   readonly maxRelocate?: number
   readonly bridge: string
   readonly mapping?: string
-  /**
-   * The nodes that still have the guest's local disk and its passthrough device after HA has recovered the guest on
-   * another node.
-   */
+  /** The node on which the guest's local disk was left behind when HA recovered the guest on another node. */
   diskNode?: string
+  /** The node that has the guest's passthrough device, if any. Set when HA first recovers the guest on another node. */
   deviceNode?: string
   /** Whether the root disk of a container is nearly full. */
   diskFull?: boolean
@@ -243,8 +239,8 @@ export type Service = { -readonly [K in keyof ServiceView]: ServiceView[K] } & {
    */
   failedNodes?: string[]
   /**
-   * The node that the service was moved away from when that node entered maintenance mode. The service returns to that
-   * node when the maintenance ends.
+   * The service's original node, if the service was migrated because that node entered maintenance mode. The service
+   * moves back when the maintenance ends.
    */
   maintenanceNode?: string
 }
@@ -254,7 +250,7 @@ export type HaState = {
   readonly services: Service[]
   master: string | undefined
   /**
-   * When the HA manager lock was last renewed. The value is only meaningful while the HA master's node is unhealthy.
+   * When a failed HA master last renewed the HA manager lock. This field is not updated while the master is healthy.
    */
   masterTimestampMs: number
   masterHealthy: boolean
@@ -268,7 +264,7 @@ export type HaState = {
 }
 
 export type Storage = {
-  /** The nodes on which the storage is not mounted, each with the time at which it was unmounted. */
+  /** Maps the name of each node that has unmounted the storage to the time of the unmount. */
   unmountedOn?: Record<string, number>
   readonly name: string
   readonly type: string
@@ -342,7 +338,7 @@ export type Cluster = {
   readonly journalsEnabled: boolean
   /** The time of the next scheduled simulation step. */
   nextMs: number | undefined
-  /** Set when a pass of the simulation step changes something, so that another pass runs. */
+  /** Whether the current iteration of `stepCluster` has changed the cluster. If so, another iteration runs. */
   changed: boolean
   /** The sequence number of the most recent corosync ring. */
   ringSequence: number
@@ -367,10 +363,7 @@ export type GuestSystem = GuestSoftware & {
   bootCount: number
   bootedMs: number
   bootedByWatchdog: boolean
-  /**
-   * Set from the moment the guest hangs or is reset until it has finished booting again. The guest's operating system
-   * is unresponsive during that time.
-   */
+  /** Set while the guest's operating system is unresponsive after a hang or a reset. Cleared when it has rebooted. */
   frozen?: { readonly sinceMs: number; expiresMs?: number; rebootsAtMs?: number; upMs?: number }
   /** QEMU's run state if it is not `running`. `blocked` means that its monitor does not respond. */
   halted?: 'watchdog' | 'paused' | 'io-error' | 'internal-error' | 'guest-panicked' | 'blocked'

@@ -9,7 +9,7 @@ export const GUEST_STATUS_TTL_MS = 300_000
 
 export type GuestView = {
   readonly guest: Guest
-  /** The node that the guest is on, as seen by the node that this view was built for. The value may be out of date. */
+  /** The guest's node, according to the node that provides this view. The value may be out of date. */
   readonly node: string
   readonly status: 'running' | 'stopped' | 'unknown'
   /**
@@ -27,8 +27,8 @@ export type HaView = {
 }
 
 /**
- * The cluster state as one running node sees it. If the node has no quorum, much of this data is out of date, and
- * nothing marks it as stale.
+ * The cluster state as one running node sees it. If the node has no quorum, much of this data is out of date. No field
+ * indicates which values are stale.
  */
 export type NodeView = {
   readonly members: readonly string[]
