@@ -167,8 +167,7 @@ export async function listenSocket(
   }
   const cleanupFailure = await removeStaleSocket(path)
   if (cleanupFailure !== undefined) return cleanupFailure
-  // Connections on the control socket are never closed as stalled, because commands and event streams may run for a
-  // long time.
+  // Commands and event streams may run for a long time, so the control socket never treats a request as stalled.
   const server = createAppServer(app, { onNotice, classifyRequest: () => 'takes-its-time' })
   const error = await waitUntilListening(server, () => bind(server, path))
   if (error !== undefined) return socketFailure(path, error)
@@ -182,8 +181,8 @@ export async function listenSocket(
 }
 
 /**
- * Binds the Unix socket. `listen` creates the socket file, so a restrictive umask is set during the call to deny other
- * users access until `chmod` runs.
+ * Binds the Unix socket with a restrictive umask. `listen` creates the socket file, and other users must not be able to
+ * connect before `chmod` runs.
  */
 function bind(server: Server, path: string): void {
   if (!isMainThread) {

@@ -1,6 +1,6 @@
 /**
- * Text is copied into buffers in chunks of this length. A single growing string would be copied by each garbage
- * collection, so the scrape time would grow faster than the number of samples.
+ * Pending text is moved to a buffer when it reaches this length. Keeping all output in one string would slow down large
+ * scrapes, because every garbage collection would copy the string.
  */
 const CHUNK_LENGTH = 16_384
 

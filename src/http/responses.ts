@@ -5,7 +5,7 @@ import { withBothNames } from '../api/former-names.ts'
 import type { RouteName } from '../api/routes.ts'
 import type { Result } from '../core/result.ts'
 
-/** Returns the JSON response of a route, with renamed fields under both their current and former names. */
+/** Returns the JSON response of a route. A field that was renamed appears under both its old and its new name. */
 export function routeResponse(
   context: Context,
   route: RouteName,

@@ -45,7 +45,7 @@ export type HttpServers = {
    */
   readonly socket: ListenResult<{ readonly path: string }>
   tcp(): ListenResult<{ readonly port: number }>
-  /** Tries again to listen on the port if that failed before, and returns the new result of `tcp`. */
+  /** Retries listening on the TCP port if the previous attempt failed. Returns the current result, as `tcp()` does. */
   retryTcp(): Promise<ListenResult<{ readonly port: number }>>
   /** Shuts down gracefully: it ends event streams, finishes in-flight responses and removes the socket file. */
   close(): Promise<void>

@@ -7,8 +7,8 @@ import { parseBody } from './parse-body.ts'
 const MAX_BODY_BYTES = 1024 * 1024
 
 /**
- * The endpoint that the peer alert relay queries for delivery states, so that it does not repeat notifications that
- * this relay has already sent.
+ * Serves delivery states to the peer alert relay. The peer uses them to skip notifications that this relay has already
+ * sent.
  */
 export const relayHook: Hook = {
   label: 'relay',

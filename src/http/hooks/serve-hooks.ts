@@ -44,9 +44,10 @@ const BODYLESS_METHODS = ['HEAD', 'OPTIONS']
 const AUTH_CHALLENGE = 'Bearer realm="proxmox-watchdog", Basic realm="proxmox-watchdog"'
 
 /**
- * Serves the webhooks directly on Node's HTTP server. Alertmanager can send thousands of requests per second, and the
- * overhead of a web framework would exceed the time spent writing each request to disk. Webhooks never redirect, and a
- * body is read only after its sender is authenticated.
+ * Serves the webhooks directly on Node's HTTP server. Alertmanager can send thousands of requests per second, and a web
+ * framework would take longer per request than the disk write does.
+ *
+ * Webhooks never redirect. A request body is read only after the sender is authenticated.
  */
 export function serveHooks(deps: HookServerDeps): RawHandler {
   const rejectionLog = new RejectedClientLog(deps.onNotice)

@@ -35,8 +35,9 @@ export type UnreadableRequest = {
 }
 
 /**
- * Returns an alert that forwards an unparsable payload as text, because its sender was authorized and may never send it
- * again. The client's credentials and any value that is named like a secret are redacted.
+ * Returns an alert that contains an unparsable payload as text. The payload is worth forwarding, because it came from
+ * an authorized sender and may never be sent again. The sender's credentials and fields such as `password` are
+ * redacted.
  */
 export function unreadableRequestAlert(
   { hook, reason, text, senderRetries }: UnreadableRequest,
@@ -99,8 +100,8 @@ function extractTitle(text: string): string {
 }
 
 /**
- * Extracts the severity from an unparsable payload. The result is at least `warning`, because the part that could not
- * be parsed may be important.
+ * Extracts the severity from an unparsable payload. `info` is raised to `warning`, because the unparsed content may be
+ * important.
  */
 function extractSeverity(text: string): AlertSeverity {
   const severityText = /severity["']?\s*[:=]\s*["']?([A-Za-z]+)/i.exec(text)?.[1]

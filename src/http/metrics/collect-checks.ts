@@ -3,7 +3,7 @@ import { qualifySubject } from '../../core/checks/frame/context.ts'
 import { listActiveFindings, type SourceCheckResults } from '../../core/checks/frame/evaluate.ts'
 import { SOURCE_LABELS } from '../../core/checks/frame/labels.ts'
 
-/** The Prometheus rules alert on this metric, so that they always agree with the watchdog's built-in alerts. */
+/** The metric that the Prometheus alert rules query. Using it keeps those rules consistent with the built-in alerts. */
 export const CHECK_FAILING_METRIC = 'proxmox_watchdog_check_failing'
 
 type Gauge = { readonly type: 'gauge'; readonly help: string; readonly labels: readonly string[] }

@@ -19,7 +19,7 @@ export function collectCluster({ watch, model }: WatchedClusterModel, state: Sta
 function collectGuests({ cluster, guests, backups, at }: ClusterModel, put: SampleRecorder): void {
   for (const { id, lastGoodBackupS, backedUp, backupJob } of guests) {
     const labels = { cluster, guest: id }
-    // The backup age is omitted if the backup job is disabled, because alert rules on it would fire forever.
+    // Omit the backup age if the backup job is disabled. Otherwise an alert on the growing age would fire forever.
     if (lastGoodBackupS !== undefined && backupJob !== 'disabled') {
       put('proxmox_watchdog_cluster_backup_age_seconds', labels, Math.max(0, at.wallMs / 1000 - lastGoodBackupS))
     }
@@ -39,7 +39,7 @@ function collectReplication(model: ClusterModel, nodesExpectedDown: readonly str
   const { cluster, replication, at } = model
   for (const job of replication) {
     const { id, fresh, failures, lastSyncS, idle } = job
-    // Replication jobs that are disabled or being removed are omitted, because alert rules on them would fire forever.
+    // Skip replication jobs that are disabled or being removed. Otherwise alerts on their metrics would fire forever.
     if (idle !== undefined) continue
     const labels = { cluster, job: id }
     const isOnHold = explainIdleReplication(job, model, nodesExpectedDown) !== undefined

@@ -108,8 +108,9 @@ const PRIVATE_LABELS: readonly string[] = ['serial', 'macaddr']
 const IDENTIFIER_VARIABLE = /\.(?:serial|id|macaddr|firmware|date|part|productid|vendorid)(?:\.|$)/
 
 /**
- * Renders UPS readings under the names and labels of DRuggeri's nut_exporter, so that its dashboards work. It writes
- * each numeric NUT variable, `ups_status` by flag, and `device_info`. A UPS that is not responding is omitted.
+ * Renders UPS readings with the metric names and labels of DRuggeri's nut_exporter, so that existing dashboards work.
+ * The output has every numeric NUT variable, one `ups_status` sample per flag, and `device_info`. A UPS that is not
+ * responding is omitted.
  */
 export function renderNutMetrics(state: State, now: Instant, control: UpsControl | undefined): string {
   if (control === undefined) return ''
@@ -141,8 +142,7 @@ export function renderNutMetrics(state: State, now: Instant, control: UpsControl
     for (const [name, text] of Object.entries(variables)) {
       const value = IDENTIFIER_VARIABLE.test(name) || text.trim() === '' ? Number.NaN : Number(text)
       const metricName = name.replaceAll(/[.-]/g, '_')
-      // Skip variables that are not numeric or whose metric name is invalid or already used, because one bad sample
-      // would fail the whole scrape.
+      // Skip non-numeric values, invalid metric names and duplicate names. One bad sample would fail the whole scrape.
       if (!Number.isFinite(value) || !/^\w+$/.test(metricName) || seen.has(metricName)) continue
       seen.add(metricName)
       put(metricName, `Value of the NUT variable ${name}.`, { ups: unit.name }, value)

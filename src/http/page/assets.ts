@@ -49,7 +49,7 @@ function serveFile(context: Context, files: PageFiles): Response | Promise<Respo
   const headers = {
     'content-type': file.type,
     'cache-control': path.startsWith(HASHED_PREFIX) ? 'public, max-age=31536000, immutable' : 'no-cache',
-    // The ETag is weak, because it covers the content in all of its encodings.
+    // The ETag is weak (`W/`), because the plain, gzip and Brotli versions of a file share the same tag.
     etag: `W/"${file.hash}"`,
     vary: 'accept-encoding',
     'content-security-policy': CONTENT_SECURITY_POLICY,

@@ -8,8 +8,8 @@ export const MAX_PAGE_STREAMS = 100
 export const MAX_STALL_MS = 30_000
 export const REFRESH_INTERVAL_MS = 500
 /**
- * The pause after each refresh, as a multiple of the time that the refresh took. It keeps refreshes from starving the
- * probe loop on a large site.
+ * Limits CPU use, so that refreshes cannot starve the probe loop on a large site. If a refresh took 200 ms, the feed
+ * then pauses for 200 ms times this factor.
  */
 const IDLE_FACTOR = 4
 

@@ -14,8 +14,8 @@ import type { PreviewDetails } from './preview-order.ts'
 import { roundedRatio } from './rows.ts'
 
 /**
- * The number of recent events that are searched for mentions of a guest. A text search is needed because stored events
- * have no field for the guest.
+ * How many recent events are searched for a guest's name or ID. Stored events have no guest field, so the search uses
+ * their text.
  */
 const MAX_SEARCHED_EVENTS = 2_000
 const MAX_SHOWN_EVENTS = 30
@@ -150,7 +150,9 @@ function listGuestFacts(guest: GuestModel): GuestDetails['facts'] {
   return Object.entries(facts).flatMap(([name, value]) => (value ? [[name, value] as const] : []))
 }
 
-/** The display names of Proxmox task types. The keys omit the prefix that distinguishes VM, container and HA tasks. */
+/**
+ * The display names of Proxmox task types. The keys omit the prefix `qm`, `vz` or `ha`, so `qmigrate` becomes `igrate`.
+ */
 const TASK_NAMES: Readonly<Record<string, string>> = {
   start: 'Start',
   stop: 'Stop',

@@ -85,7 +85,7 @@ function listSetupWarnings(host: Host): string[] {
   return listHostWarnings({ ...host, lockout: undefined, outlets: [], holds: [], bootGraceUntil: undefined })
 }
 
-/** Returns the hosts that planned work or the power failure plan may have taken down. */
+/** Returns the hosts that may be down on purpose, because of planned work or the power failure plan. */
 function findPlannedOffHosts(state: State, { problems = [] }: Status): ReadonlySet<string | undefined> {
   const planned = problems.filter(({ planned, kind }) => planned && kind !== 'pause').map(({ host }) => host)
   const failedHosts = new Set(
@@ -108,8 +108,7 @@ function getHostDisplayState(
 type BootTime = { readonly wallMs: ServerTimeMs; readonly readAt: Instant }
 
 /**
- * Returns the time since which a host has been in its displayed state. For a responding host, that is its boot time, if
- * known.
+ * Returns when a host entered its displayed state. For a responding host, it returns the boot time if that is known.
  */
 function computeStateStart(
   daemon: Daemon,
@@ -208,8 +207,8 @@ export function buildHostHistory(daemon: Daemon, host: string, spanMs: number): 
     ...values,
     wallMs: Math.round(now.wallMs - elapsedMs(at, now)),
   }))
-  // Clear the values of the half-hourly average that overlaps the first probe round, so that the chart shows a gap
-  // where the watchdog was restarted.
+  // One half-hourly average may overlap the first probe round. Clear its values, so that the chart shows a gap where
+  // the watchdog was restarted.
   const firstMs = rounds[0]?.wallMs ?? Number.POSITIVE_INFINITY
   const archivedSamples = (daemon.archive?.samples(host) ?? [])
     .filter(({ wallMs }) => wallMs < Math.min(firstMs, now.wallMs))

@@ -38,8 +38,8 @@ const SITE_CACHE_MS = 5_000
 const STALE_AFTER_INTERVALS = 3
 
 /**
- * Returns a function that builds the overview for the web page. The part whose size depends on the number of hosts is
- * cached until its inputs change.
+ * Returns a function that builds the overview for the web page. The sections that grow with the number of hosts are
+ * cached until their inputs change.
  */
 export function createOverviewBuilder(daemon: Daemon): () => Promise<Overview> {
   let cached:

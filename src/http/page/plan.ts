@@ -15,8 +15,8 @@ const MAX_HEAP_MIB = 256
 const CACHE_MS = 10_000
 
 /**
- * Returns a function that computes the power failure forecast, one computation at a time. Concurrent callers share the
- * result, which is also reused for later callers while it is up to date.
+ * Returns a function that computes the power failure forecast. Concurrent calls share one computation, and the result
+ * is cached until it is outdated.
  */
 export function createForecaster(
   daemon: Pick<Daemon, 'state' | 'now'>,
@@ -40,7 +40,8 @@ export function createForecaster(
 }
 
 /**
- * Computes a forecast in a child process. It simulates hours of decisions, which would otherwise delay probe rounds.
+ * Computes a forecast in a child process. A forecast simulates several hours of a power failure, which would delay
+ * probe rounds if it ran in the main process.
  */
 async function forecastInChildProcess(input: ForecastInput, signal: AbortSignal): Promise<ForecastResult> {
   const result = await runInSubprocess<PowerPlan>(FORECAST_SCRIPT_URL, input, {

@@ -22,8 +22,8 @@ import { toRequestView } from '../views/power.ts'
 import { mapDefined } from '../views/timestamps.ts'
 
 /**
- * The parts of a preview that depend on the action. `facts` is hashed to detect whether the situation changed before
- * the user confirmed, so it must not contain values that change constantly, such as elapsed times or measurements.
+ * The action-specific parts of a preview. A hash of `facts` is used to detect changes between the preview and the
+ * user's confirmation. `facts` must therefore not contain volatile values, such as elapsed times or measurements.
  */
 export type PreviewDetails = Pick<Preview, 'will' | 'refused' | 'typeToConfirm'> & {
   readonly against?: readonly string[]
@@ -74,8 +74,8 @@ export function previewOrder(daemon: Daemon, order: OperatorRequest): PreviewDet
 }
 
 /**
- * Describes the effect of an operator request in the future tense. The actual response is not reused, because its past
- * tense would be misleading before the user confirms.
+ * Describes the effect of an operator request in the future tense. The request's normal response is in the past tense,
+ * so it would be misleading in a preview.
  */
 function describeEffect(order: Exclude<OperatorRequest, SwitchOrderRequest>): string | undefined {
   const formatTarget = (target: string) => (target === '*' ? 'all hosts' : target)
@@ -110,8 +110,8 @@ function listClearedSafeguards(order: OperatorRequest, state: State): string[] {
 }
 
 /**
- * Returns the failed hosts that would be power-cycled immediately, because the operator request removes the last safety
- * check that blocks the power cycle.
+ * Returns the failed hosts that would be power-cycled immediately after an operator request. A safety check blocks
+ * their recovery in the `before` state, but nothing blocks it in the `after` state.
  */
 function findUnblockedHosts(before: State, after: State, now: Instant): string[] {
   const isBlocked = (state: State, host: HostPolicy) =>
@@ -166,7 +166,7 @@ function previewSwitch(order: SwitchOrderRequest, viewContext: ViewContext, refu
   const guards: Hold<GuardCode>[] = poweredHosts
     .flatMap((host) => listPowerCutHolds(state, host, 'recovery', now, undefined, cachedUnresponsiveHosts(state)))
     .filter(({ code, sentence }) => !AUTOMATIC_ONLY_GUARDS.has(code) && !refusal.includes(sentence))
-  // If the host is responding, there is no need to also report that it has not failed enough probe rounds.
+  // Drop the `evidence-missing` guard (too few failed probe rounds) if `host-alive` is listed, because it is redundant.
   const isAlive = guards.some(({ code }) => code === 'host-alive')
   const relevantGuards = guards.filter(({ code }) => !isAlive || code !== 'evidence-missing')
   const notes = [

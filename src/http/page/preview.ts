@@ -35,8 +35,8 @@ const nodeNameSchema = singleLineString(255)
 const callerSchema = z.string()
 
 /**
- * Actions are validated with the schemas of the real routes, so that a previewed action is not rejected as malformed
- * later.
+ * Validates an action with the schema of the route that executes it. An action that passes the preview therefore cannot
+ * be rejected as malformed later.
  */
 const actionSchema = z.discriminatedUnion('order', [
   ...orderRequestSchema.options,

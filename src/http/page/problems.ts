@@ -17,8 +17,8 @@ const SEVERITY_TONES: Readonly<Record<Problem['severity'], Tone>> = {
 }
 
 /**
- * Converts the problems into rows for the page, and adds the action that resolves each one. It does not evaluate any
- * conditions itself.
+ * Converts the problems in `status` into rows for the page, and adds a suggested remedy where one exists. It does not
+ * detect any problems itself.
  */
 export function buildProblemRows(
   status: Status,

@@ -23,10 +23,7 @@ export type PageApiDeps = {
 
 const MIN_COMPRESS_BYTES = 4_096
 
-/**
- * Adds the private routes of the page. The caller has already checked read access, and none of these routes changes
- * anything.
- */
+/** Adds the read-only API routes that the web page uses. The caller is responsible for checking read access. */
 export function addPageApi(app: Hono, { daemon, onInternalError, closeSignal }: PageApiDeps): void {
   const feed = new OverviewFeed({
     overview: createOverviewBuilder(daemon),

@@ -132,10 +132,9 @@ function renderWithTone(render: (paint: Colorizer) => string): StatusMessage {
 
 function toQuorumStatus(cluster: Cluster): StatusMessage {
   if (cluster.nodes.length === 0) return { tone: 'unknown', sentence: 'has not responded yet' }
-  // A single-node cluster can never survive a failure, so its quorum margin would always be shown as critical.
+  // Skip the quorum margin for a single-node cluster. It can never survive a failure, so it would always look critical.
   if (cluster.nodes.length === 1 && cluster.trusted) return { tone: 'ok', sentence: 'has only one node' }
-  // Convert the words that the CLI capitalizes for emphasis to lower case, because the page uses colours and icons
-  // instead.
+  // The CLI uses upper case for emphasis. Convert those words to lower case, because the page has colours and icons.
   const { tone, sentence } = renderWithTone((paint) => describeClusterState(cluster, paint))
   return { tone, sentence: sentence.replace(/NO QUORUM|NOT RESPONDING|CANNOT/g, (word) => word.toLowerCase()) }
 }

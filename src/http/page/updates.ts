@@ -85,8 +85,8 @@ export function buildPatchingSection(daemon: Daemon, now: Instant): OverviewSect
 const refusedPreview = (code: string, sentence: string): PreviewDetails => ({ will: [], refused: { code, sentence } })
 
 /**
- * Previews an update action using only the stored state, because previews are frequent and must not run apt. Running
- * apt is left to the separate action that computes the update plan.
+ * Previews an update action from the stored state. It never runs apt, because previews are frequent. A separate action
+ * runs apt to compute the update plan.
  */
 export function previewUpdate(daemon: Daemon, action: UpdateAction): PreviewDetails {
   const { run: last } = buildUpdatesView(daemon, daemon.now())

@@ -116,7 +116,7 @@ function writeQDevice(qdevice: QDevice, id: string, text: MetricText): void {
   text.sample('pve_qdevice_info', formatLabels(labels), 1)
 }
 
-/** Writes the metrics that each node reports only for itself: the settings of its guests, and its replication jobs. */
+/** Writes the metrics that come from individual nodes: guest settings and replication jobs. */
 function writeNodes(nodes: readonly NodeLocalData[], guestTypes: ReadonlyMap<number, string>, text: MetricText): void {
   text.startFamily('pve_onboot_status', 'gauge', 'Whether the guest starts when its node boots.')
   for (const { node, guests = {} } of nodes) {
@@ -167,8 +167,8 @@ function writeReplication(
 }
 
 /**
- * Writes the age of each kind of data polled from Proxmox, and which kinds could not be read. prometheus-pve-exporter
- * does not have these metrics.
+ * Writes the age of each section of Proxmox data, and flags the sections that could not be read.
+ * prometheus-pve-exporter does not have these metrics.
  */
 function writeScrapeMetrics({ views, now }: ScrapeData, text: MetricText): void {
   text.startFamily(

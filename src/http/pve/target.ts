@@ -19,9 +19,11 @@ import type { WatchedClusterModel } from '../views/cluster-models.ts'
 export type ScrapeDataResult = Result<{ scope: ScrapeData }, Failure<{ status: 400 | 404 }>>
 
 /**
- * Resolves the target of a scrape, which is either a cluster (by its configured name or its name in Proxmox) or a node
- * (by name, address or API endpoint). If only one cluster is configured, it is selected by a missing target and by
- * `localhost`, the default target of prometheus-pve-exporter.
+ * Resolves a scrape target to a cluster or a node. A cluster matches by its configured name or its name in Proxmox. A
+ * node matches by name, address or API endpoint.
+ *
+ * An empty target or `localhost` (the default of prometheus-pve-exporter) selects the only cluster. This fails if
+ * several clusters are configured.
  */
 export function resolveScrapeTarget(
   clusters: readonly WatchedClusterModel[],
@@ -85,7 +87,7 @@ export type ScrapeData = {
   readonly version?: ApiVersion
   readonly backups?: BackupSettings
   readonly qdevice?: QDevice
-  /** The data that each requested node reports only for itself. */
+  /** The node-local data (guest settings and replication jobs) of each requested node. */
   readonly nodes: readonly NodeLocalData[]
   /** The per-node poll results from which this data was built. */
   readonly views: readonly NodeView[]
@@ -172,8 +174,8 @@ function findNewestSection<F extends ViewSectionName>(snapshot: ClusterSnapshot,
 }
 
 /**
- * Returns the QDevice status that the given nodes report. If they report no QDevice although the cluster is known to
- * have one, the cluster-wide status is taken into account too.
+ * Returns the QDevice status that the given nodes report. If they report no QDevice, their readings are merged with the
+ * cluster-wide status. This detects a QDevice service that has stopped on one of these nodes.
  */
 function resolveQdevice(snapshot: ClusterSnapshot, views: readonly NodeView[]): QDevice | undefined {
   const readings = views.flatMap((view) => getFreshSection(snapshot, view, 'qdevice') ?? [])

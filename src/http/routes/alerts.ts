@@ -123,8 +123,8 @@ export function addAlertWriteRoutes(app: Hono, daemon: Daemon): void {
 }
 
 /**
- * Returns the JSON response for a route that modifies alerting state. All such routes use the same HTTP status for a
- * refused request, so the status is taken from the `acknowledge` route.
+ * Returns the JSON response for a route that modifies alerting state. A refused request gets the HTTP status that is
+ * defined for the `acknowledge` route, because all of these routes share that status.
  */
 function changeResponse(context: Context, result: AlertingResponse): Response {
   return context.json(result, result.ok ? 200 : ROUTES.acknowledge.refusalStatus)

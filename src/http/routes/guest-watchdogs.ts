@@ -11,7 +11,7 @@ type RouteWithInput<T> = { readonly method: string; readonly path: string } & (
 )
 type HandlerResult = GuestWatchdogResult<object> | Promise<GuestWatchdogResult<object>>
 
-/** Adds the socket routes for the watchdogs of VMs. */
+/** Adds the control socket routes that manage VM watchdogs. */
 export function addGuestWatchdogRoutes(app: Hono, daemon: Daemon): void {
   const add = <T>(route: RouteWithInput<T>, handler: (watchdogs: GuestWatchdogs, input: T) => HandlerResult) =>
     app.on(route.method, route.path, async (context) => {

@@ -227,8 +227,9 @@ export function summarizeGuestCounts(model: ClusterModel): GuestCountSummary {
 /** The maximum number of names listed in a message. The remaining names are summarized as a count. */
 const MAX_LISTED_NAMES = 4
 /**
- * Findings are normally listed as problems before their alert fires. If the alert's `forMs` delay exceeds this value,
- * the finding is often harmless, so it is listed only once the alert fires.
+ * A finding is normally listed as a problem immediately, without waiting for its alert to fire. Alerts with a `forMs`
+ * delay above this value are the exception. Their findings are often harmless, so they are listed only once the alert
+ * fires.
  */
 const MAX_DELAY_FOR_EARLY_LISTING_MS = 300_000
 

@@ -24,7 +24,7 @@ type ResourceHistory = { readonly name: string; readonly points: readonly RrdPoi
 
 const HOUR_S = 3_600
 
-/** Fetches round-robin data from Proxmox and converts it to time series. */
+/** Fetches historical metrics (RRD data) from Proxmox and converts them to time series. */
 export async function fetchHistory(
   { watch, model }: WatchedClusterModel,
   query: HistoryQuery,

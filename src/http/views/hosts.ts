@@ -12,7 +12,7 @@ import { mapDefined, toFutureTime, toPastTime } from './timestamps.ts'
 
 const DAY_MS = 86_400_000
 
-/** The data that is shared while one API response is built, so that each value is computed only once. */
+/** Values that are computed once per API response and shared by all hosts in that response. */
 export type ViewContext = {
   readonly state: State
   readonly now: Instant
@@ -118,8 +118,8 @@ function toProbeView(host: string, probe: HostPolicy['channels'][number], contex
   const stat = context.stats.get(probeStatKey('host', host, probe.name))
   return {
     name: probe.name,
-    // Prefer the `proves` value of the last reply to the one in the probe's definition, because some replies prove only
-    // that the kernel is running.
+    // `proves` tells which part of the host a reply shows to be alive. Prefer the last reply's value to the probe's
+    // configured one, because some replies only show that the kernel is running.
     proves: evidence?.says === 'life' ? evidence.proves : probe.proves,
     says: evidence?.says,
     detail: evidence?.detail,

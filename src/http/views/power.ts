@@ -172,8 +172,8 @@ function armedTimerDeadline(progress: OutletProgress): Instant | undefined {
 }
 
 /**
- * Returns when the outlets are due to be turned on again. The off period is measured both from the power-off and from
- * when this process first saw the outlets off, and the earlier end time is used.
+ * Returns when the outlets are due to be turned on again. The off period starts at the power-off or when this process
+ * first saw the outlets off, whichever is earlier.
  */
 function offPeriodEnd(operation: PowerOperation, now: Instant): Instant | undefined {
   const ends = [operation.allOffAt, operation.holdSeenAt]

@@ -5,8 +5,8 @@ import { currentClusters } from './cluster-models.ts'
 import { futureTimeFromWallMs, mapDefined, pastTimeFromWallMs } from './timestamps.ts'
 
 /**
- * The maximum number of firing alerts to read, newest first. The watchdog's own alerts are not lost to this limit,
- * because they are also available from the state.
+ * The maximum number of firing alerts to read, newest first. This limit cannot hide the watchdog's own alerts, because
+ * they are also read from the state.
  */
 const MAX_ALERTS = 200
 

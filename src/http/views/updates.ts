@@ -38,8 +38,8 @@ export function getUpdateRunState(run: UpdateRun): UpdateRunResponse['state'] {
   if (run.ended !== undefined) return run.abortedBy === undefined ? 'finished' : 'aborted'
   if (run.paused !== undefined) return hasUpdateStopped(run) ? 'stopped' : 'paused'
   if (run.abortedBy !== undefined) return 'aborting'
-  // Once the update of a host has started, waiting for a migration, dpkg or a reboot is part of the work, so the run is
-  // reported as `running` rather than `waiting`.
+  // Report `running` rather than `waiting` once a host's update has started. Waiting for a migration, dpkg or a reboot
+  // is a normal part of the update.
   return run.waiting !== undefined && !run.isProof && currentHost(run)?.startedAt === undefined ? 'waiting' : 'running'
 }
 

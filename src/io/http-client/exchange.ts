@@ -13,7 +13,7 @@ export type ExchangeOptions = {
   /** If set, only the end of the body is kept: at least this many bytes, rounded up to whole chunks. */
   readonly tailBytes?: number
   readonly decode?: (incoming: IncomingMessage) => Readable
-  /** The certificate policy against which each new connection is checked before anything is sent. */
+  /** How to verify the server's certificate. Each new connection is verified before anything is sent. */
   readonly pin?: Pin
   /** Called once the connection is established. Nothing is sent if it returns false. */
   readonly canSend?: () => boolean
@@ -65,9 +65,9 @@ export function exchange(
     finished = true
     clearTimeout(timer)
     signal?.removeEventListener('abort', abort)
-    // Defer the cleanup so that it does not run inside one of Node's own event handlers. Resetting the TCP socket
-    // beneath a TLS connection closes it immediately. Inside a handler, that makes Node 24 free its HTTP parser twice,
-    // which crashes the process during a later request.
+    // Defer the cleanup until Node's current event handler has returned. Resetting the TCP socket of a TLS connection
+    // closes the socket immediately. If that happens inside a handler, Node 24 frees its HTTP parser twice and crashes
+    // during a later request.
     queueMicrotask(() => {
       if (!result.ok && wasSent) options.onAbandon?.()
       // `destroy` does not close a keep-alive connection that has already been returned to its agent's pool.

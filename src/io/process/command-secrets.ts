@@ -2,8 +2,8 @@ import { scryptSync } from 'node:crypto'
 import { basename } from 'node:path'
 
 /**
- * This file decides which parts of a configured command may be shown. The command's arguments may contain a password,
- * so they must not leak into device IDs, which appear in the unauthenticated API, the log, events and the state.
+ * This file decides which parts of a configured command are safe to show. Command arguments may contain a password, so
+ * they must not leak into device IDs. Those IDs appear in the unauthenticated API, the log, events and the state.
  */
 
 /**
@@ -59,7 +59,10 @@ function optionValue(arg: string): string | undefined {
   return /=(.*)$/s.exec(arg)?.[1] ?? /^-[a-z](?=.*[^a-z-])(.+)$/is.exec(arg)?.[1]
 }
 
-/** Matches one word, with its quotes, of a script passed as an argument (`sh -c 'curl -u me:password ...'`). */
+/**
+ * Matches one shell word, including any quotes. It is used to split inline scripts, such as
+ * `sh -c 'curl -u me:password ...'`.
+ */
 const SCRIPT_WORD = /(?:'[^']*'|"(?:\\.|[^"\\])*"|\\.|[^\s'"\\;|&()<>])+/gs
 
 /**
@@ -88,8 +91,8 @@ const TRUNCATED_COMMAND_ID = /command \[(?:\\*"|&quot;|&#34;)[\s\S]*$/
 const FENCE_DEVICE_ID = /\bfence_\w+(?: \w+=\S+)*/g
 
 /**
- * Replaces the device IDs in text written by an earlier version with IDs in the current format, which contain no
- * secrets.
+ * Converts device IDs in the legacy format, which may contain secrets, to the current format. `text` may have been
+ * written by an earlier version.
  */
 export function redactLegacyDeviceIds(text: string): string {
   return text

@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 
 /**
- * Reports whether the program exists in any directory of `path`. The error from spawning it is not enough to determine
- * this: if any directory in PATH is inaccessible, for example after `su` from root, a missing program causes EACCES
- * instead of ENOENT.
+ * Reports whether the program exists in any directory of `path`. A spawn error does not reliably indicate a missing
+ * program. The error is EACCES instead of ENOENT if a directory in PATH is inaccessible, for example after
+ * `su` from root.
  */
 export function isProgramInPath(program: string, path: string): boolean {
   return path.split(':').some((directory) => existsSync(join(directory === '' ? '.' : directory, program)))

@@ -54,8 +54,8 @@ let contextWithoutCa: SecureContext | undefined
  */
 export function loadPin(settings: TlsSettings): LoadPinResult {
   if ('ca' in settings) return loadCa(settings.ca)
-  // Use an empty CA list. No certificate chain is verified in these modes, and loading the hundred or more default root
-  // certificates would waste memory.
+  // Without the `ca` setting, no certificate chain is verified. Use an empty CA list, because loading the hundred or
+  // more default root certificates would waste memory.
   contextWithoutCa ??= createContextWithCa([])
   if (!('fingerprint' in settings))
     return { ok: true, pin: { context: contextWithoutCa, getRejectionReason: () => undefined } }

@@ -25,8 +25,11 @@ export type Bmc = {
   readonly login: Login | undefined
   readonly cipher: keyof typeof CIPHER_SUITES
   /**
-   * How the BMC rejects a cipher suite other than the configured one. Even an advertised suite can be rejected, if the
-   * BMC's privilege table marks it as unused or limits its privilege level.
+   * How the BMC rejects a cipher suite other than the configured one.
+   * - `unknown`: it reports that no suite matches.
+   * - `unused`: it reports an invalid role, as if its privilege table marked the suite as unused.
+   * - `limited`: it rejects the login, as if its privilege table limited the suite to a lower privilege level.
+   * - `ignored`: it does not respond.
    */
   readonly cipherMismatchBehavior: 'unknown' | 'unused' | 'limited' | 'ignored'
   /** The user's highest privilege level: 2 is user, 3 is operator and 4 is administrator. */
@@ -147,8 +150,8 @@ export class RmcpSessions {
     if (!this.#integrityCode(integrityKey, packet.subarray(0, end)).equals(packet.subarray(end))) return undefined
     session.sequence += 1
     const framed = framePayload(PAYLOAD_TYPE.sealedMessage, encrypt(key, serve(decrypt(key, payload))), session)
-    // The signed data must be a multiple of four bytes long. The header and ciphertext already are, so two padding
-    // bytes precede the two trailer fields (pad length and next header).
+    // The length of the signed data must be a multiple of four bytes. The header and ciphertext are already aligned,
+    // and the trailer (pad length and next header) is two bytes long. Two bytes of padding are therefore needed.
     const signed = Buffer.concat([framed, Buffer.of(0xff, 0xff, 2, 7)])
     return Buffer.concat([signed, this.#integrityCode(integrityKey, signed)])
   }

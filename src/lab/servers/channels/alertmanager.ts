@@ -16,11 +16,12 @@ const RFC3339_PATTERN = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:
 
 /**
  * Emulates the parts of Alertmanager 0.25 that a client needs to push alerts: `POST` and `GET /api/v2/alerts`,
- * `/-/healthy` and `/-/ready`.
- *
- * As in the real server, a schema violation rejects the whole request with 400 or 422, while an invalid alert is
- * skipped with 400 and the others are accepted. An alert expires at its end time unless it is pushed again, a restart
- * loses all alerts, and an alert that resolves before its first notification is never sent.
+ * `/-/healthy` and `/-/ready`. It follows the real server in these respects:
+ * - A schema violation rejects the whole request with status 400 or 422.
+ * - An alert with invalid labels or times causes status 400, but the other alerts in the request are stored.
+ * - An alert expires at its end time unless it is pushed again.
+ * - A restart loses all alerts.
+ * - An alert that resolves before its first notification is never sent.
  */
 export class AlertmanagerEmulator implements ChannelEmulator {
   readonly name = 'alertmanager'
@@ -135,9 +136,11 @@ export class AlertmanagerEmulator implements ChannelEmulator {
 
 /**
  * Merges a newly pushed alert with its stored version, like `Alerts.Put` in provider/mem/mem.go and `Alert.Merge` in
- * types/types.go. If the time ranges do not overlap, the new alert replaces the old one. Otherwise the earlier start
- * time is kept. A new end time in the past resolves the alert. If both end times are in the future, the later one is
- * used, except that an old end time derived from `resolve_timeout` is always replaced.
+ * types/types.go.
+ *
+ * If the time ranges do not overlap, the new alert replaces the old one. Otherwise the earlier start time is kept. If
+ * the new end time is in the past, the alert is resolved. If both end times are in the future, the later one is used.
+ * However, an old end time that came from `resolve_timeout` is replaced even if it is later.
  */
 function mergeAlert(old: StoredAlert | undefined, posted: StoredAlert): StoredAlert {
   if (old === undefined) return posted
