@@ -108,8 +108,8 @@ export class RoundProber implements HostProber {
   }
 
   /**
-   * Runs all probes of one kind. If the probe implementation throws or misses its deadline, every target gets a result
-   * that marks the probe as broken, so that the other kinds are not delayed.
+   * Runs all probes of one kind. If the implementation throws or misses its deadline, the probe is reported as broken
+   * for every target. Enforcing the deadline keeps a hung probe from delaying the other kinds.
    */
   async #runProbe(
     kind: string,
@@ -167,10 +167,7 @@ function sortByTargetOrder(targets: readonly ProbeTarget[], results: readonly Pr
   return targets.map(({ id }) => byId.get(id) ?? brokenProbeResult(id))
 }
 
-/**
- * Updates the counters in place, because allocating a new object for every probe in every round would burden the
- * garbage collector.
- */
+/** Adds a probe result to `stat`. The object is modified in place to avoid an allocation per probe. */
 function updateCounters(
   stat: MutableProbeStat,
   { outcome, durationMs, detail }: ProbeResult,

@@ -9,8 +9,8 @@ export function outletsPoweringHosts(policy: Policy, device: string): string[] {
 }
 
 /**
- * Completes a device's list of outlets. Fence agents and custom commands may omit an outlet or list it without its
- * state. Each such outlet in `requiredOutlets` is read separately, and its state is reported as unknown if that read fails.
+ * Fills in the gaps in a device's outlet list. Fence agents and custom commands may omit an outlet or its state. If the
+ * outlet is in `requiredOutlets`, it is read individually. If that read fails, its state is reported as unknown.
  */
 export async function withUnlistedOutlets(
   device: PowerDevice,

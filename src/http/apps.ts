@@ -102,8 +102,8 @@ async function readRecentEvents(daemon: Daemon) {
 }
 
 /**
- * Builds the app for the TCP port. The code for the web UI and for authentication is loaded on demand, so that metrics
- * scrapes and health checks do not load it unless reading requires a login.
+ * Builds the app for the TCP port. The web UI and authentication modules are loaded on demand. Metrics scrapes and
+ * health checks load the authentication module only if read access requires a login.
  */
 export function createTcpApp(deps: AppOptions & AuthenticatedAppOptions): Hono {
   const readOnlyApp = createReadOnlyApp(deps)
@@ -143,8 +143,8 @@ export function createSocketApp(deps: AppOptions & { readonly closeSignal: Abort
 }
 
 /**
- * Adds middleware so that only the leader instance serves the routes that write directly to replicated state. The
- * leader responds only after etcd has stored the change.
+ * Adds middleware that rejects direct writes to replicated state unless this instance is the leader. The leader
+ * responds only after etcd has stored the change.
  */
 function restrictRoutesToLeader(app: Hono, pair: PairControl): void {
   for (const name of ['silence', 'endSilence', 'disarmNodeWatchdog', 'armNodeWatchdog'] as const) {

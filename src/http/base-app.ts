@@ -39,7 +39,7 @@ export function listGetPaths(app: Hono): string[] {
   return app.routes.filter(({ method }) => method === 'GET').map(({ path }) => path)
 }
 
-/** Loads an app at its first request, so that it costs neither memory nor startup time until then. */
+/** Loads an app on its first request, which saves memory and startup time. */
 export function lazyApp(load: () => Promise<Hono>): (request: Request, env: unknown) => Promise<Response> {
   let app: Promise<Hono> | undefined
   return async (request, env) => {

@@ -57,10 +57,7 @@ function watchCertificate(server: HttpsServer, files: TlsFiles, initialPair: Key
   server.once('close', () => clearInterval(timer))
 }
 
-/**
- * Reads and validates the certificate and its key. If the files have not changed, the result contains the same
- * `currentPair` object.
- */
+/** Reads and validates the certificate and its key. Returns `currentPair` itself if the files have not changed. */
 async function readKeyPair(
   { certificateFile, keyFile }: TlsFiles,
   currentPair?: KeyPair,

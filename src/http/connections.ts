@@ -3,9 +3,8 @@ import type { Socket } from 'node:net'
 import type { ApiError } from '../api/errors.ts'
 
 /**
- * The hard limit on open connections. It is far more than scrapers and users need, but low enough that a connection
- * flood leaves file descriptors for the probes. Eviction of idle connections starts earlier, at
- * `SOFT_CONNECTION_LIMIT`.
+ * The hard limit on open connections. It is far above normal usage, but keeps a connection flood from using up the file
+ * descriptors that probes need. Eviction of idle connections starts earlier, at `SOFT_CONNECTION_LIMIT`.
  */
 export const MAX_CONNECTIONS = 512
 const SOFT_CONNECTION_LIMIT = 256
@@ -123,7 +122,10 @@ export class ConnectionLimiter {
     )
   }
 
-  /** Closes the oldest connection in `from` if it has been waiting since `sinceMs` or earlier. */
+  /**
+   * Closes the oldest connection in `from`, unless its timestamp is later than `sinceMs`. Returns true if a connection
+   * was closed.
+   */
   #evictOldest(from: ReadonlyMap<Socket, number>, sinceMs: number): boolean {
     const [oldest] = from
     if (oldest === undefined || oldest[1] > sinceMs) return false

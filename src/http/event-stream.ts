@@ -13,7 +13,7 @@ import { toEventView } from './views/events.ts'
 
 type Query = z.output<typeof streamQuery>
 
-/** The interval between keep-alive comments on an idle stream, which let either side notice that the other is gone. */
+/** How often to send a keep-alive comment on an idle stream. Keep-alives let both sides detect a dead connection. */
 const KEEP_ALIVE_INTERVAL_MS = 15_000
 const MAX_STREAMS = 64
 
@@ -77,9 +77,11 @@ const MAX_BUFFERED_EVENTS = 1000
 const MAX_SEEN_KEYS = 2000
 
 /**
- * Yields events in order and without duplicates, starting after the given event ID or, if there is none, with the next
- * new event. Events are read back from the event history, because they get their IDs when they are stored. An event
- * that could not be stored is yielded without an ID.
+ * Yields events in order and without duplicates. It starts after `afterId`, or with the next new event if no ID is
+ * given.
+ *
+ * Events have no ID until they are stored, so they are read back from the event history. An event that could not be
+ * stored is yielded without an ID.
  */
 class EventTail implements AsyncIterable<StreamedEvent> {
   readonly #daemon: Daemon

@@ -32,7 +32,7 @@ export type ElectionView = {
 export class PendingPowerOns {
   /**
    * The IDs of the power operations whose OFF command may still take effect. An ID is added when the command is
-   * permitted, and removed once the command has finished and etcd has confirmed that this instance is still the leader.
+   * permitted. After the command finishes, the ID is removed if etcd confirms that this instance is still the leader.
    */
   readonly offMayBeInFlight = new Set<string>()
   readonly #deps: PairDeps
@@ -40,8 +40,8 @@ export class PendingPowerOns {
   #pending = new Set<PendingPowerOn>()
   #isStopping = false
   /**
-   * Maps the ID of each power operation that has a breadcrumb file to whether its OFF command may have been sent. It
-   * covers only the current leadership term.
+   * Records whether a power operation's OFF command may have been sent, keyed by operation ID. Only operations that
+   * have a breadcrumb file in the current leadership term are included.
    */
   readonly #powerOffSent = new Map<string, boolean>()
 
@@ -67,12 +67,12 @@ export class PendingPowerOns {
   }
 
   /**
-   * Loads the breadcrumb files, which record the outlets that this instance has switched off, so that it can switch
-   * those outlets on again while it is not the leader.
+   * Loads the pending power-ons from the breadcrumb files, which list the outlets that this instance switched off. This
+   * lets the instance restore power even when it is not the leader.
    */
   load(): void {
     // Remove the breadcrumb files of OFF commands that were never sent. The next leader may not know about these
-    // commands and may start its own power cycle, which this instance would interrupt by switching the outlet on.
+    // commands and may start its own power cycle. Switching the outlet on from here would interrupt that cycle.
     for (const [operation, wasSent] of this.#powerOffSent) if (!wasSent) this.#deps.breadcrumbs.remove(operation)
     this.#powerOffSent.clear()
     this.#pending = new Set(this.#readBreadcrumbs().map((breadcrumb) => ({ breadcrumb, failures: 0, notBeforeMs: 0 })))
@@ -128,8 +128,8 @@ export class PendingPowerOns {
   }
 
   /**
-   * Skips the remaining off time of the pending power-ons, because this process is about to exit. Returns true if this
-   * instance still has to switch an outlet on itself rather than leave it to the leader.
+   * Makes the pending power-ons skip their remaining off time, because this process is about to exit. Returns true if
+   * this instance must still switch an outlet on. Outlets that the leader will switch on are not counted.
    */
   expedite(): boolean {
     this.#isStopping = true

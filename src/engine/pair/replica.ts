@@ -50,7 +50,7 @@ export class Replica {
     return this.#timeAnchor
   }
 
-  /** Returns the local transaction count if it is ahead of etcd, and otherwise undefined. */
+  /** Returns the local transaction count if it is higher than the count in etcd. Otherwise returns undefined. */
   countIfAheadOfEtcd(head: HeadRecord | undefined): number | undefined {
     return (head?.count ?? 0) < this.#transactionCount ? this.#transactionCount : undefined
   }
@@ -91,8 +91,7 @@ export class Replica {
   }
 
   /**
-   * Replaces the local silences with those from etcd, and returns the changes that make the core's state match etcd
-   * too.
+   * Replaces the local silences with those from etcd. Returns the changes needed to sync the core's state with etcd.
    */
   adopt(
     entries: EtcdEntries,

@@ -20,7 +20,7 @@ import { elapsedMs, type Instant } from '../../core/time.ts'
 import type { InstanceStatus, SharedStoreResult } from '../../ports/pair.ts'
 import { etcdPollIntervalMs, type PairDeps } from './deps.ts'
 
-/** The number of remembered instances is limited, because containers may get a new name at each start. */
+/** Limits how many instances are remembered, because a container may get a new name each time it starts. */
 const MAX_KNOWN_INSTANCES = 32
 
 type OtherInstance = {
@@ -37,7 +37,7 @@ type OtherInstance = {
  * to etcd.
  */
 export class InstanceRoster {
-  /** The highest transaction count that this instance has seen, or undefined unless the count in etcd is lower. */
+  /** This instance's transaction count, if it is higher than the count in etcd. Otherwise undefined. */
   countAheadOfEtcd: number | undefined
   readonly #deps: PairDeps
   /** The running instances, keyed by lease. A restarted instance appears twice until its old lease expires. */
@@ -118,8 +118,8 @@ export class InstanceRoster {
   }
 
   /**
-   * Returns the recent probe results of the other instances. A report expires after twice the sum of the sender's probe
-   * interval and the etcd poll interval, measured on the local clock.
+   * Returns the other instances' unexpired probe results. They expire after 2 * (the sender's probe interval + the etcd
+   * poll interval), measured on the local clock.
    */
   getPeerVerdicts(): MultiInstanceStatus['vantages'] {
     const { clock, settings } = this.#deps

@@ -45,7 +45,7 @@ export class LeadershipTerm {
   readonly #deps: PairDeps
   readonly #options: Omit<LeadershipTermOptions, 'entries'>
   readonly #queuedRows = new Map<string, string | undefined>()
-  /** The silences as they were last queued for replication. */
+  /** A copy of the silences that were last queued for replication, used to detect changes. */
   #lastQueuedExtraRows: Map<string, string>
   #permitWaiters: ((permit: LeaderPermit) => void)[] = []
   #head: string | undefined
@@ -85,16 +85,16 @@ export class LeadershipTerm {
   }
 
   /**
-   * Makes the next transaction count greater than `count`, which another instance has already seen. That instance
-   * rejects this leader's state as outdated until the count in etcd has caught up.
+   * Ensures that the next transaction is numbered higher than `count`, the transaction count of another instance. That
+   * instance rejects this leader's state as outdated until the count in etcd catches up.
    */
   advanceTransactionCount(count: number): void {
     this.#lastAttemptedCount = Math.max(this.#lastAttemptedCount, count)
   }
 
   /**
-   * Writes the queued rows to etcd. A write happens at least once per lease period even if nothing is queued, which
-   * gives followers a fresh timestamp and detects when etcd has run out of space.
+   * Writes the queued rows to etcd. Even if nothing is queued, it writes at least once per lease period. The extra
+   * write gives followers a fresh timestamp and reveals whether etcd has run out of space.
    */
   replicatePending(): void {
     this.#queueExtraRows()

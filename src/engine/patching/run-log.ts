@@ -54,8 +54,8 @@ export class PatchRunLog {
       before === undefined ? [run, ...this.#runs] : this.#runs.map((existing) => (existing === before ? run : existing))
     this.#runs = runs.slice(0, MAX_PATCH_RUNS)
     const sentence = summarizePatchRun(run)
-    // The summary event is committed before the run's record, so that a crash between the two writes causes a duplicate
-    // summary rather than a lost one.
+    // Commit the summary event before saving the run. A crash between the two writes then duplicates the summary
+    // instead of losing it.
     if (run.state !== 'running') dispatch({ kind: 'noted', code: `patching-${run.state}`, sentence })
     // If the write fails, the run is still tracked in memory. A separate alert reports the disk failure.
     store.transact((rows) => {

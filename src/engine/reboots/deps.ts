@@ -26,7 +26,7 @@ export type RebootWatchDeps = {
   readonly rebootCallbacks: RebootReporting
   /** Returns all events in the given time range, oldest first. The range is in the watchdog's wall clock time. */
   readonly listEvents: (window: RebootWindow) => readonly Event[]
-  /** Returns what a host's UPS and management controller recorded in the window, if they are configured. */
+  /** Returns the data that the host's UPS and management controller, if any, recorded during `window`. */
   readonly getExternalEvidence?: (
     host: string,
     window: RebootWindow,
@@ -59,13 +59,13 @@ export type RebootReporting = {
   /** Called once at startup with the last reboot that a previous process recorded. */
   readonly onLastRebootLoaded?: (reboot: NodeKey & Pick<RebootReport, 'verdict' | 'atMs'>) => void
   /**
-   * Called with `isFiring` true when a node's HA watchdog is about to reset the node. It is called with `isFiring`
-   * false when the warning is cleared, and once when monitoring of the node starts.
+   * Called when a node's fencing warning changes. `isFiring` is true if the HA watchdog is about to reset the node, and
+   * false if the warning has cleared. Also called once with false when monitoring of the node starts.
    */
   readonly onFenceWarning: (node: NodeKey, host: string | undefined, isFiring: boolean, sentence: string) => void
   /**
-   * Called when a node is shutting down cleanly. `isGuess` is set if that was inferred rather than read in the node's
-   * journal.
+   * Called when a node is shutting down cleanly. `isGuess` is set if the shutdown was inferred from the node leaving
+   * the cluster, rather than read from its own journal.
    */
   readonly onCleanShutdown: (
     node: NodeKey,
@@ -75,9 +75,9 @@ export type RebootReporting = {
     isGuess?: true,
   ) => void
   /**
-   * Called when a node rejoins the cluster without having rebooted. Only if this callback is set is a node that leaves
-   * the cluster cleanly assumed to be shutting down. That assumption may need to be withdrawn, because temporarily
-   * stopping corosync looks the same to the other nodes.
+   * Called when a node that was assumed to be shutting down rejoins the cluster without a reboot. This can happen
+   * because, to the other nodes, stopping corosync looks like a shutdown. If this callback is not set, leaving the
+   * cluster is never treated as a shutdown.
    */
   readonly onShutdownEnded?: (node: NodeKey, host: string | undefined) => void
 }

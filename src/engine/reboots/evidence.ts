@@ -34,9 +34,10 @@ const NETCONSOLE_BEFORE_MS = 60_000
 const NETCONSOLE_AFTER_MS = 2_000
 
 /**
- * Collects the evidence for each reboot since the node was last seen, oldest first. Journal timestamps come from the
- * node's clock. To convert them to the watchdog's clock, they are taken as offsets from the first line of the current
- * boot, whose time is calculated from the node's uptime.
+ * Collects the evidence for each reboot since the node was last seen, oldest first.
+ *
+ * Journal timestamps use the node's clock and must be converted to the watchdog's clock. The reference point is the
+ * first line of the current boot, whose time is calculated from the node's uptime.
  */
 export function collectRebootEvidence(
   deps: RebootWatchDeps,
@@ -101,8 +102,8 @@ function buildEvidenceBundle(
 ): RebootEvidenceBundle {
   const { node, previousObservation, kernel, bootId } = detectedBoot
   const seenMs = isFirst ? previousObservation?.seenMs : undefined
-  // If these journal lines end long before the node was last seen, they belong to an older boot. The boot during which
-  // the node was last seen is then missing from the journal.
+  // If these journal lines end long before the node was last seen, they belong to an older boot. In that case, the
+  // journal has no record of the boot that the watchdog last observed.
   const isOlderBoot = endMs !== undefined && seenMs !== undefined && endMs < seenMs - MAX_JOURNAL_IDLE_MS
   const previous: BootRecord | undefined = isOlderBoot || lines.length === 0 ? undefined : { lines, endMissing: false }
   const aliveTimes = [seenMs, isOlderBoot ? undefined : endMs].filter((ms) => ms !== undefined)
@@ -167,8 +168,8 @@ function parseKernelReleases(before: string | undefined, after: string | undefin
  */
 const PEER_LOG_WINDOW_MS = 600_000
 /**
- * The tolerance for timestamps in another node's journal. They are converted on the assumption that the newest line was
- * just logged, which may not be true if that node is idle.
+ * Allows for errors in the timestamps of another node's journal. The conversion to the watchdog's clock assumes that
+ * the newest line was just logged, but on an idle node it may be older.
  */
 const PEER_LOG_TOLERANCE_MS = 600_000
 const MAX_PEER_LINES = 20

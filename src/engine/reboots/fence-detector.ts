@@ -50,8 +50,8 @@ export class FenceDetector {
   }
 
   /**
-   * Records that the other nodes saw this node leave the cluster cleanly. The node may have gone down before the
-   * shutdown could be read from its own journal.
+   * Records that the other nodes saw this node leave the cluster cleanly. This detects a shutdown even if the node goes
+   * down before the watchdog can read its last journal lines.
    */
   recordCleanLeave(): void {
     if (this.#reporting.onShutdownEnded === undefined || this.#shutdownKind !== undefined) return

@@ -7,8 +7,8 @@ import { collectRebootEvidence, type DetectedBoot } from './evidence.ts'
 import { type BootLogs, readBootLogs } from './read-boots.ts'
 
 /**
- * The delay between attempts to read the journal. A node that has just booted may accept API requests before it can
- * serve them all.
+ * The delay between attempts to read the journal. Retries are needed because the API may be only partly available right
+ * after a node boots.
  */
 const RETRY_MS = 15_000
 const DEFAULT_DOWNTIME_S = 900

@@ -16,11 +16,11 @@ export type JournalFollowerDeps = {
   readonly cursor?: string
   /** Reports whether the node is responding. Polling an unresponsive node would only tie up a connection. */
   readonly isResponding: () => boolean
-  /** Called with the new journal cursor and the ID of the boot that the cursor points into. */
+  /** Called with the new journal cursor and the ID of the boot that it belongs to. */
   readonly onCursorAdvanced: (cursor: string, bootId: string | undefined) => void
   /**
-   * Called with the new journal lines, so that they can be checked for imminent fencing or a shutdown. It is called
-   * only if the previous successful poll was at most a minute ago, because the lines may otherwise be outdated.
+   * Called with new journal lines to check for imminent fencing or a shutdown. The call is skipped if the previous
+   * successful poll was over a minute ago, because the lines may be outdated.
    */
   readonly onLiveLines: (lines: readonly string[]) => void
   /**
@@ -28,7 +28,7 @@ export type JournalFollowerDeps = {
    * has no cursor and returns past lines.
    */
   readonly onNewLines?: (lines: readonly string[]) => void
-  /** Called instead of `onNewLines` after the first read, with the journal lines from the last hour. */
+  /** Called for the first read instead of `onNewLines`. Receives the journal lines from the last hour. */
   readonly onRecentLines?: (lines: readonly string[]) => void
   readonly log?: (level: 'info' | 'warn', sentence: string) => void
 }
@@ -42,9 +42,7 @@ const MAX_BYTES = 512 * 1024
  * may be granted later.
  */
 const FORBIDDEN_RETRY_MS = 600_000
-/**
- * If more time than this has passed since the previous successful poll, the new lines are not passed to `onLiveLines`.
- */
+/** The maximum gap between two successful polls. After a longer gap, new lines are not passed to `onLiveLines`. */
 const MAX_LIVE_LINE_AGE_MS = 60_000
 /** After this many failed requests, the journal cursor is assumed to be invalid. */
 const MAX_FAILURES = 3

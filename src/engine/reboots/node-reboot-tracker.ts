@@ -30,7 +30,7 @@ export class NodeRebootTracker {
   readonly #closing = new AbortController()
   readonly #fenceDetector: FenceDetector
   readonly #follower: JournalFollower
-  /** Called with the IDs of the members that this node's corosync saw leave and join. */
+  /** Called when this node's corosync logs a membership change, with the IDs of the nodes that left and joined. */
   readonly #onMembershipChange: MembershipListener
   #leavingNodeIds: readonly number[] = []
   /**
@@ -141,8 +141,8 @@ export class NodeRebootTracker {
   }
 
   /**
-   * Analyzes the most recent reboot if that has not been done yet, which is the case for a node that the watchdog had
-   * not seen before. No event is reported for this reboot.
+   * Analyzes the most recent reboot, unless its cause is already recorded. This covers a reboot that happened before
+   * the watchdog first saw the node. No event is reported for the reboot.
    */
   analyzeLatestReboot(): Promise<void> {
     if (this.#runningAnalysis !== undefined) return this.#runningAnalysis
@@ -202,8 +202,8 @@ export class NodeRebootTracker {
   }
 
   /**
-   * Determines the cause of the latest reboot. If the node reboots again in the meantime, the analysis is repeated,
-   * because the journal contains both reboots.
+   * Determines the cause of the latest reboot. If the node reboots again during the analysis, the analysis starts over
+   * and reads both reboots from the journal.
    */
   async #analyzeUntilDone(): Promise<void> {
     while (this.#unexplainedBoot !== undefined && !this.#closing.signal.aborted) {
@@ -294,7 +294,7 @@ function isLrmWatchdogActive({ state, watchdog }: LrmStatus): boolean {
 /** The tolerance for comparing boot times. Uptime is reported in whole seconds, and requests take time. */
 const BOOT_TIME_TOLERANCE_MS = 60_000
 
-/** Reports whether `observation` was made during the boot that began with `reboot`. */
+/** Reports whether `observation` and `reboot` refer to the same boot. */
 function matchesObservedBoot(reboot: RebootRecord, observation: NodeObservation): boolean {
   if (reboot.bootId !== undefined && observation.bootId !== undefined) return reboot.bootId === observation.bootId
   return Math.abs(reboot.atMs - observation.bootedMs) <= BOOT_TIME_TOLERANCE_MS

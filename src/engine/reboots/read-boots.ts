@@ -2,7 +2,10 @@ import { splitBoots } from '../../core/reboots/boots.ts'
 import { stripControlCharacters } from '../../core/reboots/journal-line.ts'
 import type { ApiOutcome, ClusterWatch, JournalExcerpt, JournalQuery } from '../../ports/cluster.ts'
 
-/** The last journal lines of each earlier boot, oldest first, and the first lines of the current boot. */
+/**
+ * Journal excerpts around a node's reboots. `previousBoots` has the last lines of each earlier boot, oldest boot first.
+ * `currentBoot` has the first lines of the current boot.
+ */
 export type BootLogs = {
   readonly previousBoots: readonly (readonly string[])[]
   readonly currentBoot: readonly string[]
@@ -29,8 +32,8 @@ const READ_AFTER_BOOT_S = 45
 const MAX_LINES = 6_000
 const MAX_BYTES = 2 * 1024 * 1024
 /**
- * The size limit for reading the journal from a cursor. It is higher than for other reads, because the size of the
- * response is unknown and most of its lines belong to the current boot.
+ * The response size limit when reading the journal from a cursor. It is higher than `MAX_BYTES` because the query has
+ * no end time, so most of the response comes from the current boot.
  */
 const MAX_BYTES_FROM_CURSOR = 8 * 1024 * 1024
 /** The maximum number of lines to keep per boot. */

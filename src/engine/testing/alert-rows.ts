@@ -341,8 +341,8 @@ export class MemoryAlertRows implements AlertRows {
   }
 
   /**
-   * Shifts all timestamps at or after `sinceMs` by `byMs`. This fake does not exempt rows written by an earlier
-   * process, because no test keeps such rows in memory.
+   * Adds `byMs` to every timestamp at or after `sinceMs`. Unlike the SQLite store, this fake does not skip rows from
+   * before a restart, because no in-memory test needs that.
    */
   shiftTimes(sinceMs: number, byMs: number) {
     const shift = <Row extends { readonly id: number }>(table: MemoryTable<Row>) => {

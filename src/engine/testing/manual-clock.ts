@@ -47,8 +47,7 @@ export class ManualClock implements Clock {
   }
 
   /**
-   * Simulates a stall of the machine. The clock jumps forward by `ms`, and only then are the overdue `sleep` calls
-   * resolved.
+   * Simulates a stalled machine. The clock jumps forward by `ms` in one step, and overdue `sleep` calls resolve late.
    */
   async simulateStall(ms: number): Promise<void> {
     this.#monoMs += ms

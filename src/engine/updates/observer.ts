@@ -33,8 +33,8 @@ type GuestLists = Map<string, Promise<ReadonlyMap<string | undefined, readonly G
 
 const MAX_CONCURRENT_HOSTS = 8
 /**
- * How long the result of checking whether a guest can be migrated is cached. Without the cache, draining a host would
- * recheck every guest after each migration.
+ * How long to cache whether a guest can be migrated. Without the cache, draining a host would recheck every guest after
+ * each migration.
  */
 const MIGRATION_CHECK_CACHE_MS = 2 * 60_000
 const MAX_LOGS_PER_POLL = 5
@@ -55,7 +55,7 @@ export class UpdateObserver {
     this.#deps = deps
   }
 
-  /** Clears the cached migration checks, which are outdated if an operator has changed a guest. */
+  /** Clears the cached migration checks, so that an operator's changes to a guest are picked up. */
   clearCache(): void {
     this.#migrationChecks.clear()
   }

@@ -40,8 +40,8 @@ export class UpdateLoop implements UpdatesModule, UpdatesControl {
   #loopPromise: Promise<void> | undefined
   #planInProgress: Promise<UpdatePlanResult> | undefined
   /**
-   * The time at which an update was last started automatically. It ensures that a refused start is reported only once
-   * per update window.
+   * The time of the last attempt to start an automatic update. It limits attempts to one per update window, so that a
+   * rejected attempt is not reported repeatedly.
    */
   #scheduledWallMs = 0
 
@@ -130,8 +130,8 @@ export class UpdateLoop implements UpdatesModule, UpdatesControl {
   async #loop(): Promise<void> {
     const { state, clock, dispatch } = this.#deps
     const { signal } = this.#closing
-    // Wake the engine first, so that it renews the lease of an interrupted update before the first poll, which may be
-    // slow.
+    // Wake the engine before the first poll, which may be slow. This lets the engine promptly renew the lease of an
+    // interrupted update.
     dispatch({ kind: 'wake' })
     while (!signal.aborted) {
       this.#sleepAbort = new AbortController()
@@ -156,12 +156,12 @@ export class UpdateLoop implements UpdatesModule, UpdatesControl {
     const { clock, minuteOfWeek, order } = this.#deps
     const state = this.#deps.state()
     const policy = state.policy.updates
-    // The first automatic update is delayed, because the watchdog only knows which host it runs on after it has read
-    // the cluster's state.
+    // Delay automatic updates after startup. The watchdog must first read the cluster's state to find out which host it
+    // is running on.
     if (policy?.automatic !== true || processUptimeMs(state, clock.now()) < FIRST_RUN_DELAY_MS) return
     const { wallMs } = clock.now()
-    // Ignore finished test runs (`isProof`), which install nothing. Otherwise a test run would be mistaken for the
-    // scheduled update of the current update window.
+    // Ignore finished test runs (`isProof`), which install nothing. Otherwise a test run would be mistaken for this
+    // window's scheduled update.
     const runs = Object.values(state.updateRuns).filter(({ isProof, ended }) => !isProof || ended === undefined)
     const endTimes = runs.map(({ ended }) => ended?.at.wallMs ?? wallMs)
     if (!isRunDue(policy.windows, minuteOfWeek(), wallMs - Math.max(this.#scheduledWallMs, ...endTimes))) return

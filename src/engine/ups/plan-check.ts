@@ -182,8 +182,8 @@ async function checkShutdownMethod(
 }
 
 /**
- * Checks one method of starting a host after a power failure. Problems that would prevent the start are not returned
- * here, because they are reported as risks of the power failure plan.
+ * Checks one method of starting a host after a power failure. Returns no result for problems that are already reported
+ * as risks of the power failure plan.
  */
 function checkStartMethod(
   state: State,

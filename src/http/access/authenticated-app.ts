@@ -18,8 +18,8 @@ export type AuthenticatedAppOptions = {
 }
 
 /**
- * Builds the app for the HTTP routes that depend on the caller's identity. If reading requires a login, requests for
- * the read-only API also pass through it.
+ * Builds the app for the HTTP routes that depend on the caller's identity. This app also handles read-only API requests
+ * if the configuration requires a login for read access.
  */
 export async function createAuthenticatedApp(deps: AuthenticatedAppOptions, readOnlyApp: Hono): Promise<Hono> {
   const { daemon, access, control, onInternalError } = deps

@@ -21,8 +21,8 @@ export class Cookies {
   readonly #isSecure: boolean
 
   /**
-   * `pageUrl` is the URL of the web UI as the browser sees it, and determines whether cookies are marked as secure.
-   * Pass it if it is more reliable than the request's headers.
+   * `pageUrl` is the URL of the web UI as the browser sees it. Its scheme determines whether cookies are marked as
+   * secure. It defaults to the Origin header, so pass it only if you have a more reliable value.
    */
   constructor(context: Context, access: Access, pageUrl = context.req.header('origin')) {
     const { url, port } = access.settings()

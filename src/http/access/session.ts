@@ -80,7 +80,7 @@ function buildSessionInfo(context: Context, auth: AuthContext, session: string |
 function addOpenIdRoutes(app: Hono, { access, logins }: AuthContext): void {
   const redirectToLogin = (context: Context, problem: LoginProblem) => {
     new Cookies(context, access).set('problem', problem, LOGIN_ATTEMPT_TIMEOUT_MS)
-    // The redirect is relative, because the address in http.url may be unreachable when the identity provider is down.
+    // Use a relative redirect. The outage that broke the identity provider may also have made `http.url` unreachable.
     return context.redirect(`${'../'.repeat(context.req.path.split('/').length - 2)}#/login`)
   }
   app.get(OPENID_START_PATH, async (context) => {

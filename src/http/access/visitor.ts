@@ -8,7 +8,7 @@ import { Cookies } from './cookies.ts'
 
 /** The identity and permissions of the client that sent an HTTP request. */
 export type Visitor = AuthenticationResult & {
-  /** The name under which events record the client, such as `web:anna`. Undefined if the client is not logged in. */
+  /** The client's name as it appears in events, such as `web:anna`. Undefined if the client is not logged in. */
   readonly callerName?: string
   readonly mayRead: boolean
   /** True if the client may also read restricted data, such as the results of the audit. */
@@ -24,8 +24,8 @@ export type Visitor = AuthenticationResult & {
 export type AuthContext = { readonly access: Access; readonly logins: LoginManager }
 
 /**
- * Returns the client of a request to the web UI's API, as identified by the authentication middleware. The middleware
- * has already checked that the client has read access.
+ * Returns the client that the authentication middleware identified for a web UI API request. The middleware has already
+ * checked that the client has read access.
  */
 export function getVisitor(context: Context): Visitor {
   return context.env.visitor
@@ -59,13 +59,13 @@ export function identifyVisitor(
 }
 
 /**
- * Returns the caller name that events record for an identity, such as `web:anna`, sanitized to match the schema for
- * caller names. The prefix distinguishes external accounts from local ones.
+ * Formats a user's name as it appears in events, such as `web:anna`. The prefix distinguishes external accounts from
+ * local ones. The name is sanitized to match the schema for caller names.
  */
 function formatCallerName({ name, via }: Identity): string {
   const sanitizedName = name.replace(/[^\w.@-]/gu, '_').slice(0, 48)
-  // Unsupported characters are replaced with underscores, so a hash is appended to keep names in non-Latin scripts
-  // distinct.
+  // Append a hash if sanitizing changed the name. Otherwise two non-Latin names could become the same string of
+  // underscores.
   const suffix = sanitizedName === name ? '' : `-${hash('sha256', name).slice(0, 6)}`
   return `${via === 'password' ? 'web' : via}:${sanitizedName}${suffix}`
 }
@@ -75,9 +75,11 @@ const LOOPBACK_HOST = /^(?:localhost|127(?:\.\d{1,3}){3}|\[::1\])(?::\d+)?$/i
 const PROXY_HEADER = /^(?:forwarded$|via$|x-forwarded-|x-original-|x-real-ip$|x-proxy-secret$|cf-|tailscale-)/
 
 /**
- * Reports whether a request comes directly from this machine. The Host header is checked too, because any site can
- * point its name at 127.0.0.1 (DNS rebinding). An HTTP/1.0 request is treated as proxied, because browsers never use
- * HTTP/1.0, whereas proxies that add no forwarding header often do.
+ * Reports whether a request comes directly from this machine. It checks the Host header as well as the client's
+ * address, because any site can point its name at 127.0.0.1 (DNS rebinding).
+ *
+ * HTTP/1.0 requests are treated as proxied. Browsers never use HTTP/1.0, but proxies without forwarding headers often
+ * do.
  */
 export function isFromThisMachine({ socket, headers, httpVersion }: IncomingMessage): boolean {
   const isForwarded = httpVersion === '1.0' || Object.keys(headers).some((name) => PROXY_HEADER.test(name))

@@ -24,13 +24,12 @@ type AlertHookName = UnreadableRequest['hook']
 
 const MAX_REASONS = 6
 /**
- * The maximum number of rejected alerts kept from one payload. Keeping more would be pointless, because a notification
- * shows fewer than this.
+ * The maximum number of rejected alerts to keep from one payload. This is already more than a notification can show.
  */
 const MAX_UNPARSED_ALERTS = 100
 
 /**
- * Returns a hook that accepts alerts in the format that `convert` parses, and forwards anything else as text.
+ * Returns a webhook that parses alerts with `convert`. A body that cannot be parsed is forwarded as text in an alert.
  * `senderRetries` is true if the sender retries rejected requests.
  */
 export function createAlertHook(
@@ -48,8 +47,8 @@ export function createAlertHook(
       // A truncated request is not reported if its sender will retry it.
       if (!isComplete && senderRetries) return
       const { text } = parseBody(bytes, call.form)
-      // If the request was rejected before its body was read, treat it as coming from a sender that retries. Such
-      // requests may be repeated often, and this applies the same rate limit to the notifications about them.
+      // An empty `bytes` means that the request was rejected before its body was read. Such requests may repeat often,
+      // so set `senderRetries` to limit the alerts about them to one per hour.
       const unreadableRequest = { hook: source, reason, text, senderRetries: senderRetries || bytes.length === 0 }
       await alerting.accept([unreadableRequestAlert(unreadableRequest, call, nowMs)])
     },
@@ -124,7 +123,7 @@ function buildHookReply(
   return acceptedReply(body, ...(rejected === 0 ? [] : (['invalid'] as const)))
 }
 
-/** The maximum number of alerts converted in one turn of the event loop, so that probe rounds stay on time. */
+/** The maximum number of alerts to convert per event loop iteration, so that large payloads do not delay probes. */
 const BATCH_SIZE = 500
 
 type PayloadConverter = (payload: unknown, nowMs: number, batch?: BatchPosition) => ConvertedPayload

@@ -37,8 +37,8 @@ const ALERT_FIELDS = new Set(['status', 'labels', 'annotations', 'startsAt', 'en
 const FINGERPRINT = /^[0-9a-f]{16}$/
 const MAX_REASONS = 5
 /**
- * Unknown top-level fields of a payload are copied into each of its alerts. This limits the combined size of all
- * copies, in characters.
+ * A payload's unknown top-level fields are copied into each of its alerts. This constant limits the combined size of
+ * the copies, in characters.
  */
 const MAX_SHARED_FIELDS_LENGTH = 1024 * 1024
 
@@ -163,9 +163,10 @@ function pickUnknownFields(fields: Fields, knownNames: ReadonlySet<string>): Fie
 }
 
 /**
- * Builds an informational alert reporting that Alertmanager dropped alerts because of its `max_alerts` setting. Its
- * start time is that of the newest alert in the payload rather than the current time, so that the same payload produces
- * an identical alert on this alert relay and on its peer.
+ * Builds a one-time alert that reports how many alerts Alertmanager dropped because of its `max_alerts` setting.
+ *
+ * The start time is copied from the newest alert in the payload instead of being read from the clock. Two alert relays
+ * that receive the same payload therefore build identical alerts.
  */
 function buildTruncationNotice(
   payload: Fields,

@@ -3,8 +3,9 @@ import { isRecord } from '../../core/json.ts'
 import { formatThousands } from '../responses.ts'
 
 /**
- * The result of converting one payload. `reasons` names each invalid field without quoting its value, even if the alert
- * was accepted anyway. `rejectedAlerts` holds the rejected parts, and is missing if the whole payload was rejected.
+ * The result of converting one payload. `reasons` lists the invalid fields, including those of accepted alerts, and
+ * never quotes their values. `rejectedAlerts` holds the individually rejected alerts. It is undefined if the payload
+ * was rejected as a whole.
  */
 export type ConvertedPayload = {
   readonly incoming: readonly InboxItem[]
@@ -125,7 +126,7 @@ const ANNOTATION_LIMITS: MapSizeLimits = { max: 32, maxNameLength: 128, maxValue
 const MAX_EXTRA_LENGTH = 16 * 1024
 
 /**
- * The labels and annotations that have priority when an alert has too many, because they are used to route, inhibit or
+ * The keys to keep first when an alert has too many labels or annotations. They are needed to route, inhibit or
  * describe the alert.
  */
 const PRIORITY_KEYS = [

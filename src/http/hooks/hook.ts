@@ -52,7 +52,8 @@ export type Hook = {
 }
 
 /**
- * The value of the `result` label in the hook metrics. A partly accepted payload counts as both accepted and invalid.
+ * The value of the `result` label in the hook metrics. A partly accepted payload increments both `accepted` and
+ * `invalid`.
  */
 export type HookResult = 'accepted' | 'unauthorized' | 'invalid' | 'too-large' | 'unavailable'
 

@@ -22,9 +22,10 @@ const SYNTAX_REPAIRED_NOTE =
   'the body was not valid JSON and was repaired: it contained non-standard quotes, a trailing comma or unquoted words'
 
 /**
- * Parses a body as JSON, regardless of its content type, or as form fields. It repairs JSON into which a template
- * inserted unescaped text. Nesting is checked before parsing, because a few megabytes of brackets would become millions
- * of arrays. Error messages never quote the body.
+ * Parses a body as JSON, regardless of its content type, and falls back to form fields. Invalid JSON is repaired if
+ * possible, for example when a template has inserted unescaped text. Error messages never quote the body.
+ *
+ * The nesting depth is checked first, because parsing a few megabytes of brackets would allocate millions of arrays.
  */
 export function parseBody(bytes: Buffer, bodyEncoding: BodyEncoding = {}): ParsedBody {
   const text = decodeBodyText(bytes, bodyEncoding)
@@ -167,9 +168,11 @@ export type BodyEncoding = { readonly type?: string | undefined; readonly encodi
 const MAX_DECOMPRESSED_BYTES = 16 * 1024 * 1024
 
 /**
- * Decodes a body to text and removes its byte order mark. Windows scripts often send UTF-16, and older scripts Latin-1,
- * usually without declaring it. UTF-16 is therefore detected from the bytes, and a declared charset is used only if the
- * bytes are valid in it. The fallback is UTF-8, and then Windows-1252, which can decode any byte.
+ * Decodes a body to text and removes its byte order mark. Windows scripts often send UTF-16 and older scripts send
+ * Latin-1, usually without declaring the charset.
+ *
+ * UTF-16 is detected from the bytes. Otherwise the declared charset is tried. If decoding fails, the function falls
+ * back to UTF-8 and finally to Windows-1252, which can decode any byte.
  */
 function decodeBodyText(rawBytes: Buffer, { type = '', encoding = '' }: BodyEncoding): string {
   const bytes = /gzip|deflate/i.test(encoding) ? decompress(rawBytes) : rawBytes

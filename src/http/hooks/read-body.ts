@@ -16,11 +16,11 @@ export type Body = {
 }
 
 /**
- * An oversized body is still read up to this size, because a client does not see the error response until it has
- * finished sending.
+ * The maximum number of bytes to read from an oversized body. Reading continues past the normal size limit, because a
+ * client does not see the error response until it has finished sending.
  */
 export const MAX_READ_BYTES = 128 * 1024 * 1024
-/** The number of bytes to keep from the body of an interrupted request, for use in the alert about that request. */
+/** How many bytes of an interrupted request's body to keep. They are shown in the alert that reports the failure. */
 const PREFIX_BYTES = 16 * 1024
 const COMPRESSED_ENCODING = /gzip|deflate/i
 
@@ -28,7 +28,7 @@ const COMPRESSED_ENCODING = /gzip|deflate/i
 export async function readBody(incoming: IncomingMessage, maxBytes: number): Promise<Body> {
   const body = await receiveBody(incoming, maxBytes)
   const { kind, bytes, size } = body
-  // Trust the Content-Encoding header only if the body starts like gzip (0x1f) or zlib (0x78) data.
+  // Trust the Content-Encoding header only if the first byte indicates gzip (0x1f) or zlib (0x78) data.
   const isCompressed =
     COMPRESSED_ENCODING.test(incoming.headers['content-encoding'] ?? '') && (bytes[0] === 0x1f || bytes[0] === 0x78)
   if (!isCompressed) return body
