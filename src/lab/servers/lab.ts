@@ -117,8 +117,8 @@ export class Lab {
   }
 
   /**
-   * Resolves to true as soon as `predicate` returns true, or to false if `realTimeoutMs` of real time passes or the lab
-   * stops first. The predicate is evaluated after each action, request and scheduled event, not continuously.
+   * Waits until `predicate` returns true, and reports whether it did. Gives up after `realTimeoutMs` of real time, or
+   * when the lab stops. The predicate is evaluated after each action, request and scheduled event, not continuously.
    */
   async waitUntil(predicate: (state: LabState) => boolean, realTimeoutMs: number): Promise<boolean> {
     if (predicate(this.state())) return true
@@ -189,8 +189,7 @@ export class Lab {
   #recordSyncError(error: unknown): void {
     if (!(error instanceof LabError)) throw error
     process.emitWarning(error.message)
-    // Only the first few errors are kept, because they are enough to diagnose a failure to open or close the lab's
-    // sockets.
+    // Keep only the first few errors, which are enough to diagnose the problem.
     if (this.#syncErrors.length < 10) this.#syncErrors.push(error)
   }
 }

@@ -48,8 +48,8 @@ export class Listener {
   }
 
   /**
-   * Reports whether the port currently responds. Check this before sending each response, because a port that stops
-   * responding must also stay silent on connections that are already open.
+   * Reports whether the port currently responds. Check this before sending each response, so that a simulated outage
+   * also affects connections that are already open.
    */
   isResponding(): boolean {
     return this.#mode === 'answering'
@@ -64,7 +64,8 @@ export class Listener {
       const previousMode = this.#mode
       this.#mode = mode
       const modeChange = this.#pendingModeChange.then(() => this.#applyModeChange(previousMode, mode))
-      // A failed mode change is reported to its caller, and must not block the changes that are queued after it.
+      // Ignore the error here so that later mode changes still run. The caller receives it through the returned
+      // promise.
       this.#pendingModeChange = modeChange.catch(() => {})
       return modeChange
     }

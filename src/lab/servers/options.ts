@@ -45,7 +45,7 @@ export type LabOptions = {
   readonly ports?: Partial<LabPorts>
   /** The model to emulate, by default `HS300`. */
   readonly kasaModel?: KasaModel
-  /** An emulator class to use for the power strips instead of the default Kasa emulator. It listens on `ports.klap`. */
+  /** A class that replaces the Kasa emulator for all power strips. Each instance listens on `ports.klap`. */
   readonly switchServer?: new (
     site: SwitchEnvironment,
     login: Login,

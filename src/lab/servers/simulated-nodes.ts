@@ -121,8 +121,8 @@ export class SimulatedNodes implements NodeAccess {
   }
 
   /**
-   * Updates each simulated node to match the state of its host, and makes the emulated Proxmox API report that node's
-   * packages and kernels.
+   * Updates each node's simulated package system to match the state of its host. Then copies the pending updates and
+   * kernel versions to the node, so that the emulated Proxmox API reports them.
    */
   #syncNodes(): void {
     for (const { node, packageSystem } of this.#nodes) {

@@ -62,8 +62,8 @@ export async function startLab(options: LabOptions): Promise<Lab> {
 }
 
 /**
- * Starts upsd if the lab has a UPS. The `lab` parameter is a getter, because the lab object is created after this call
- * but before the first request arrives.
+ * Starts upsd if the lab has a UPS. `lab` is a function because the lab object does not exist yet. It is created before
+ * the first request arrives.
  */
 async function openUpsd(
   world: World,
@@ -77,8 +77,8 @@ async function openUpsd(
 }
 
 /**
- * Creates the emulated Proxmox API. The `lab` parameter is a getter, because the lab object is created after this call
- * but before the first request arrives.
+ * Creates the emulated Proxmox API. `lab` is a function because the lab object does not exist yet. It is created before
+ * the first request arrives.
  */
 function createProxmoxApi(options: LabOptions, world: World, wallClock: NodeWallClock, lab: () => Lab): PveApi {
   const proxmoxOptions = options.proxmox ?? {}

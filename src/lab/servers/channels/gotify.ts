@@ -52,7 +52,7 @@ export class GotifyEmulator implements ChannelEmulator {
     return request.method === 'GET' ? this.#listMessages(request) : errorReply(404, 'Not Found', 'page not found')
   }
 
-  /** Gotify has no rate limit, so this imitates a reverse proxy in front of it. */
+  /** Returns the rate-limit response of a reverse proxy, because Gotify itself has no rate limit. */
   rateLimitReply(): ChannelReply {
     return { status: 429, headers: { 'retry-after': '2' }, body: 'Too Many Requests' }
   }

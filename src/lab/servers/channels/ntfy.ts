@@ -7,8 +7,7 @@ export type NtfyOptions = {
   /** Whether authorized clients can read topics as well as publish to them. The default is true. */
   readonly readable?: boolean
   /**
-   * The maximum message size in bytes. The emulator rejects larger messages, like an ntfy server that is not allowed to
-   * convert them to attachments.
+   * The maximum message size in bytes. Larger messages are rejected, as on an ntfy server with attachments disabled.
    */
   readonly messageLimit?: number
   /** The maximum title size in bytes. Only some servers have this limit. */
@@ -65,7 +64,7 @@ export class NtfyEmulator implements ChannelEmulator {
     return errorReply(404, 40_401, 'page not found')
   }
 
-  /** Like the real server, this sends no `Retry-After` header. */
+  /** Returns a rate-limit response. Like the real server, the emulator omits the `Retry-After` header. */
   rateLimitReply(): ChannelReply {
     return errorReply(429, 42_901, 'limit reached: too many requests, please be nice')
   }
@@ -128,7 +127,10 @@ export class NtfyEmulator implements ChannelEmulator {
     }
   }
 
-  /** Returns the messages after the given message ID, or those at or after the given Unix time. */
+  /**
+   * Returns the messages that the `since` parameter selects, or undefined if it is invalid. A message ID selects all
+   * later messages. A Unix time selects the messages from that time onward.
+   */
   #messagesSince(since: string): readonly NtfyMessage[] | undefined {
     if (since === 'all') return this.messages
     if (since === 'none') return []

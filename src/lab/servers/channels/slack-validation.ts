@@ -9,8 +9,8 @@ const ALLOWED_BLOCK_KEYS: Readonly<Record<string, readonly string[]>> = {
 }
 
 /**
- * The maximum total text length of a message's blocks. Slack does not document this limit, but returns
- * `msg_blocks_too_long` for slightly longer messages.
+ * The maximum combined length of the text in all blocks of a message. The limit is undocumented, but Slack rejects
+ * slightly longer messages with `msg_blocks_too_long`.
  */
 const MAX_TOTAL_TEXT = 13_000
 

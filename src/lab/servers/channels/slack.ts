@@ -24,7 +24,7 @@ export type SlackOptions = {
   /** If set, the channel is unavailable and the webhook fails with this error code. */
   readonly channelError?: 'channel_not_found' | 'channel_is_archived' | 'action_prohibited' | 'no_team'
   readonly bucket?: BucketOptions
-  /** The retry delay in seconds that a 429 response reports in `ratelimit` mode. */
+  /** The retry delay, in seconds, to send in 429 responses while the emulator is in `ratelimit` mode. */
   readonly retryAfter?: number
 }
 

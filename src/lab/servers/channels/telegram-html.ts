@@ -1,6 +1,6 @@
 /**
- * The result of parsing a message's markup: the plain text with its links and bold spans, or the error description that
- * Telegram would return.
+ * The result of parsing a message's markup. On success, it holds the plain text, links and bold spans. On failure, it
+ * holds Telegram's error description.
  */
 export type ParsedMarkup =
   | { readonly ok: true; readonly text: string; readonly links: readonly string[]; readonly bold: readonly string[] }

@@ -30,7 +30,7 @@ export type TelegramOptions = {
   readonly chats?: Readonly<Record<string, TelegramChat>>
   /** The rate limit, which applies to each chat separately. */
   readonly bucket?: BucketOptions
-  /** The retry delay in seconds that a 429 response reports in `ratelimit` mode. */
+  /** The retry delay, in seconds, to send in 429 responses while the emulator is in `ratelimit` mode. */
   readonly retryAfter?: number
 }
 
@@ -39,8 +39,8 @@ type RequestParameters = Readonly<Record<string, unknown>>
 const MAX_TEXT_LENGTH = 4096
 
 /**
- * Emulates the parts of the Telegram Bot API that a bot needs to send, edit and delete its own messages. The error
- * descriptions match those of the real service. See https://core.telegram.org/bots/api.
+ * Emulates the Telegram Bot API methods for sending, editing and deleting messages. The error descriptions match those
+ * of the real service. See https://core.telegram.org/bots/api.
  */
 export class TelegramEmulator implements ChannelEmulator {
   readonly name = 'telegram'

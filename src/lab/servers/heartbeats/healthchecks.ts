@@ -6,7 +6,9 @@ export type LabCheck = {
   readonly slug: string
   /** The status is `new` until the first success or failure ping. */
   status: 'new' | 'up' | 'down'
-  /** The run ID (`rid`) of the job run in progress, or an empty string if that run has no ID. */
+  /**
+   * The run ID (`rid`) of the running job. It is empty if the start ping had no ID, and undefined if no job is running.
+   */
   activeRunId: string | undefined
   readonly pings: LabPing[]
 }
@@ -26,7 +28,8 @@ export type HealthchecksOptions = {
    */
   readonly bodyLimit: number | undefined
   /**
-   * Whether errors return 200 with `OK (not found)` or `OK (rate limited)`, as the hosted service and older servers do.
+   * Whether to report errors as HTTP 200 with the body `OK (not found)` or `OK (rate limited)`. The hosted service and
+   * older servers behave this way.
    */
   readonly returnsOkOnError: boolean
   readonly nowMs: () => number
@@ -100,8 +103,8 @@ export class HealthchecksEmulator implements ChannelEmulator {
   }
 
   /**
-   * Records a ping. A success ping whose run ID differs from that of the start ping does not finish the job run. In
-   * that case the real service would mark the check as down after its grace time.
+   * Records a ping. If a success ping has a different run ID than the start ping, the job is still considered running.
+   * The real service would then mark the check as down after its grace time.
    */
   #recordPing(check: LabCheck, ping: LabPing): void {
     check.pings.push(ping)

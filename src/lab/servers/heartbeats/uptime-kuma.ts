@@ -7,9 +7,9 @@ const MAX_PING_MS = 86_400_000
 const GRACE_PERIOD_MS = 1_000
 
 /**
- * Reports whether a monitor without retries would have been marked as down at any time between the first push and
- * `untilMs`. `pushesMs` holds the times of the successful pushes. A monitor goes down if no push arrives within its
- * interval plus one second (`bufferTime` in server/model/monitor.js of Uptime Kuma 2.5.3).
+ * Reports whether a monitor would have gone down between the first push and `untilMs`, assuming no retries. `pushesMs`
+ * holds the times of the successful pushes. A monitor goes down if no push arrives within its interval plus one second
+ * (`bufferTime` in server/model/monitor.js of Uptime Kuma 2.5.3).
  */
 export function wouldMonitorGoDown(pushesMs: readonly number[], intervalMs: number, untilMs: number): boolean {
   return pushesMs.some((atMs, index) => (pushesMs[index + 1] ?? untilMs) - atMs > intervalMs + GRACE_PERIOD_MS)

@@ -41,7 +41,7 @@ export class Device {
   readonly queries = new BoundedLog<LoggedQuery>(MAX_LOG_ENTRIES)
   /** The start time of each request, including handshakes, in milliseconds of real time. */
   readonly requestStartTimes = new BoundedLog<number>(MAX_LOG_ENTRIES)
-  /** The number of delayed commands that never arrived because the client had reset its connection. */
+  /** The number of delayed commands that the client cancelled by resetting its connection. */
   cancelledCommandCount = 0
   #scheduledFaults: { remainingCount: number; readonly fault: RequestFault }[] = []
   #busy = false

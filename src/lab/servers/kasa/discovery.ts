@@ -7,10 +7,12 @@ import { xorDecrypt, xorEncrypt } from './transports/xor-cipher.ts'
 const HEADER_BYTES = 16
 
 /**
- * The UDP listeners for the two discovery protocols. Port 9999 expects `{"system":{"get_sysinfo":{}}}` encrypted with
- * the legacy cipher, without a length prefix. Port 20002 expects a 16-byte header that starts with `02 00 00 01`, and
- * replies with a header and plain JSON. A KLAP device replies only on port 20002 and a legacy device only on port 9999,
- * which is how python-kasa distinguishes them.
+ * The UDP listeners for the two discovery protocols:
+ * - Port 9999 expects `{"system":{"get_sysinfo":{}}}` encrypted with the legacy cipher, without a length prefix.
+ * - Port 20002 expects a 16-byte header that starts with `02 00 00 01`. It replies with a header and plain JSON.
+ *
+ * KLAP devices reply only on port 20002, and legacy devices only on port 9999. python-kasa uses this to tell them
+ * apart.
  */
 export type DiscoveryListeners = { readonly legacyPort: number; readonly klapPort: number; stop(): Promise<void> }
 

@@ -3,8 +3,8 @@ export type StripFaults = {
   /** The device discards the session after every request, as some firmware does. */
   dropsSessionAfterRequest: boolean
   /**
-   * A handshake within this many milliseconds of the previous one fails as if the password were wrong. The interval is
-   * measured in real time, and 0 disables this fault.
+   * The minimum interval between handshakes, in milliseconds of real time, or 0 for no limit. A handshake that arrives
+   * too soon fails as if the password were wrong.
    */
   minHandshakeIntervalMs: number
   /** The time that the device takes to respond to a handshake, in milliseconds of real time. */
@@ -25,7 +25,8 @@ export type StripFaults = {
   /** The device acknowledges every ON or OFF command but does not switch the relay. */
   ackWithoutApplying: boolean
   /**
-   * The format of meter readings: milliwatts (hardware 2.0), floats without units (older firmware), or no meter at all.
+   * The format of power meter readings. `milli` uses integers such as `power_mw` (hardware 2.0), and `floats` uses
+   * decimals such as `power` (older firmware). `none` means that the device has no meter.
    */
   meter: 'milli' | 'floats' | 'none'
   /** The session lifetime that the device announces and enforces, in seconds of real time. */
@@ -81,16 +82,19 @@ export const MALFORMED_RESPONSE_KINDS = [
 export type MalformedResponseKind = (typeof MALFORMED_RESPONSE_KINDS)[number]
 
 /**
- * A fault that affects the next `count` matching requests. `appliesTo` selects the requests: switching commands (the
- * default), commands that set or clear timers, read-only requests (`other`), or any request.
+ * A fault that affects the next `count` matching requests. `appliesTo` selects which requests match:
+ * - `switching` (the default): ON and OFF commands.
+ * - `timers`: commands that set or clear timers.
+ * - `other`: read-only requests.
+ * - `any`: all requests.
  */
 export type RequestFault = { readonly count: number; readonly appliesTo?: 'switching' | 'timers' | 'other' | 'any' } & (
   | { readonly kind: 'lose-command' | 'lose-answer'; readonly failureMode?: 'cut' | 'silence' }
   /** The command gets no response, and is applied after `delayMs` of simulated time. */
   | { readonly kind: 'late-command'; readonly delayMs: number }
   /**
-   * The command is lost, and the client's kernel retransmits it until it arrives after `delayMs` of real time. The
-   * command still arrives if the client has closed the connection normally, but not after a TCP reset.
+   * Simulates packet loss: the command arrives as a TCP retransmission after `delayMs` of real time. The client can
+   * cancel the command by resetting the connection, but not by closing it normally.
    */
   | { readonly kind: 'held-command'; readonly delayMs: number }
   /** The command is applied and acknowledged, and then applied again after `delayMs` of simulated time. */

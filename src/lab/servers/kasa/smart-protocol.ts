@@ -25,8 +25,8 @@ const MALFORMED_REQUEST_REPLY = { error_code: -1003 }
 const BAD_PARAMETERS_REPLY = { error_code: -1008 }
 const COUNTDOWN_CONFLICT_REPLY = { error_code: -1902 }
 /**
- * The number of outlets per page of `get_child_device_list`. It is smaller than on real power strips, to force clients
- * to paginate.
+ * The page size of `get_child_device_list`. Real power strips use larger pages, but a small size forces clients to
+ * paginate.
  */
 const CHILDREN_PER_PAGE = 4
 

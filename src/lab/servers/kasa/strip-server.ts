@@ -14,8 +14,8 @@ import { serveXor } from './transports/xor-server.ts'
 import type { LoggedQuery, ProtocolViolation } from './violations.ts'
 
 /**
- * The wire protocol of a device. `locked` simulates future firmware that uses an unknown protocol and rejects requests
- * in all known protocols with HTTP 403.
+ * The wire protocol of a device. `locked` simulates future firmware with an unknown protocol. A locked device rejects
+ * requests with HTTP 403.
  */
 export type Transport = KlapVersion | 'legacy-xor' | 'aes' | 'tpap' | 'locked'
 
@@ -83,8 +83,8 @@ export class StripServer {
       await server.#listen(options.ports)
     } catch (error) {
       await server.stop()
-      // Retry with another port. Legacy discovery needs the same port number for UDP as was picked for TCP, and that
-      // UDP port may already be in use.
+      // The legacy protocol uses the same port number for TCP and for UDP discovery. The automatically chosen TCP port
+      // may already be in use for UDP, so retry with another port.
       if (options.ports.legacy === 0 && maxAttempts > 1)
         return StripServer.open(strip, environment, options, maxAttempts - 1)
       throw error
@@ -170,8 +170,8 @@ export class StripServer {
   /** Updates the sockets to match the simulated world. */
   async follow(): Promise<void> {
     if (this.#strip.bootCount !== this.#lastBootCount) {
-      // The power strip has rebooted, which invalidates all sessions. A reboot also closes the legacy protocol port if
-      // it had been enabled in the account settings, so the strip reverts to its default transport.
+      // The power strip has rebooted, which invalidates all sessions. A real strip also closes the legacy port that was
+      // enabled in the account settings, so revert to the default transport.
       this.#lastBootCount = this.#strip.bootCount
       this.#awaitsDiscovery = this.faults.httpClosedUntilDiscovery
       if (this.#transport === 'legacy-xor') this.#transport = this.#defaultTransport

@@ -32,8 +32,8 @@ export function post(
       agent,
       headers: { 'Content-Length': body.length, ...headers },
     })
-    // A separate timer is needed, because Node's request timeout starts only after the connection is established, which
-    // never happens if the device is unresponsive.
+    // Use a separate timer, because Node's request timeout does not cover connecting. An unresponsive device never
+    // accepts the connection.
     const onTimeout = () => clientRequest.destroy(new RequestTimeoutError())
     const timer = setTimeout(onTimeout, timeoutMs)
     clientRequest.on('close', () => clearTimeout(timer))

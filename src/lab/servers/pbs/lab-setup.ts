@@ -22,8 +22,8 @@ export function withBackupServer(spec: WorldSpec): WorldSpec {
 }
 
 /**
- * Starts the emulated Backup Server, or returns undefined if none is configured. The lab is passed as the function
- * `getLab`, because it is not created until after this call.
+ * Starts the emulated Backup Server, or returns undefined if none is configured. `getLab` is a function because the lab
+ * object does not exist yet at this point.
  */
 export async function openBackupServer(
   address: string | undefined,

@@ -77,8 +77,8 @@ function listSnapshots(state: PbsState, { store, ns = '' }: RouteParameters): re
   if (store !== LAB_DATASTORE) throw new PbsError(400, `no such datastore '${store}'`)
   if (state.faults.has('maintenance'))
     throw new PbsError(400, `datastore '${store}' is unavailable: ${MAINTENANCE_MESSAGE}`)
-  // The fixtures include two backups that belong to none of the lab's guests: the root namespace holds one from another
-  // cluster that also uses VMID 100, and the lab cluster's namespace holds one of a deleted guest (VMID 999).
+  // Two of the listed backups do not belong to any lab guest. The root namespace has a backup from another cluster that
+  // also uses VMID 100. The lab cluster's namespace has a backup of a deleted guest (VMID 999).
   if (ns === '') return [{ type: 'vm', id: '100', timeS: state.nowS - (state.nowS % DAY_S) - 400 * DAY_S }]
   if (ns !== LAB_NAMESPACE) throw new PbsError(400, 'ENOENT: No such file or directory')
   const [first] = state.snapshots

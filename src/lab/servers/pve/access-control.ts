@@ -36,8 +36,9 @@ type Operation = {
 }
 
 /**
- * The users, roles, ACL entries and tokens of the emulated cluster, with the API calls that change them. It follows
- * PVE/API2/{User,Role,ACL}.pm and `roles` in PVE/AccessControl.pm of pve-access-control, without groups and pools.
+ * Stores the emulated cluster's users, roles, ACL entries and tokens, and serves the API calls that change them. Groups
+ * and pools are not supported. Based on PVE/API2/{User,Role,ACL}.pm and `roles` in PVE/AccessControl.pm of
+ * pve-access-control.
  */
 export class AccessControl implements AccountDirectory {
   readonly roles = new Map<string, readonly string[]>([
@@ -187,7 +188,7 @@ export class AccessControl implements AccountDirectory {
     return user
   }
 
-  /** Returns the privileges that all of the given users and tokens have. */
+  /** Returns, for each path, the intersection of the privileges of the given users and tokens. */
   #computeGrants(principals: readonly string[]): Grants {
     const paths = new Set([...DEFAULT_ACL_PATHS, ...this.acl.map(({ path }) => path)])
     const grants = [...paths].map((path) => {

@@ -65,8 +65,8 @@ export const getAgentExecStatus: RouteHandler = (call) => {
 }
 
 /**
- * Simulates running a script in a guest. The lab has no shell, so each script is identified by a substring that it
- * contains. The real scripts are tested in QEMU.
+ * Simulates running a script in a guest. The lab has no shell, so it recognizes known scripts by substring matching.
+ * The real scripts are tested in QEMU.
  */
 function simulateScript(world: World, guest: Guest, script: string) {
   const system = getGuestSystem(guest)

@@ -36,9 +36,10 @@ export class PveAuthenticator {
   }
 
   /**
-   * Handles `POST /access/ticket`. A valid ticket is accepted in place of the password. A user with a second factor
-   * first receives a partial ticket, which is valid only as the `challenge` of a second call. In that call, `password`
-   * holds the response to the challenge.
+   * Handles `POST /access/ticket`. A valid ticket is accepted in place of the password.
+   *
+   * Two-factor login takes two calls. The first call returns a partial ticket, which grants no access. The second call
+   * passes that ticket as `challenge` and the second factor as `password`.
    */
   createTicket(username: string, password: string, challenge?: string) {
     const user = this.#findUser(username)
@@ -123,7 +124,10 @@ export class PveAuthenticator {
   }
 }
 
-/** Returns the privileges on a path, which are inherited from the nearest ancestor that has a grant. */
+/**
+ * Returns the privileges on `path`. A path without its own entry in `grants` inherits from the nearest ancestor that
+ * has one.
+ */
 export function getPathPrivileges(grants: Grants, path: string): readonly string[] {
   for (let currentPath = path; ; currentPath = currentPath.slice(0, currentPath.lastIndexOf('/')) || '/') {
     const privileges = grants[currentPath]
@@ -138,9 +142,9 @@ export function hasPrivilege(caller: Caller, path: string, ...anyOf: readonly st
 }
 
 /**
- * Throws HTTP 403 unless the caller satisfies a permission from the Proxmox API schema, such as `["perm",
- * "/nodes/{node}", ["Sys.Audit"], "any", 1]`. Only `perm` checks are enforced, so the permissions `all` and `world`
- * allow any caller.
+ * Throws HTTP 403 if the caller lacks the required permission. `permission` comes from the Proxmox API schema, for
+ * example `["perm", "/nodes/{node}", ["Sys.Audit"], "any", 1]`. Only `perm` checks are enforced. Other permissions,
+ * such as `all` and `world`, allow any caller.
  */
 export function checkPermission(
   permission: Permission | undefined,

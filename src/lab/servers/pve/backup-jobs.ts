@@ -25,10 +25,11 @@ export function nextBackupRunMs(schedule: string, wallMs: number): number {
 const schedulers = new WeakMap<Cluster, { lastCheckedMs: number; readonly archive: readonly Task[] }>()
 
 /**
- * Runs the backup jobs that have become due since the last call, as pvescheduler does (pve-manager, PVE/Jobs.pm). The
- * API layer does this because schedules follow the wall clock, which is not available in the simulated world. Returns
- * generated backup tasks from before the lab started, oldest first. Those tasks appear only in the nodes' task
- * archives.
+ * Runs the backup jobs that have become due since the last call, as pvescheduler does (pve-manager, PVE/Jobs.pm). Jobs
+ * are scheduled in the API emulator because the simulated world has no wall clock.
+ *
+ * Returns a synthetic history of backup tasks that predate the lab, oldest first. These tasks appear only in the nodes'
+ * task archives.
  */
 export function runBackupJobs(context: SchedulerContext): readonly Task[] {
   const { world, cluster, wallClock } = context
@@ -68,8 +69,8 @@ function generatePastRuns({ world, cluster, wallClock }: SchedulerContext): Task
 }
 
 /**
- * Returns the task that a job runs on a node. A job with an explicit list of guests creates no task on a node that
- * hosts none of those guests (PVE/API2/VZDump.pm).
+ * Builds the task for a backup job on one node. Returns undefined if the job lists specific guests and none of them is
+ * on the node (PVE/API2/VZDump.pm).
  */
 function buildBackupTask(cluster: Cluster, { vmids, storage }: BackupJobSpec, node: string) {
   const guests = cluster.guests.filter((guest) => guest.node === node && (vmids?.includes(guest.vmid) ?? true))

@@ -18,8 +18,8 @@ export function managerVersion({ version: release }: ApiCall): string {
 }
 
 /**
- * Handles `GET /cluster/status`. As in Proxmox, the response contains no vote counts, so the loss of the QDevice is not
- * visible as long as the cluster keeps quorum.
+ * Handles `GET /cluster/status`. As in Proxmox, the response contains no vote counts. It therefore does not reveal a
+ * QDevice failure while the cluster still has quorum.
  */
 export const getClusterStatus: RouteHandler = ({ world, cluster, node, faults }) => {
   const { members, quorate } = buildNodeView(world, cluster, node)
@@ -55,7 +55,8 @@ export const listCorosyncNodes: RouteHandler = ({ cluster }) => {
 
 export const getQdeviceStatus: RouteHandler = ({ world, cluster, node, wallClock }) => {
   const { qdevice } = cluster
-  // The API queries the node's own QDevice daemon, so a stopped daemon looks as if no QDevice were configured.
+  // Proxmox queries the node's local QDevice daemon. If the daemon is stopped, the response is empty, just as it is
+  // without a QDevice.
   if (qdevice === undefined || node.qdeviceStopped) return {}
   const connected = canReachQdevice(cluster, node)
   const lastPollTime = new Date(wallClock.toUnixMs(world.nowMs - 4_000)).toISOString().slice(0, 19)

@@ -37,8 +37,8 @@ export function buildGuestRow(
 }
 
 /**
- * Returns a guest's status as pvestatd reports it. For a halted VM this is QEMU's run state, such as `paused`. If QEMU
- * does not respond, the status remains `running`.
+ * Returns a guest's status as pvestatd reports it. If QEMU has suspended the VM, the status is QEMU's run state, such
+ * as `paused`. If QEMU does not respond, the status remains `running`.
  */
 function getRunState({ guest, status }: GuestView): string {
   const halted = status === 'running' ? getGuestSystem(guest).halted : undefined

@@ -6,8 +6,8 @@ import { toFlag } from './cluster-handlers.ts'
 import { noQuorumError, PveHttpError } from './http-error.ts'
 
 /**
- * If the timestamp of the HA manager or of a local resource manager (LRM) is older than this, its status is reported as
- * `old timestamp - dead?` (PVE/API2/HA/Status.pm).
+ * The maximum age of a timestamp from the HA manager or a local resource manager (LRM). Older timestamps are reported
+ * as `old timestamp - dead?` (PVE/API2/HA/Status.pm).
  */
 const STALE_AFTER_SECONDS = 30
 /** A timestamp that is more than this far in the future is reported as time drift. */
@@ -55,9 +55,9 @@ function hasFencingStatus(call: ApiCall): boolean {
 }
 
 /**
- * Returns the status entry of an HA service. The HA manager drops a service once it is `ignored`, so only its
- * configuration is reported. While HA is disarmed in `ignore` mode, the HA manager keeps the service states and only
- * the displayed state changes.
+ * Returns the status entry of an HA service. An `ignored` service has no `crm_state`, because the HA manager no longer
+ * tracks it. While HA is disarmed in `ignore` mode, `state` is `ignore` for every service, but `crm_state` is
+ * preserved.
  */
 function serviceStatusEntry(call: ApiCall, { sid, node, state, requestedState }: ServiceView) {
   const { armed, mode } = call.cluster.ha
@@ -106,8 +106,8 @@ function lrmStatusEntry(call: ApiCall, name: string, lrm: LrmView | undefined) {
 }
 
 /**
- * Returns the mode that a local resource manager (LRM) last reported, except that `active` becomes `disarm` while HA is
- * disarmed.
+ * Returns the mode to report for a local resource manager (LRM). While HA is disarmed, `active` is reported as
+ * `disarm`.
  */
 function reportedLrmMode({ cluster }: ApiCall, storedMode: LrmMode = 'active'): LrmMode | 'disarm' {
   return storedMode === 'active' && cluster.ha.armed !== 'armed' ? 'disarm' : storedMode
@@ -185,8 +185,8 @@ export const listHaResources: RouteHandler = (call) => {
 }
 
 /**
- * Changes the requested state of an HA resource. The HA manager applies the change in its next iteration, but the
- * node's local resource manager does not release its lock until much later.
+ * Changes the requested state of an HA resource. The HA manager applies the change in its next iteration. The node's
+ * local resource manager releases its HA agent lock much later.
  */
 export const setHaResource: RouteHandler = ({ cluster, node, parameters, delays }) => {
   const service = cluster.ha.services.find(({ sid }) => sid === parameters.sid)

@@ -38,7 +38,7 @@ export const getJournal: RouteHandler = (call) => {
   return journalResult([journalCursor(call, first), ...formatLines(call, lines), journalCursor(call, last)])
 }
 
-/** Proxmox adds a `success` field to output that it streams from another program. */
+/** Adds a `success` field to the response, as Proxmox does when it streams the output of another program. */
 function journalResult(lines: readonly string[]): ResultWithFields {
   return new ResultWithFields(lines, { success: 1 })
 }

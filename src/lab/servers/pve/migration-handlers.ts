@@ -43,8 +43,8 @@ export const migrationCheckHandler = (type: 'qemu' | 'lxc'): RouteHandler => {
 }
 
 /**
- * Starts a migration. Only a few errors cause the request itself to fail; most fail the migration task instead. For an
- * HA guest, the task succeeds even if the migration fails.
+ * Starts a migration. Most errors are reported in the task status rather than in the HTTP response. For an HA guest,
+ * the task succeeds even if the migration fails.
  */
 export const migrateGuest = (type: 'qemu' | 'lxc'): RouteHandler => {
   return (call) => {

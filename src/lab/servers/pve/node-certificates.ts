@@ -8,9 +8,8 @@ import type { PveOptions } from './options.ts'
 const CA_SUBJECT = { organization: 'proxmox-watchdog lab only', name: 'pve-lab.invalid' }
 
 /**
- * The TLS certificates that the hosts present. As in Proxmox, the cluster's CA signs one certificate per node, valid
- * for the node's address and name, and the node does not include the CA certificate in its chain. All certificates use
- * the lab's public key.
+ * Provides the hosts' TLS certificates. As in Proxmox, the cluster's CA signs a certificate for each node's address and
+ * name. Nodes do not send the CA certificate in their chain. All certificates use the lab's public key.
  */
 export class NodeCertificates {
   readonly #world: World

@@ -1,8 +1,9 @@
 import type { ClusterNode } from '../../world/index.ts'
 
 /**
- * Converts simulated time to the nodes' wall-clock time. By default the nodes' clocks run at real speed even if the
- * simulation is accelerated, so a simulated duration is shorter when measured on a node's clock.
+ * Converts simulated time to the nodes' wall-clock time. By default the nodes' clocks run at real speed, even if the
+ * simulation is accelerated. For example, at 60 times real speed, a simulated minute takes one second on a node's
+ * clock.
  */
 export class NodeWallClock {
   readonly #startMs: number

@@ -48,8 +48,8 @@ export type PveOptions = {
   /** Returns the wall-clock time at which the lab starts, in Unix milliseconds. The default is `Date.now`. */
   readonly wallStartMs?: () => number
   /**
-   * The number of simulated milliseconds per millisecond on the nodes' clocks. The default is the lab's time scale, so
-   * that the nodes' clocks run at real speed.
+   * How many times faster the simulation runs than the nodes' clocks. The default is the lab's time scale, which makes
+   * the nodes' clocks run at real speed.
    */
   readonly wallScale?: number
 }
@@ -58,9 +58,9 @@ export type PveOptions = {
 export type PveDelays = {
   /** The delay before a wrong password or token is rejected. */
   readonly loginFailureDelayMs: number
-  /** The delay before a request that is proxied to an unreachable node fails with HTTP 595. */
+  /** The delay before HTTP 595 is returned when a request is proxied to an unreachable node. */
   readonly unreachableNodeDelayMs: number
-  /** The delay before a write without quorum fails because the cluster file system cannot be locked. */
+  /** The delay before a write fails on a node without quorum. It simulates waiting for the cluster file system lock. */
   readonly lockMs: number
 }
 export const DEFAULT_PVE_DELAYS: PveDelays = {

@@ -221,8 +221,8 @@ export class PveApi {
     }
     // A Wake-on-LAN request is not proxied, because the node that received it sends the magic packet itself.
     if (route.path === '/nodes/{node}/wakeonlan') return receivingNode
-    // Routes that are not proxied work even if the target node is unreachable. For example, every node stores the RRD
-    // data of all nodes.
+    // Routes that are not proxied work even if the target node is unreachable. The RRD routes are an example, because
+    // every node stores the RRD data of the whole cluster.
     if (route.method.proxyto !== 'node') return found.node
     if (
       !canReceiveMessages(found.cluster, receivingNode, found.node) ||

@@ -54,7 +54,7 @@ function storageResources(call: ApiCall): object[] {
         id: `storage/${node.name}/${storage.name}`,
         storage: storage.name,
         node: node.name,
-        // The storage of an offline node keeps the last status that the node reported.
+        // Proxmox keeps showing the last reported status for an offline node. The lab assumes that it was `available`.
         status: !isMember || active ? 'available' : 'unknown',
         shared: toFlag(storage.shared),
         plugintype: storage.type,

@@ -14,10 +14,7 @@ import { startTask } from './power-handlers.ts'
 type GuestType = Guest['type']
 
 const SNAPSHOT_STORAGE_TYPES = ['zfspool', 'lvmthin', 'rbd', 'btrfs']
-/**
- * File-based storage types. They support snapshots only for VMs, which use qcow2 images, and not for containers, which
- * use raw images.
- */
+/** File-based storage types. They can snapshot VMs (qcow2 images) but not containers (raw images). */
 const FILE_STORAGE_TYPES = ['dir', 'nfs', 'cifs']
 
 export const listSnapshots =
@@ -26,7 +23,8 @@ export const listSnapshots =
     const { guest } = requireLocalGuest(call, type)
     const snapshotRows = guest.snapshots.map(({ name, description, atMs }) => ({
       name,
-      // Proxmox stores the description as comment lines in the configuration, which adds a newline.
+      // Proxmox returns the description with a trailing newline, because it is stored as comment lines in the guest's
+      // configuration file.
       description: `${description}\n`,
       snaptime: call.wallClock.toUnixSeconds(atMs),
     }))

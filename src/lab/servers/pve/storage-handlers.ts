@@ -5,8 +5,8 @@ import type { RouteHandler } from './api-call.ts'
 import { hasPrivilege } from './auth.ts'
 
 /**
- * Lists the storage configuration. A Backup Server storage has a placeholder address, so only the certificate
- * fingerprint identifies the server.
+ * Lists the storage configuration. Backup Server entries have the dummy address `pbs.invalid`, so clients must identify
+ * the server by its certificate fingerprint.
  */
 export const listStorages: RouteHandler = ({ cluster, caller, parameters }) =>
   cluster.storages

@@ -39,8 +39,8 @@ function recentTasks({ cluster }: ApiCall): readonly Task[] {
 }
 
 /**
- * Lists the tasks of all nodes as known to this node. A task that was running when its node left the cluster is still
- * shown as running.
+ * Lists the cluster's tasks from this node's point of view. If another node leaves the cluster, its unfinished tasks
+ * continue to be listed as running.
  */
 export const listClusterTasks: RouteHandler = (call) => {
   const { node: viewer } = call

@@ -10,8 +10,8 @@ import {
 const MAINS_VOLTS = 120
 
 /**
- * Returns the meter reading of one outlet. Newer firmware reports integers in milli-units, and older firmware reports
- * floats without units.
+ * Returns the meter reading of one outlet. Newer firmware reports integers, such as `power_mw` in milliwatts. Older
+ * firmware reports floats, such as `power` in watts.
  */
 export function handleMeterRequest(
   context: RequestContext,

@@ -69,7 +69,7 @@ export async function sendHttpResponse(
       await new Promise((resolve) => setImmediate(resolve))
     }
   }
-  // Wait until the response has been written, so that the caller keeps the device locked until then.
+  // Wait for the write to finish, because the caller unlocks the device when this function returns.
   await new Promise<void>((resolve) => {
     response.once('close', resolve)
     if (fragmentsResponses) response.end(resolve)

@@ -21,8 +21,8 @@ export function authHash(version: KlapVersion, { username, password }: Credentia
 }
 
 /**
- * Returns the hash with which the device proves that it knows the credentials. The hash follows the device's seed in
- * the response to the first handshake request.
+ * Returns the hash that proves that the device knows the credentials. The device sends it after its seed in the first
+ * handshake response.
  */
 export function deviceProof(version: KlapVersion, localSeed: Buffer, remoteSeed: Buffer, auth: Buffer): Buffer {
   return version === 'klap-v1' ? hash('sha256', localSeed, auth) : hash('sha256', localSeed, remoteSeed, auth)

@@ -36,8 +36,8 @@ export type SessionSettings = {
 }
 
 /**
- * The device's table of KLAP sessions. It holds only `MAX_SESSIONS` entries and evicts the oldest when it is full, so a
- * client can lose its session between two requests.
+ * The device's table of KLAP sessions. When it holds `MAX_SESSIONS` entries, a new session evicts the oldest one. A
+ * client can therefore lose its session between two requests.
  */
 export class KlapSessions {
   readonly #realMs: () => number
@@ -59,8 +59,8 @@ export class KlapSessions {
   }
 
   /**
-   * Handles the first handshake. Returns a session ID and the device's seed and proof, or undefined if the client's
-   * seed has the wrong length.
+   * Handles the first handshake request. Returns a session ID and a response body with the device's seed and proof
+   * hash. Returns undefined if the client's seed has the wrong length.
    */
   begin(localSeed: Buffer, settings: SessionSettings): { readonly id: string; readonly body: Buffer } | undefined {
     if (localSeed.length !== SEED_BYTES) return undefined

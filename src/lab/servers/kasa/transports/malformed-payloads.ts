@@ -1,6 +1,9 @@
 import type { MalformedResponseKind } from '../faults.ts'
 
-/** Returns an invalid payload, which the transport then encrypts correctly. */
+/**
+ * Returns a response payload that is not a JSON object. The caller encrypts it normally, so the client can decrypt it
+ * but fails to parse it.
+ */
 export function invalidPayload(kind: Extract<MalformedResponseKind, 'not-json' | 'not-an-object'>): string {
   return kind === 'not-json' ? '{"system":{"get_sysinfo":' : '"ok"'
 }

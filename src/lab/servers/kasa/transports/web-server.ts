@@ -10,7 +10,10 @@ export type WebRequest = { readonly url: URL; readonly body: Buffer; readonly co
 
 type PlainResponse = { readonly status: number; readonly body: Buffer; readonly setCookie?: string }
 
-/** Either a response from the transport itself, or a decrypted request for the device to execute. */
+/**
+ * The result of decoding an HTTP request. It is either a ready-made response, such as a handshake reply, or a decrypted
+ * request for the device to execute.
+ */
 export type TransportResult =
   | PlainResponse
   | { readonly text: string; encryptResponse(plaintext: string): Buffer; endSession(): void }
