@@ -15,8 +15,8 @@ export interface Access {
   /** Returns the login service, which is loaded on the first call. */
   logins(): Promise<LoginManager>
   /**
-   * Records an audit event that says who made a request. It is used for requests whose own events do not include the
-   * caller's name.
+   * Records an audit event that names the user who made a request. This is needed if the events caused by the request
+   * do not name the user.
    */
   record(sentence: string): void
 }

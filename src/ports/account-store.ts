@@ -20,8 +20,8 @@ export type StoredSession = {
   readonly name: string
   readonly via: 'password' | 'openid'
   /**
-   * The credentials that the user logged in with: a digest of the password hash, or the OpenID issuer and groups. Each
-   * request checks them against the current account or settings to determine the user's role.
+   * Identifies the credentials used at login: a digest of the password hash, or the OpenID issuer and groups. On each
+   * request, this value is checked against the current account or settings to determine the user's role.
    */
   readonly basis: string
   readonly expiresMs: number

@@ -27,7 +27,9 @@ export type SnapshotActionRequest =
   /** Rolls back to a snapshot or removes it. A rollback starts the guest afterwards. */
   | { readonly do: 'roll-back' | 'remove-snapshot'; readonly snapshot: string }
 
-/** Every change that the daemon can make through Proxmox or SSH. A `HostAction` runs on the target's host. */
+/**
+ * A change that the daemon can make through Proxmox or SSH. A `HostAction` runs on the host named in `Action.target`.
+ */
 export type ActionRequest =
   | ClusterAction
   | HostAction
@@ -40,7 +42,10 @@ export type Action = {
   readonly purpose: ActionPurpose
   readonly cluster: string
   readonly request: ActionRequest
-  /** Additional details about the target, which are used to decide whether the action is blocked. */
+  /**
+   * Details about the node, host or guest that the action affects. They are used to decide whether the action is
+   * blocked.
+   */
   readonly target?: HoldTarget
   /**
    * Timeout in milliseconds, after which the outcome of the action is reported as unknown. If no timeout is set, the
@@ -55,8 +60,8 @@ export type Action = {
  */
 export interface Actions {
   /**
-   * Runs an action of the power failure plan or of a rolling update. The engine has already saved the action in its
-   * persistent state.
+   * Runs an action that belongs to the power failure plan or to a rolling update. The engine saves the action in its
+   * persistent state before calling this method.
    */
   run(action: PlanAction | UpdateAction): Promise<ActionResult>
   /**

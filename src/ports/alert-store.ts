@@ -11,7 +11,7 @@ import type {
 import type { CodedFailure, Result } from '../core/result.ts'
 import type { CommitOutcome } from './journal.ts'
 
-/** A batch of alerts that arrived together and is acknowledged as a whole. Rows are dispatched in ID order. */
+/** A batch of alerts that were received and stored together. Rows are dispatched in ID order. */
 export type InboxRow = { readonly id: number; readonly receivedMs: number; readonly incoming: readonly InboxItem[] }
 
 /**
@@ -34,8 +34,9 @@ export type RecordKind = (typeof RECORD_KINDS)[number]
 export type WithoutId<Row extends { readonly id: number }> = Omit<Row, 'id'>
 
 /**
- * Gives synchronous access to the alert tables within one transaction, so either all changes are committed or none.
- * Every list is bounded by a `limit` or by its arguments. The object is only valid inside its `transact` callback.
+ * Provides synchronous access to the alert tables within one transaction. The object is only valid inside its
+ * `transact` callback. Methods that return a list always bound its size, either by a `limit` or by their other
+ * arguments.
  */
 export interface AlertRows {
   /** Returns inbox rows, oldest first. */
@@ -49,7 +50,7 @@ export interface AlertRows {
   incidents(ids: readonly number[]): readonly Incident[]
   /** Returns one page of firing incidents in ID order. The dispatcher uses it at startup to fill its cache. */
   firingIncidents(afterId: number, limit: number): readonly Incident[]
-  /** Returns the watchdog's own firing incidents about this host or device. */
+  /** Returns the firing incidents that the watchdog itself raised about this host or device. */
   findWatchdogIncidents(subject: { readonly host?: string; readonly device?: string }): readonly Incident[]
   mutedIncidents(afterId: number, limit: number): readonly Incident[]
   /**
@@ -74,8 +75,8 @@ export interface AlertRows {
    */
   holdEvent(event: WithoutId<HeldEvent>): void
   /**
-   * Returns the buffered events of every alert group in which at least one event is due. Groups are ordered by urgency
-   * and then by due time.
+   * Returns the buffered events of all alert groups that are due. A group is due as soon as one of its events is.
+   * Groups are sorted by urgency and then by due time.
    */
   dueHeldEvents(nowMs: number, limit: number): readonly HeldEvent[]
   removeHeldEvents(ids: readonly number[]): void
@@ -94,8 +95,9 @@ export interface AlertRows {
   listOpenNotifications(incident: number): readonly Notification[]
 
   /**
-   * Queues a delivery, skipping alert events whose key has already been queued for the channel. The keys of `reminder`
-   * and `update` events include a timestamp, so those events can repeat. Returns undefined if all events were skipped.
+   * Queues a delivery. An alert event is skipped if an event with the same key has already been queued for the channel.
+   * Returns undefined if all events were skipped. `reminder` and `update` events can still be sent repeatedly, because
+   * their keys include a timestamp.
    */
   insertDelivery(delivery: WithoutId<Delivery>, events: readonly AlertEvent[]): Delivery | undefined
   updateDelivery(delivery: Delivery): void
@@ -111,7 +113,10 @@ export interface AlertRows {
    * number of requeued deliveries.
    */
   requeueInFlightDeliveries(nowMs: number): number
-  /** Returns the channel's queued deliveries, other than `excludedId`, that contain events of the given incidents. */
+  /**
+   * Returns the channel's queued deliveries that contain events of the given incidents. The delivery with the ID
+   * `excludedId` is left out.
+   */
   queuedDeliveriesForIncidents(
     channel: string,
     incidents: readonly number[],
@@ -127,9 +132,8 @@ export interface AlertRows {
   /** Returns the queued deliveries that have expired. */
   expiredDeliveries(nowMs: number, limit: number): readonly Delivery[]
   /**
-   * Returns the state of the delivery that contains the alert event with this key on a channel, or `dropped` if
-   * `removeDeliveryEvents` removed the event without moving it to another delivery. Returns undefined if the event was
-   * never routed to the channel.
+   * Returns the delivery state of an alert event on one channel, or undefined if the event was never routed there. The
+   * state is `dropped` if `removeDeliveryEvents` removed the event without moving it to another delivery.
    */
   getChannelDeliveryState(channel: string, key: string): Delivery['state'] | undefined
   /**
@@ -139,8 +143,8 @@ export interface AlertRows {
   getEventDeliveryState(key: string): 'delivered' | 'held' | 'unknown'
 
   /**
-   * Returns a reference to the message that was posted to the channel about an incident, along with all incidents in
-   * that message.
+   * Finds the channel's message about an incident. Returns a reference to the message and the IDs of all incidents that
+   * it covers.
    */
   findPostedMessage(channel: string, incident: number): PostedMessage | undefined
   putMessage(channel: string, ref: string, incidents: readonly number[], nowMs: number): void
@@ -151,28 +155,30 @@ export interface AlertRows {
   deleteRecord(kind: RecordKind, key: string): void
 
   /**
-   * Returns the earliest time at which the dispatcher has work to do: a buffered event, an escalation step or a
-   * reminder becomes due, a silence starts or ends, or a queued delivery expires.
+   * Returns the next time at which the dispatcher has work to do. This is the earliest of the following:
+   * - A buffered event, an escalation step or a reminder becomes due.
+   * - A silence starts or ends.
+   * - A queued delivery expires.
    */
   nextDueMs(nowMs: number): number | undefined
   /**
-   * Compensates for a jump of the wall clock by adding `byMs` to the timestamps of all rows written since `sinceMs`.
-   * `sinceMs` is a wall clock time from before the jump.
+   * Compensates for a jump of the wall clock. Adds `byMs` to the timestamps of all rows written since `sinceMs`, which
+   * is a clock reading from before the jump.
    */
   shiftTimes(sinceMs: number, byMs: number): void
   /**
-   * Replaces every due time that is implausibly far in the future with `nowMs`, so that an incorrect clock cannot delay
-   * alerts.
+   * Resets due times to `nowMs` if they are further in the future than `limits` allows. This prevents an incorrect
+   * clock from delaying alerts.
    */
   clampDueTimes(nowMs: number, limits: DueTimeLimits): void
 }
 
-/** How far in the future, in milliseconds, each kind of due time may be before `clampDueTimes` resets it. */
+/** The maximum delay in milliseconds for each kind of due time. `clampDueTimes` resets due times that exceed it. */
 export type DueTimeLimits = {
   readonly deliveryMs: number
   /**
-   * The maximum delay for alert events that are waiting to be grouped, or waiting for a second watchdog instance that
-   * relays the same alerts to deliver them.
+   * The maximum delay for alert events that are waiting to be grouped. It also applies to events that are waiting for a
+   * second watchdog instance to deliver them.
    */
   readonly groupingDelayMs: number
   /** The maximum delay for alert events that are waiting for quiet hours to end. */
@@ -197,8 +203,8 @@ export type DeliveryQuery = {
 }
 
 /**
- * The creation times of the oldest pending items. `criticalMs` covers critical messages that no channel has accepted
- * yet.
+ * The creation times of the oldest undelivered critical message (`criticalMs`) and the oldest inbox row (`inboxMs`). A
+ * message is undelivered until a channel accepts it.
  */
 export type OldestPendingTimes = { readonly criticalMs?: number; readonly inboxMs?: number }
 
@@ -213,8 +219,8 @@ export type ChannelQueue = {
 export type TransactionResult<T> = Result<{ value: T }, CodedFailure>
 
 /**
- * The persistent storage of the alerting subsystem. It shares its database file and its single writer with the engine's
- * state.
+ * The persistent storage of the alerting subsystem. The engine's state is stored in the same database file, and both
+ * use the same writer.
  */
 export interface AlertStore {
   /**

@@ -24,8 +24,10 @@ export type ChannelTestResult = {
   readonly channel: string
   readonly ok: boolean
   /**
-   * How delivery was verified: the message was found in the channel (`read-back`), the service accepted it
-   * (`accepted`), or it came back through Alertmanager's webhook (`returned`).
+   * How delivery was verified:
+   * - `accepted`: the service accepted the message.
+   * - `read-back`: the message was found in the channel.
+   * - `returned`: Alertmanager sent the message back to the watchdog's webhook.
    */
   readonly proof?: 'accepted' | 'read-back' | 'returned'
   readonly latencyMs?: number
@@ -110,7 +112,9 @@ export type IncomingHeartbeat = {
 export interface Alerting {
   status(): AlertingStatus
   list(query: IncidentQuery): readonly Incident[]
-  /** Returns the guests that each failed host had before it failed, keyed by the ID of the host's problem. */
+  /**
+   * Returns the guests that were on each failed host before the failure. The keys are problem IDs such as `host/pve1`.
+   */
   formerGuests?(): Readonly<Record<string, readonly string[]>>
   getIncident(id: number): IncidentDetail | undefined
   deliveries(query: DeliveryQuery): readonly Delivery[]
@@ -118,7 +122,7 @@ export interface Alerting {
   silences(): readonly Silence[]
   createSilence(request: SilenceRequest): AlertingResponse & { readonly id?: number }
   endSilence(id: number, by: string): AlertingResponse
-  /** Requeues dead letters: those with the given IDs, those of one channel, or all of them. */
+  /** Requeues dead letters. `filter` selects them by ID or by channel, and an empty filter selects all of them. */
   replay(filter: { readonly ids?: readonly number[]; readonly channel?: string }, by: string): AlertingResponse
   /** Sends a test message through one channel or all of them, and resolves once every channel has a result. */
   test(channel: string | undefined): Promise<readonly ChannelTestResult[]>
@@ -128,8 +132,8 @@ export interface Alerting {
   /** Records an incoming heartbeat. The code is `unknown` if no heartbeat with this name is expected. */
   receiveHeartbeat(name: string, heartbeat: IncomingHeartbeat): Promise<AlertingResponse>
   /**
-   * Returns the delivery state of the alert events with these keys. A second watchdog instance that relays the same
-   * alerts queries these states.
+   * Returns the delivery states of the alert events with these keys. If a second watchdog instance relays the same
+   * alerts, it uses these states to learn what this instance has delivered.
    */
   relayStates(keys: readonly string[]): Readonly<Record<string, EventDeliveryState>>
   /**
@@ -152,15 +156,15 @@ export type WebhookAuth = {
 }
 
 /**
- * Monitors incoming heartbeats and raises alerts when one is missing, is unhealthy or has recovered. These alerts are
- * stored through `accept`, like any other alert.
+ * Monitors incoming heartbeats. Raises an alert when a heartbeat is missing, reports a failure or recovers. These
+ * alerts are stored through `Alerting.accept`, like any other alert.
  */
 export interface HeartbeatReceiver {
   /** Records a heartbeat. Returns undefined if no heartbeat with this name is expected. */
   recordHeartbeat(name: string, heartbeat: IncomingHeartbeat, atWallMs: number): AlertingResponse | undefined
   /**
-   * Reports whether an alert serves as a heartbeat, as Alertmanager's `Watchdog` does. Such an alert is recorded as a
-   * heartbeat and is not forwarded.
+   * Records the alert as a heartbeat and returns true if it is a heartbeat alert, such as Alertmanager's `Watchdog`.
+   * Heartbeat alerts are not forwarded.
    */
   consumeHeartbeatAlert(update: AlertUpdate, atWallMs: number): boolean
   status(): readonly IncomingHeartbeatStatus[]

@@ -5,11 +5,11 @@ import type { RequiredPrivilege } from '../core/cluster/sections.ts'
 import type { BackupServerIdentity } from '../core/cluster/server-storages.ts'
 
 export type ReadOptions = {
-  /** The name of the reading (the data being fetched). It labels the request in the API call statistics. */
+  /** The name of the data being fetched. It is used as a label in the API call statistics. */
   readonly section: string
   /** The node that the request is about, if any. */
   readonly node?: string
-  /** True if the response may take half a minute, so that the request needs a longer timeout. */
+  /** True if the request needs a longer timeout because the response can take about 30 seconds. */
   readonly isSlow?: boolean
   readonly signal: AbortSignal
 }
@@ -18,14 +18,17 @@ export type ReadOptions = {
 export interface CheckSource {
   /** Sends one request without retrying, and returns the `data` field of the response. Never throws. */
   get(request: ReadRequest, options: ReadOptions): Promise<ReadResponse>
-  /** Returns a hint for users with the command that grants these privileges to the watchdog's API token. */
+  /** Returns a hint that shows the user how to grant these privileges to the watchdog's API token. */
   grantCommand(privileges: readonly RequiredPrivilege[]): string
 }
 
 /** A client for a Proxmox Backup Server. The code that creates the client is responsible for closing it. */
 export interface BackupServer extends CheckSource {
   readonly name: string
-  /** True if the server is sometimes switched off on purpose, so that being unreachable is not a problem. */
+  /**
+   * True if the server is sometimes switched off on purpose. Such a server is not reported as a problem when it is
+   * unreachable.
+   */
   readonly mayBeOff: boolean
   readonly identity?: BackupServerIdentity
 }
@@ -37,8 +40,8 @@ export interface ReadingStore {
 }
 
 /**
- * The data that the daemon has collected for the health checks. API views and metrics are built from the same data as
- * the alerts, so that they are consistent with the alerts.
+ * The data that the daemon has collected for the health checks. Alerts, API responses and metrics are all built from
+ * this data, so they agree with each other.
  */
 export interface CheckData {
   getCheckInputs(cluster: string): ClusterInputs | undefined

@@ -67,7 +67,10 @@ export type EndpointState = {
 /** Provides read-only access to one Proxmox cluster and caches its polled state. No method throws. */
 export interface ClusterWatch {
   readonly cluster: string
-  /** The poll interval for fast-changing data, which callers use to detect stale data. It defaults to 15 s. */
+  /**
+   * The poll interval for fast-changing data. Callers use the interval to decide whether data is stale. Defaults to 15
+   * s.
+   */
   readonly pollMs?: number
   /** Returns an immutable snapshot of the most recent API responses. */
   views(): ClusterViews
@@ -89,12 +92,12 @@ export interface ClusterWatch {
   /** Returns the MAC address that Proxmox uses to wake a node, or undefined if none is configured. */
   wakeAddress(node: string, signal?: AbortSignal): Promise<ApiOutcome<string | undefined>>
 
-  /** Returns a client for the cluster's VMs and their guest agents, which works until `signal` aborts. */
+  /** Returns a client for the cluster's VMs and their guest agents. The client stops working when `signal` aborts. */
   vms?(signal: AbortSignal): VmApi
 
   /**
-   * Fetches a guest's current configuration and the tasks that ran on its node since `sinceS` (seconds on the node's
-   * clock).
+   * Fetches a guest's current configuration and the recent tasks on its node. `sinceS` is the earliest task time to
+   * include, in seconds on the node's clock.
    */
   inspectGuest(guest: string, node: string, sinceS: number, signal?: AbortSignal): Promise<ApiOutcome<PreStartReading>>
 

@@ -34,22 +34,20 @@ export interface Daemon {
   state(): State
   now(): Instant
   /**
-   * Explains the current assessment of one host and what the watchdog will do next. Returns undefined if the host is
-   * not monitored.
+   * Explains a host's current status and what the watchdog will do next. Returns undefined if the host is not
+   * monitored.
    */
   explain(host: string): HostExplanation | undefined
   events(query: EventQuery): readonly StoredEvent[] | Promise<readonly StoredEvent[]>
   /**
-   * Submits an operator's request to the decision logic, and resolves with the response once the resulting changes are
+   * Submits an operator's request to the decision logic. Resolves with the response once the resulting changes are
    * committed. Never rejects.
    */
   order(order: OperatorRequest): Promise<OrderResponse>
   health(): DaemonHealth
   /** Returns the health status that is reported in outgoing heartbeats. */
   checkHealth?(): ReportedHealth
-  /**
-   * Returns the statistics of every probe of every monitored host and reference host, and of the loopback self-test.
-   */
+  /** Returns statistics for each probe. This covers monitored hosts, reference hosts and the loopback self-test. */
   probeStats(): readonly ProbeStats[]
   /** Returns the result of the last container image check, or undefined if none has run or no images are configured. */
   images?(): ImageCheck | undefined
@@ -64,13 +62,15 @@ export interface Daemon {
    */
   reboots?(node: string, boot?: number): Promise<RebootListResult>
   /**
-   * Runs an audit on freshly fetched data. The audit reports conditions that could reset a node, what the next failure
-   * would affect, and what alert delivery depends on. Never rejects.
+   * Fetches fresh data and runs an audit. Never rejects. The findings cover:
+   * - conditions that could reset a node
+   * - the impact of the next failure
+   * - the systems that alert delivery depends on
    */
   audit?(): Promise<readonly AuditFinding[]>
   /**
-   * Predicts the effects of a failure of the given host. If no host is given, it returns a prediction for every host,
-   * with the most severe first. The list is empty for an unknown host.
+   * Predicts what would happen if the given host failed. If no host is given, returns a prediction for every host, most
+   * severe first. Returns an empty list for an unknown host.
    */
   whatIf?(request: WhatIfRequest): Promise<readonly WhatIfResult[]>
   /** Returns the service that Ansible uses while patching guests. The service is loaded on the first call. */
@@ -94,13 +94,16 @@ export interface Daemon {
   /** Exports the current state, without secrets, in the format that the `plan FILE` command reads. */
   exportState(): unknown
   /**
-   * Calls `listener` for each event after trying to store the event, even if storing failed. Returns a function that
-   * unsubscribes.
+   * Calls `listener` for each new event. The call happens after the database write, even if the write failed. Returns a
+   * function that unsubscribes.
    */
   subscribe(listener: (event: Event) => void): () => void
 }
 
-/** If `fresh` is true, data that rarely changes is read from Proxmox again instead of from the cache. */
+/**
+ * A request to predict the effects of a host failure. Set `fresh` to bypass the cache for Proxmox data that rarely
+ * changes.
+ */
 export type WhatIfRequest = { readonly host?: string; readonly fresh: boolean }
 
 export type DaemonInfo = {
@@ -118,8 +121,8 @@ export type HostExplanation = {
   /** The host's status in one sentence. */
   readonly sentence?: string
   /**
-   * The safety guards that apply to this host. `holds` is true if the guard is currently blocking action, and
-   * `sentence` explains why.
+   * The safety guards that apply to this host. `holds` is true if a guard currently prevents the watchdog from acting,
+   * and `sentence` explains why.
    */
   readonly guards: readonly { readonly code: string; readonly holds: boolean; readonly sentence: string }[]
   /** The watchdog's next action for this host, and its time if known. */
@@ -165,7 +168,7 @@ export type ProbeStats = {
   readonly targetKind: 'host' | 'reference' | 'canary'
   /** The name of the monitored host or reference host, or `loopback` for the self-test. */
   readonly target: string
-  /** The name that distinguishes this probe from the target's other probes, such as `icmp` or `https:8006`. */
+  /** The probe's name, such as `icmp` or `https:8006`. It is unique among the target's probes. */
   readonly channel: string
   /** The kind of the probe, such as `icmp` or `https`. */
   readonly kind: string

@@ -2,14 +2,17 @@ import type { Hold } from '../core/codes.ts'
 import type { GuestOrder } from '../core/guests/orders.ts'
 import type { OrderResponse } from './updates.ts'
 
-/** `guest` is an ID such as `qemu/100`, and `cluster` is the name of its cluster in the configuration. */
+/**
+ * Identifies the guest to start or resume. `guest` is an ID such as `qemu/100`, and `cluster` is the configured cluster
+ * name.
+ */
 export type GuestOrderRequest = { readonly cluster: string; readonly guest: string }
 
-/** Starts a guest that should be running, or resumes a frozen VM, at an operator's request. No method throws. */
+/** Handles operator commands to start a stopped guest or resume a frozen VM. No method throws. */
 export interface GuestOrders {
   /**
-   * Refreshes the guest's state and returns the reason why the operator command would currently be refused, or
-   * undefined if it would be accepted.
+   * Refreshes the guest's state and checks whether the operator command is allowed. Returns the reason if it would be
+   * refused, and undefined otherwise.
    */
   findHold(order: GuestOrder, request: GuestOrderRequest): Promise<Hold | undefined>
   /** Executes the operator command unless there is a reason to refuse it, and resolves once the result is known. */

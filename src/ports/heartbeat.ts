@@ -13,8 +13,8 @@ export type HeartbeatReport = {
 }
 
 /**
- * The result of sending a heartbeat. `skipped` means that a failure report was deliberately not sent, because the
- * service detects failures by the absence of heartbeats.
+ * The result of sending a heartbeat. Some services detect a failure only when heartbeats stop. Unhealthy reports are
+ * not sent to such a service, and the result has `skipped` set.
  */
 export type HeartbeatOutcome = Result<{ skipped?: true }, Failure<{ code: string; retryAfterMs?: number }>>
 
@@ -26,8 +26,8 @@ export interface HeartbeatSender {
   readonly type: string
   send(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome>
   /**
-   * Notifies the service that the process has started. Called once, and only defined if the service supports a start
-   * signal.
+   * Notifies the service that the process has started. It is called once. Undefined if the service does not support a
+   * start signal.
    */
   start?(report: HeartbeatReport, signal: AbortSignal): Promise<HeartbeatOutcome>
 }
@@ -39,7 +39,7 @@ export interface HeartbeatDriver<Settings = unknown> {
   readonly schema: SettingsSchema<Settings>
   /** The number of heartbeats to send per configured period. It defaults to 1. */
   readonly heartbeatsPerPeriod?: number
-  /** The service's rate limit. It defaults to the strictest limit of all supported services. */
+  /** The service's rate limit. Defaults to the lowest limit among the supported services. */
   readonly maxPerMinute?: number
   /** Loads the HTTP client and creates the sender, without sending anything or reading any secret. */
   create(name: string, settings: Settings): Promise<HeartbeatSender>

@@ -5,14 +5,11 @@ export type HostDay = {
   readonly day: number
   readonly upMs: number
   readonly downMs: number
-  /** The time for which the host was down on purpose, such as for maintenance or an update. */
+  /** The duration of planned downtime, such as for maintenance or an update. */
   readonly plannedMs: number
   /** The wall clock time of the last probe round in which the host's state was known. */
   readonly lastSeenMs: number
-  /**
-   * The wall clock time at which the host's current uptime began, as of `lastSeenMs`. Undefined if the host was not up
-   * then.
-   */
+  /** The wall clock time at which the host last came up. Undefined if the host was not up at `lastSeenMs`. */
   readonly upSinceMs?: number
   /**
    * Two values for each half hour: the mean response time, then the mean power draw in watts. NaN means that the value

@@ -12,9 +12,9 @@ export type CommitOutcome = Result<unknown, CodedFailure>
 export interface Journal {
   /** Returns all persistent state as of the last commit. */
   load(): Snapshot
-  /** Writes the changes to the persistent state, the events and the new rows for the alert inbox in one transaction. */
+  /** Writes state changes, events and incoming alerts in one transaction. */
   commit(changes: readonly Change[], events: readonly Event[], incoming?: readonly InboxItem[]): CommitOutcome
-  /** Uses preallocated disk space to save rows that `commit` failed to write, so that the next `load` includes them. */
+  /** Saves changes to preallocated disk space after `commit` has failed. The next `load` includes these changes. */
   commitToReserve?(changes: readonly Change[]): CommitOutcome
   close(): void
 }
@@ -23,14 +23,17 @@ export interface Journal {
 export type ServiceJournal = {
   readonly state: () => Pick<Snapshot, ServiceChange['collection']>
   /**
-   * Commits the changes and returns true. Returns false, and changes nothing, if the state cannot be written, if this
-   * instance is not the leader, or if the call is made while the engine is processing a decision or its effects.
+   * Commits the changes and returns true. Returns false without changing anything in these cases:
+   * - The state cannot be written.
+   * - This instance is not the leader.
+   * - The engine is currently processing a decision or its effects.
    */
   readonly write: (changes: readonly ServiceChange[]) => boolean
 }
 
 /**
- * A durable record, kept outside the database, that the watchdog switched an outlet off and must switch it on again.
+ * Records that the watchdog switched an outlet off and must switch it on again. Breadcrumbs are stored as files outside
+ * the database.
  */
 export type Breadcrumb = {
   readonly operation: string

@@ -2,8 +2,8 @@ import type { NodeWatchdogFacts } from '../core/node-watchdog/inspection.ts'
 import type { Failure, Result } from '../core/result.ts'
 
 /**
- * `host-key` means that the SSH host key differs from the known one. `not-configured` means that the node has no SSH
- * address.
+ * Error codes for a failed shell call. `host-key` means that the node's SSH host key does not match the known key.
+ * `not-configured` means that the node has no SSH address.
  */
 export type ShellFailureCode =
   | 'not-configured'
@@ -27,8 +27,8 @@ export type ShellFailure = Failure<{
 }>
 
 /**
- * The only commands that the watchdog runs on a node through this shell. Each one rechecks its preconditions on the
- * node first.
+ * The commands that the watchdog may run on a node through `NodeShell`. Each command rechecks its preconditions on the
+ * node before it changes anything.
  */
 export const NODE_COMMANDS = ['mask-mux', 'stop-mux', 'unload-softdog', 'unmask-mux', 'start-mux', 'shut-down'] as const
 export type NodeCommand = (typeof NODE_COMMANDS)[number]

@@ -4,7 +4,7 @@ import type { Instant } from '../core/time.ts'
 
 export type NodeWatchdogResponse = { readonly ok: boolean; readonly code: string; readonly sentence: string }
 
-/** `cluster` may be omitted if only one cluster has a node with this name. */
+/** Identifies a node. `cluster` may be omitted if the node name is unique across clusters. */
 export type NodeSelector = { readonly cluster?: string; readonly node: string }
 
 export type DisarmRequest = NodeSelector & {
@@ -16,7 +16,7 @@ export type DisarmRequest = NodeSelector & {
   readonly acceptsQuorumLoss: boolean
 }
 
-/** The current or most recent disarm or arm operation on one node. */
+/** The progress of the latest operation to disarm or arm a node's watchdog. */
 export type NodeWatchdogProgress = {
   readonly row?: DisarmRow
   /** True while the operation is still in progress. */
@@ -48,8 +48,8 @@ export interface NodeWatchdogs {
    */
   disarm(request: DisarmRequest): Promise<NodeWatchdogResponse>
   /**
-   * Runs the same checks as `disarm` without disarming. Returns the reason why `disarm` would do nothing, or undefined
-   * if disarming would start.
+   * Runs the precondition checks of `disarm` without changing anything. Returns the reason if `disarm` would not
+   * proceed, and undefined otherwise.
    */
   findDisarmBlocker(request: DisarmRequest): Promise<NodeWatchdogResponse | undefined>
   arm(name: NodeSelector & { readonly by: string }): Promise<NodeWatchdogResponse>

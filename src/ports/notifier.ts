@@ -7,7 +7,7 @@ export type { Message, MessageAlert }
 
 export type SendRequest = {
   readonly message: Message
-  /** Requests minimal plain text, because the service rejected the formatted message. */
+  /** True if the message must be sent as minimal plain text, because the service rejected the formatted version. */
   readonly isPlainText: boolean
   /** A token returned by an earlier attempt, which lets this attempt resume a partly sent message. */
   readonly progress?: string
@@ -38,14 +38,19 @@ export type NotifyFailure = (typeof NOTIFY_FAILURES)[number]
 /**
  * The result of one attempt to send a message.
  *
- * On success, `ref` is an opaque message reference for `SendRequest.edit` and `Notifier.readBack`. `note` is shown to
- * users if the message was only partly accepted, for example for one of two recipients. `remainingRecipients` is set if
- * sending should be retried for the other recipients. The retry receives this value as `progress` and skips the
- * recipients who already have the message.
+ * On success:
+ * - `ref` is an opaque message reference for `SendRequest.edit` and `Notifier.readBack`.
+ * - `note` tells users about a partial success, for example that only one of two recipients got the message.
+ * - `remainingRecipients` is set if the send should be retried for some recipients. The retry receives this value as
+ *   `progress` and skips the recipients who already have the message.
  *
- * On failure, `retryAdvice` says what to do next: retry no sooner than `retryAfterMs` (`later`), retry as plain text
- * (`plain`), send a new message because the message to edit no longer exists (`anew`), or give up (`never`). The error
- * message is shown to users and contains no secrets, not even inside a URL.
+ * On failure, `retryAdvice` says what to do next:
+ * - `later`: retry, but wait at least `retryAfterMs`.
+ * - `plain`: retry as plain text.
+ * - `anew`: send a new message, because the message to edit no longer exists.
+ * - `never`: give up.
+ *
+ * The error message is shown to users and contains no secrets, not even inside a URL.
  */
 export type SendOutcome = Result<
   { ref?: string; note?: string; remainingRecipients?: string },
@@ -70,7 +75,7 @@ export interface StatefulServer {
   readonly name: string
   /** The time after which the server considers a firing alert resolved unless it is resent. */
   readonly forgetsMs: number
-  /** The total number of `send` calls that have failed, excluding failures caused by the alerts in the request. */
+  /** The total number of failed `send` calls. A failure is not counted if the alerts in the request caused it. */
   readonly missed: number
   /** The reason why the last request to the server failed. */
   readonly trouble: { readonly code: NotifyFailure; readonly sentence: string } | undefined
@@ -86,9 +91,9 @@ export interface Notifier {
   readonly name: string
   readonly type: string
   /**
-   * Whether the notifier can edit a message after sending it. The value `end` means that the notifier can only withdraw
-   * a message. Withdrawal is requested once all alerts in the message are resolved or acknowledged, and any new events
-   * in the same request are posted too.
+   * Whether the notifier can edit a message after sending it. `end` means that it can withdraw a message but cannot
+   * change its text. A message is withdrawn once all of its alerts are resolved or acknowledged. If the withdrawal
+   * request also contains new events, the notifier posts them too.
    */
   readonly edits: boolean | 'end'
   /**

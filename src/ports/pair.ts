@@ -9,7 +9,9 @@ import type { Instant } from '../core/time.ts'
 export type SharedStoreResult<Value = unknown> = Result<Value, CodedFailure>
 
 export type SharedStoreWrite = {
-  /** The write only happens if each of these keys has the given value. Undefined means that the key must not exist. */
+  /**
+   * The values that these keys must have for the write to happen. An undefined value means that the key must not exist.
+   */
   readonly expect: Readonly<Record<string, string | undefined>>
   /** The keys to write. An undefined value deletes its key. */
   readonly put: readonly (readonly [string, string | undefined])[]
@@ -50,8 +52,8 @@ export function notReplicatedFailure({ sentence }: Failure): CodedFailure<'not-c
 /** Ensures that only the instance that is currently the leader performs actions. */
 export interface LeaderGate {
   /**
-   * Returns the reason why this instance must not act, based on the last response from etcd, or undefined on the
-   * leader.
+   * Returns the reason why this instance must not act, or undefined if it is the leader. The result is based on the
+   * most recent response from etcd.
    */
   getRefusalReason(): string | undefined
   /**
@@ -63,8 +65,8 @@ export interface LeaderGate {
 /** The engine's interface to the leader election, which is used when several instances run. */
 export interface Leadership extends LeaderGate {
   /**
-   * Identifies the current leadership term. The value remains the same object for as long as this instance is the
-   * leader without interruption. Undefined if this instance is not the leader.
+   * Identifies the current leadership term by object identity. The object stays the same until this instance loses the
+   * leadership. Undefined if this instance is not the leader.
    */
   readonly term: object | undefined
   decide(state: State, input: Input, now: Instant, step?: DecisionStep): Decision
@@ -74,9 +76,10 @@ export interface Leadership extends LeaderGate {
    */
   permitCommand(command: Command): Promise<LeaderPermit>
   /**
-   * Shuts down the leader election. It first waits until outlets that were switched off are on again, unless another
-   * instance is known to be responsible for them or `signal` aborts. It then gives up the leadership without waiting
-   * for the etcd lease to expire.
+   * Shuts down the leader election and gives up the leadership without waiting for the etcd lease to expire.
+   *
+   * If the watchdog has switched outlets off, this method first waits until they are on again. It stops waiting if
+   * `signal` aborts or if another instance is known to be responsible for the outlets.
    */
   stop(signal: AbortSignal): Promise<void>
 }
@@ -87,7 +90,7 @@ export type InstanceStatus = {
   readonly version: string
   readonly url?: string
   readonly problems: readonly string[]
-  /** The configuration sections that differ between the described instance and the local one. */
+  /** The sections of this instance's configuration that differ from the local configuration. */
   readonly differences: readonly string[]
   readonly lastSeenAt: Instant
   readonly hostVerdicts: SharedVerdicts

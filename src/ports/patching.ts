@@ -9,7 +9,10 @@ export type PatchGuestRequest = { readonly cluster?: string; readonly vmid: numb
   | { readonly action: 'release' }
 )
 
-/** The result of an action on a guest. All fields except `sentence` are only set for the `protect` action. */
+/**
+ * The result of an action on a guest. The `protect` action can set every field, while the other actions set only
+ * `sentence`.
+ */
 export type PatchGuestResult = Result<{
   sentence: string
   snapshot?: string

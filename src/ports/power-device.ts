@@ -25,8 +25,8 @@ export type DeviceError = {
   readonly code: DeviceErrorCode
   readonly sentence: string
   /**
-   * True if the command may have reached the device despite the error, or may still reach it, as with a timeout after
-   * sending.
+   * True if the device may have received the command, or may still receive it. For example, the request was sent but
+   * then timed out.
    */
   readonly mayHaveTakenEffect: boolean
 }
@@ -45,16 +45,13 @@ export type OutletReading = {
   /** The power draw in watts. Undefined if the outlet has no meter. */
   readonly watts?: number
   readonly alias?: string
-  /**
-   * The problems with this outlet that were detected from the device's status and settings. Undefined if there are
-   * none.
-   */
+  /** The outlet's faults, as detected from the device's status and settings. Undefined if there are none. */
   readonly faults?: readonly ReportedFault[]
 }
 
 /**
- * Builds the list of faults from a map of fault kinds to causes. Entries whose cause is false or undefined are left
- * out.
+ * Converts a map from fault kind to cause into a list of faults. Entries whose cause is false or undefined are skipped.
+ * Returns undefined if no faults remain.
  */
 export function buildReportedFaults(
   causes: Partial<Record<ReportedFault['kind'], string | false>>,
@@ -77,10 +74,12 @@ export type DeviceIdentity = {
 }
 
 /**
- * A client for a device that switches power, such as a power strip or a BMC. The caller serializes the calls to each
- * device. Every call returns within the driver's timeout or when `signal` aborts, and expected failures are returned as
- * values. A device's acknowledgement does not prove success, so `turnOff` and `turnOn` read the outlet's state back and
- * return it.
+ * A client for a device that switches power, such as a power strip or a BMC. The caller must not make concurrent calls
+ * to the same device. Every call returns within the driver's timeout or when `signal` aborts. Expected failures are
+ * returned, not thrown.
+ *
+ * `turnOff` and `turnOn` read the outlet's state back and return it, because an acknowledgement from the device does
+ * not prove that the outlet switched.
  */
 export interface PowerDevice {
   readonly name: string
@@ -95,10 +94,13 @@ export interface PowerDevice {
   readAll(signal: AbortSignal): Promise<DeviceOutcome<readonly OutletReading[]>>
   read(outlet: string, signal: AbortSignal): Promise<DeviceOutcome<OutletReading>>
   /**
-   * Switches an outlet off. The driver must send its requests within `withinMs` (default `OFF_SEND_DEADLINE_MS`) of the
-   * call. Once that deadline has passed, the call fails, and `mayHaveTakenEffect` says whether anything was sent. If
-   * `signal` aborts, the driver cancels whatever it still can. `onAfterSeconds` repeats the value passed to `arm`, for
-   * devices whose timer can only be set together with the power-off.
+   * Switches an outlet off. If `signal` aborts, the driver cancels as much of the command as possible.
+   *
+   * The driver must send its requests within `withinMs` of the call (default `OFF_SEND_DEADLINE_MS`). If it misses this
+   * deadline, the call fails, and `mayHaveTakenEffect` reports whether anything was sent.
+   *
+   * `onAfterSeconds` is the delay that was passed to `arm`. Some devices need it here, because they can set their timer
+   * only as part of the power-off command.
    */
   turnOff(
     outlet: string,
@@ -128,8 +130,8 @@ export type OutletAddressing = {
 }
 
 /**
- * Describes a secret that is sent unencrypted: its destination (`to`), a phrase such as `over plain HTTP` (`how`), and
- * the remedy.
+ * Describes a secret that is sent unencrypted. `to` is the destination, `how` is a phrase such as `over plain HTTP`,
+ * and `remedy` tells the user how to fix the problem.
  */
 export type UnencryptedSecret = { readonly to: string; readonly how: string; readonly remedy: string }
 
@@ -144,8 +146,8 @@ export interface PowerDriver<Settings = unknown> {
    */
   getAddressing(rawSettings: Readonly<Record<string, unknown>>): OutletAddressing
   /**
-   * Returns the address or program that the driver talks to. Changing it affects every host that is connected to the
-   * device.
+   * Returns the address or program that the driver uses to reach the device. If this value changes, the outlet mapping
+   * hash changes for every host on the device.
    */
   endpoint(settings: Settings): string
   /**
@@ -166,7 +168,7 @@ export interface PowerDriver<Settings = unknown> {
   setup?(): Promise<DeviceSetup<Settings>>
 }
 
-/** The command line options that describe a device that is not configured yet. */
+/** The command line options for setting up a new device. */
 export type SetupTarget = {
   /** The address as the user typed it. */
   readonly address: string
@@ -191,7 +193,7 @@ export type ConfigSectionKey = {
   readonly comment?: string
 }
 
-/** One switch that is reached through a smart home hub. `section` holds the configuration keys that select it. */
+/** One switch on a smart home hub. `section` contains the configuration keys that select this switch. */
 export type HubSwitch = OutletReading & { readonly section?: readonly ConfigSectionKey[] }
 
 export type InspectedDevice = Omit<DeviceIdentity, 'outlets'> & { readonly outlets: readonly HubSwitch[] }
@@ -220,14 +222,15 @@ export type FoundDevice = {
 
 /** The part of a driver that the `init` and `discover` commands use. The daemon never loads it. */
 export interface DeviceSetup<Settings = unknown> {
-  /** The device's name in a new configuration, such as `strip` or `bmc`. */
+  /** The name that a generated configuration uses for the device, such as `strip` or `bmc`. */
   readonly name: string
   readonly login: {
     /** The environment variable that holds the secret. */
     readonly secretVariable: string
     readonly secretKind: 'password' | 'token'
     /**
-     * When the secret is needed: always, only together with a user name, or only if the device requires authentication.
+     * Specifies when the secret is required: always, when a user name is given (`with-username`), or when the device
+     * asks for authentication (`on-demand`).
      */
     readonly requirement: 'always' | 'with-username' | 'on-demand'
     readonly usernameVariable?: string
@@ -239,18 +242,18 @@ export interface DeviceSetup<Settings = unknown> {
   /** Returns the label that is printed next to an outlet on the device. */
   label?(outlet: string): string
   /**
-   * Builds the device's configuration section. The caller applies the `--set` overrides, validates the result and uses
-   * those same settings to query the device.
+   * Builds the device's configuration section. The caller applies the `--set` overrides and validates the result. It
+   * then queries the device with the validated settings.
    */
   buildConfigSection(target: SetupTarget): Promise<DeviceOutcome<readonly ConfigSectionKey[]>>
   /**
-   * Identifies the device and lists its outlets. Defined by drivers that can report more than `PowerDevice.identify`
-   * does.
+   * Identifies the device and lists its outlets. A driver implements this method if it can report more details than
+   * `PowerDevice.identify` returns.
    */
   inspect?(settings: Settings): Promise<DeviceOutcome<InspectedDevice>>
   /**
-   * The schema of the settings that `inspect` needs to list the switches of a smart home hub. Each switch is configured
-   * as a separate power device.
+   * The schema for connecting to a smart home hub. `inspect` needs these settings to list the hub's switches. Each
+   * switch is configured as a separate power device.
    */
   readonly hubSchema?: z.ZodType
   /** Searches a network for devices. Undefined if this type of device does not announce itself on the network. */

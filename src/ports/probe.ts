@@ -1,7 +1,7 @@
 import type { Evidence, LivenessLevel, ProbeOutcome } from '../core/state/features/evidence.ts'
 import type { SettingsSchema } from './settings.ts'
 
-/** An address to probe in a round, with its validated probe settings. */
+/** An address to probe, together with its validated probe settings. */
 export type ProbeTarget<Settings = unknown> = {
   /** An ID of the form `HOST/PROBE`, which is unique within a round. */
   readonly id: string
@@ -14,16 +14,16 @@ export type ProbeResult = {
   readonly id: string
   readonly outcome: ProbeOutcome
   /**
-   * The part of the host (its kernel or a service) that the reply proves to be working. For example, a TCP connection
-   * that is accepted but sends no banner only proves that the kernel is running.
+   * What the reply shows to be working: the host's kernel or a service. For example, if a TCP connection is accepted
+   * but no banner arrives, only the kernel is known to be running.
    */
   readonly proves: LivenessLevel
   readonly durationMs: number
   /** A short description for users. */
   readonly detail: string
   /**
-   * True if the target's host name does not resolve because it does not exist. The failure is then specific to this
-   * target and does not mean that the probe is broken for other targets.
+   * True if name resolution reported that the target's host name does not exist. Such a failure affects only this
+   * target, so the probe may still work for other targets.
    */
   readonly noSuchName?: boolean
 }
@@ -57,8 +57,8 @@ export interface ProbeDriver<Settings = unknown, Deps = unknown> {
   readonly kind: string
   readonly schema: SettingsSchema<Settings>
   /**
-   * Returns the highest liveness level that a reply can prove with these settings. For example, a TCP probe that
-   * expects no banner can only prove that the host's kernel is running.
+   * Returns the most that a reply can prove with these settings: a running kernel or a working service. For example, a
+   * TCP probe that expects no banner can only prove that the kernel is running.
    */
   getLivenessLevel(settings: Settings): LivenessLevel
   /** Returns the maximum duration of one probe in milliseconds. The probe interval must be longer than this. */

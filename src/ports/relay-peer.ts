@@ -5,8 +5,8 @@ export type EventDeliveryState = 'delivered' | 'held' | 'unknown'
 export type RelayResponse = Result<{ states: Readonly<Record<string, EventDeliveryState>> }, CodedFailure>
 
 /**
- * An authenticated client for the peer, a second watchdog instance that relays the same alerts. It queries which alert
- * events the peer has delivered, and never throws.
+ * An authenticated client for a second watchdog instance (the peer) that relays the same alerts. The client queries
+ * which alert events the peer has delivered. It never throws.
  */
 export interface RelayPeer {
   queryDelivered(keys: readonly string[], signal: AbortSignal): Promise<RelayResponse>

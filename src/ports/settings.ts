@@ -7,8 +7,8 @@ import type { z } from 'zod'
 export type SettingsSchema<Settings> = z.ZodObject & z.ZodType<Settings>
 
 /**
- * The type of the settings that a schema produces. Secrets are typed as any value with a `reveal` method, because they
- * may be extracted from a channel URL instead of being configured directly.
+ * The settings type that a schema produces, with each secret widened to any object that has a `reveal` method. This
+ * also allows secrets that are extracted from a channel URL rather than configured directly.
  */
 export type InferSettings<Schema extends z.ZodType> = WithRevealableSecrets<z.output<Schema>>
 

@@ -6,9 +6,13 @@ import { enqueue } from './queue.ts'
 import type { World } from './types.ts'
 
 /**
- * Controls whether and when a command switches a relay. By default, the command takes effect immediately. `applies:
- * false` drops the command, `appliesAtMs` delays it, and `repeatsAtMs` applies a duplicate of it. Times are in
- * simulated milliseconds. The options are plain data so that property tests can generate and shrink them.
+ * Controls whether and when a command switches a relay. By default, the relay switches immediately.
+ *
+ * - `applies: false` drops the command.
+ * - `appliesAtMs` delays the command until that simulated time.
+ * - `repeatsAtMs` applies the command a second time at that simulated time.
+ *
+ * The options are plain data so that property tests can generate and shrink them.
  */
 export type RelayCommandOptions = {
   readonly applies?: boolean
@@ -22,8 +26,8 @@ export function isStripReachable(world: World, strip: Strip): boolean {
 }
 
 /**
- * Sends a command to one outlet. The caller must first check that the power strip is reachable. That is not checked
- * here, because a delayed command takes effect even if the strip has become unreachable in the meantime.
+ * Sends a command to one outlet. The caller must first check that the power strip is reachable. A delayed command still
+ * takes effect if the strip becomes unreachable after the command was sent.
  */
 export function sendRelayCommand(world: World, outlet: Outlet, on: boolean, options: RelayCommandOptions = {}): void {
   if (options.applies !== false) {
@@ -48,8 +52,8 @@ export function setRelay(world: World, outlet: Outlet, on: boolean, by: PowerCha
 export type TimerErrorCode = 'not-supported' | 'table-is-full'
 
 /**
- * Starts an outlet's countdown timer. As on a real power strip, each outlet can store only one timer, and a timer that
- * has fired occupies that slot until it is cleared.
+ * Starts an outlet's countdown timer. As on a real power strip, each outlet can store only one timer. Even a timer that
+ * has already fired must be cleared before a new one can be set.
  */
 export function armTimer(
   world: World,
@@ -87,7 +91,7 @@ export function restartStrip(world: World, strip: Strip): void {
   enqueue(world, world.nowMs + strip.rebootMs, { kind: 'strip-started', strip, bootCount: strip.bootCount })
 }
 
-/** Switches all relays of a power strip on or off after the strip has restarted. `last` leaves them unchanged. */
+/** Switches all relays of a power strip on or off after a restart. Does nothing if `state` is `last`. */
 export function resetRelays(world: World, strip: Strip, state: 'on' | 'off' | 'last', by: PowerChangeCause): void {
   if (state === 'last') return
   for (const outlet of strip.outlets) setRelay(world, outlet, state === 'on', by)

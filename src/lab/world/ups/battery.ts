@@ -8,8 +8,8 @@ export function hasMainsPower(world: World, ups: Ups): boolean {
 }
 
 /**
- * Returns the current battery charge. The battery charges while there is mains power, and otherwise drains with the
- * load.
+ * Returns the current battery charge in watt-milliseconds. The battery charges while the UPS has mains power.
+ * Otherwise, it drains at a rate that depends on the load.
  */
 export function computeCharge(world: World, ups: Ups): number {
   const elapsedMs = world.nowMs - ups.meteredAtMs

@@ -22,7 +22,7 @@ export function propagatePower(world: World, by: PowerChangeCause): void {
   for (const host of world.hosts) updateHostPower(world, host, by)
 }
 
-/** Empties the battery, which cuts power to the whole load until mains power returns. */
+/** Empties the battery. Everything plugged into the UPS loses power until mains power returns. */
 export function emptyBattery(world: World, ups: Ups): void {
   updateCharge(world, ups)
   ups.chargeWattMs = 0
