@@ -13,8 +13,8 @@ export interface UpsWatch {
   /** Returns the most recent NUT variables of the UPS with this configured name. */
   variables(ups: string): Readonly<Record<string, string>>
   /**
-   * Logs in to upsd on behalf of a host that draws power from the UPS, so that the primary upsmon waits for that host
-   * to shut down. `release` ends the login.
+   * Logs in to upsd on behalf of a host that the UPS powers. The login makes the primary upsmon wait for that host to
+   * shut down. Call `release` to log out.
    */
   holdLogin(ups: string, host: string): void
   release(ups: string, host: string): void

@@ -7,8 +7,8 @@ import type { HostUpdater } from './host-updater.ts'
 import type { NodeCommand, NodeShell, ShellFailure } from './node-shell.ts'
 import type { Vm, VmApi, VmOutcome } from './vms.ts'
 
-// These interfaces extend the read-only ports with every method that changes a cluster. Only the runner in
-// engine/actions/ may call them, which test/tidy.test.ts enforces. No method throws.
+// The interfaces in this file extend the read-only ports with the methods that modify a cluster. None of these methods
+// throws. Only the action runner in engine/actions/ may call them; test/tidy.test.ts enforces this rule.
 
 /**
  * The result of a cluster action. If the action waits for a Proxmox task, such as starting or stopping a guest, the
@@ -53,7 +53,10 @@ export interface WritableUpdater extends HostUpdater {
   runAction(node: string, action: HostAction, signal?: AbortSignal): Promise<Result<unknown, ShellFailure>>
 }
 
-/** Replaces SSH for every cluster that has `ssh` configured. Only the simulator provides an implementation. */
+/**
+ * Simulated access to the nodes, used instead of SSH for clusters that have `ssh` configured. Only the simulator
+ * implements this interface.
+ */
 export interface NodeAccess {
   updater(cluster: string): WritableUpdater
   shell(cluster: string): WritableShell

@@ -34,18 +34,18 @@ const MIGRATIONS: readonly Migration[] = [
 ]
 
 /**
- * The migrations that are applied when the database is opened. The database stays at schema version 1 until a token
- * with an expiry is added. As a result, logging in after an upgrade does not require a migration, which would fail on a
- * full disk, and older versions of the watchdog can still read the file.
+ * The migrations that are applied when the database is opened. Schema version 2 is deferred until the first token with
+ * an expiry is added. This lets users log in after an upgrade even if the disk is too full for a migration. It also
+ * keeps the file readable by older versions of the watchdog.
  */
 const INITIAL_MIGRATIONS = MIGRATIONS.slice(0, 1)
 
 type AccountRow = Omit<Account, 'createdMs' | 'expiresMs'> & { created_ms: number; expires_ms?: number | null }
 
 /**
- * Stores accounts in `accounts.sqlite` in the state directory. The file is separate from the state database, which one
- * process locks exclusively. Accounts can therefore be changed while the watchdog runs, and users can still log in if
- * the state database is damaged.
+ * Stores accounts in `accounts.sqlite` in the state directory. The running watchdog locks the state database
+ * exclusively, so a separate file lets other processes change accounts. It also lets users log in if the state database
+ * is damaged.
  */
 export class SqliteAccountStore implements AccountStore {
   readonly #directory: string
@@ -155,8 +155,7 @@ export class SqliteAccountStore implements AccountStore {
     const inode = statSync(this.#file).ino
     if (this.#connection?.inode === inode) return { ok: true, database: this.#connection.database }
     this.close()
-    // Try to open the file without SQLite first, because the operating system's error says why opening failed and
-    // SQLite's error does not.
+    // Open the file directly first to get a useful error. SQLite's error does not say why a file could not be opened.
     closeSync(openSync(this.#file, 'r'))
     const database = new DatabaseSync(this.#file, { timeout: this.#busyTimeoutMs })
     this.#connection = { database, inode }

@@ -12,9 +12,9 @@ const MAX_COPY_ATTEMPTS = 100
 export type BackupOutcome = StoreResult<{ file: string }>
 
 /**
- * Writes a consistent copy of the database to the new file `file` (mode 0640) with SQLite's backup API, without
- * blocking commits. The copy is written under a temporary name, checked, synced and then moved into place, so `file` is
- * never incomplete. Fails with `exists` if `file` already exists. The promise never rejects.
+ * Writes a consistent copy of the database to `file` (mode 0640), using SQLite's backup API. Commits can continue
+ * during the backup. The copy is moved to `file` only after it has been verified and synced, so `file` is never
+ * incomplete. Fails with `exists` if `file` already exists. The promise never rejects.
  */
 export async function backUpDatabase(database: DatabaseSync, file: string): Promise<BackupOutcome> {
   const target = resolve(file)
@@ -39,9 +39,11 @@ export async function backUpDatabase(database: DatabaseSync, file: string): Prom
 }
 
 /**
- * Copies the database, and retries to work around a bug in Node (`BackupJob` in node_sqlite.cc). Node runs the backup
- * on another thread and normally waits for concurrent commits. If a commit blocks the first step, however, Node
- * mistakes the page count of zero for completion and rejects with SQLite's "not an error".
+ * Copies the database, with retries to work around a bug in Node (`BackupJob` in node_sqlite.cc).
+ *
+ * Node runs the backup on another thread and normally waits for concurrent commits. But if a commit blocks the first
+ * backup step, SQLite reports zero remaining pages. Node then assumes that the backup is complete and rejects with the
+ * message "not an error".
  */
 async function copyDatabase(database: DatabaseSync, tempFile: string): Promise<void> {
   for (let attempt = 1; ; attempt += 1) {
@@ -86,7 +88,7 @@ function moveIntoPlace(tempFile: string, target: string): BackupOutcome {
     closeSync(fd)
   }
   try {
-    // Unlike a rename, a link never replaces a file that was created in the meantime.
+    // Use a hard link, because a rename would overwrite `target` if another process has just created it.
     linkSync(tempFile, target)
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException

@@ -39,8 +39,8 @@ const breadcrumbSchema = z.looseObject({
  */
 const MAX_BREADCRUMB_BYTES = 64 * 1024
 /**
- * The maximum number of files to read in one scan of the directory. If there are more, breadcrumbs are identified by
- * file name only.
+ * The maximum number of files to read in one scan of the directory. If the directory has more files, the scan relies on
+ * their names and does not read their content.
  */
 const MAX_FILES_TO_READ = 1_000
 
@@ -61,13 +61,15 @@ export interface BreadcrumbFolder extends Breadcrumbs {
 }
 
 /**
- * Opens the `breadcrumbs/` directory, which holds one JSON file per power operation and outlet, independent of the
- * database. Files are written atomically. A temporary file left by a crash is ignored, because an outlet is switched
- * off only after its breadcrumb file is complete.
+ * Opens the `breadcrumbs/` directory, which records the outlets that must be switched back on. It holds one JSON file
+ * per power operation and outlet, and does not depend on the database.
+ *
+ * Files are written atomically, and an outlet is switched off only after its file is complete. It is therefore safe to
+ * ignore temporary files left by a crash.
  */
 export function openBreadcrumbFolder(stateDirectory: string): BreadcrumbFolder {
   const folder = join(stateDirectory, 'breadcrumbs')
-  /** The file names of the breadcrumbs that were read individually, keyed by operation. */
+  /** The names of the files that `read` has loaded, keyed by power operation ID. */
   const fileNamesByOperation = new Map<string, Set<string>>()
   return {
     folder,
@@ -127,8 +129,8 @@ function writeBreadcrumb(stateDirectory: string, folder: string, breadcrumb: Bre
   const tempFile = join(folder, `.${name}.draft`)
   try {
     ensureDirectory(folder)
-    // Sync the parent directory every time, because an earlier process may have been killed after it created the
-    // breadcrumb directory but before it synced the parent.
+    // Sync the parent directory even if `folder` already existed. An earlier process may have been killed between
+    // creating `folder` and syncing the parent.
     syncDirectory(stateDirectory)
     const fd = openSync(tempFile, 'w', 0o640)
     try {
@@ -154,7 +156,10 @@ function tryRemove(file: string): void {
   }
 }
 
-/** Removes an operation's breadcrumbs. They are matched by name, and by content in case a file was renamed. */
+/**
+ * Removes the breadcrumb files of a power operation. Files are matched by name, and also by content in case they were
+ * renamed.
+ */
 function removeBreadcrumbs(folder: string, operation: string): CommitOutcome {
   const prefix = operationFilePrefix(operation)
   try {

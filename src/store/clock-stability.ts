@@ -3,14 +3,14 @@ import type { Instant } from '../core/time.ts'
 /** The wall clock must have been stable for this long before any row is removed because of its age. */
 const MIN_STABLE_CLOCK_MS = 600_000
 /**
- * The largest drift between the wall clock and the monotonic clock that is not treated as a clock jump. It allows for
- * the gradual adjustments of NTP.
+ * The wall clock has jumped if it drifts from the monotonic clock by more than this. The tolerance allows for gradual
+ * NTP adjustments.
  */
 const CLOCK_TOLERANCE_MS = 60_000
 
 /**
- * Decides whether the wall clock can be trusted for computing ages. It must have agreed with the monotonic clock for
- * ten minutes.
+ * Decides whether the wall clock is reliable enough to compute the age of a row. The clock is reliable once it has run
+ * for ten minutes without a jump.
  */
 export class ClockStability {
   #stableSince: Instant | undefined

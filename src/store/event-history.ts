@@ -38,7 +38,7 @@ const FILTER_CONDITIONS = {
   afterId: 'id > ?',
 } as const
 
-/** Returns the matching events, newest first, even with `afterId`. Throws SQLite errors. */
+/** Returns the matching events. The result is sorted newest first, even if `afterId` is set. Throws SQLite errors. */
 export function readEvents(database: DatabaseSync, query: EventQuery): StoredEvent[] {
   const conditions: string[] = []
   const values: SQLInputValue[] = []

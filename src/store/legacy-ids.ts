@@ -23,9 +23,11 @@ function replaceLegacyIdsDeep(value: unknown): unknown {
 }
 
 /**
- * Scrubs legacy device IDs from every text column of `tables`. Earlier versions built the ID of a command device from
- * its whole command line, which could include a password, and showed that ID in events and alerts. If any row changed,
- * the database is vacuumed, because SQLite leaves old content in its free pages. Throws SQLite errors.
+ * Scrubs legacy device IDs from every text column of `tables`. Throws SQLite errors.
+ *
+ * Earlier versions used the full command line as the ID of a command-based power device. That ID could contain a
+ * password, and it appeared in events and alerts. If any row changed, the database is vacuumed, because SQLite leaves
+ * old content in its free pages.
  */
 export function scrubLegacyIds(database: DatabaseSync, tables: readonly string[]): void {
   let updatedCount = 0
@@ -54,7 +56,7 @@ function scrubColumn(database: DatabaseSync, table: string, column: string): num
   let updatedCount = 0
   for (const { text } of texts as { text: string }[]) {
     const scrubbed = replaceLegacyIds(text)
-    // Skip values that contain no legacy ID and differ only because their JSON was reformatted.
+    // Skip values without a legacy ID. `replaceLegacyIds` may have changed such a value just by reformatting its JSON.
     if (scrubbed === text || !mayContainArguments(text)) continue
     update.run(scrubbed, text)
     updatedCount += 1

@@ -19,17 +19,18 @@ export type LockOutcome = Result<{ lock: StateLock }, StoreFailure & { readonly 
 const LOCK_TIMEOUT_MS = 500
 
 /**
- * The connections whose locks this process holds. Without this reference, a connection could be garbage collected,
- * which would release its lock.
+ * The database connections that hold a lock. This set keeps them from being garbage collected, which would release
+ * their locks.
  */
 const heldLocks = new Set<DatabaseSync>()
 
 /**
- * Locks the state in `directory` for this process, or fails with `in-use` and names the owner.
+ * Locks the state in `directory` for this process. If another process holds the lock, fails with `in-use` and reports
+ * its pid. The pid comes from `lock.pid`, which is used only for this error.
  *
- * Node has no flock(2), so the lock is an exclusive SQLite transaction on an empty database. That is a kernel file
- * lock, so it is released when the process ends, even by SIGKILL, and is not confused by a reused pid. Nothing is
- * written to the file, so it works on a full disk. `lock.pid` is only used for the error message.
+ * Node has no flock(2), so the lock is an exclusive SQLite transaction on an empty database. SQLite uses a kernel file
+ * lock, which is released when the process exits, even on SIGKILL. Pid reuse does not affect the lock. Locking writes
+ * no data, so it works on a full disk.
  *
  * Never open `lock.sqlite` in any other way, because closing a second descriptor would drop the POSIX lock.
  */

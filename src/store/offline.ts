@@ -20,8 +20,8 @@ export type OfflineState = {
 }
 
 /**
- * The oldest schema version that can be read without a migration. No release used an older one. With this version,
- * `load` returns no rows for the collections `disarms` and `guestRecords`.
+ * The oldest schema version that can be read without a migration. No release used an older one. If a database has this
+ * version, `load` returns empty `disarms` and `guestRecords` collections.
  */
 const OLDEST_READABLE_SCHEMA = 3
 
@@ -53,9 +53,9 @@ export function openOffline(directory: string, migrations = loadBundledMigration
 }
 
 /**
- * Opens the database read-only. SQLite normally creates a shared-memory file next to a WAL database, which is
- * impossible in a read-only snapshot. The database is therefore opened as immutable if it is not writable and its WAL
- * is empty.
+ * Opens the database read-only. SQLite normally creates a shared-memory file next to a WAL database, but cannot do so
+ * in a read-only file system snapshot. To avoid that file, an unwritable database with an empty WAL is opened as
+ * immutable.
  */
 function connect(file: string): DatabaseSync {
   const options = { readOnly: true, timeout: 1_000 }

@@ -97,8 +97,8 @@ function checkAndMigrate(database: DatabaseSync, file: string, migrations: reado
 }
 
 /**
- * Creates an empty state database. It is built under a temporary name and renamed when complete, so an empty or
- * incomplete file under the final name always indicates data loss.
+ * Creates an empty state database. The file is built under a temporary name and renamed when complete. A crash during
+ * creation therefore cannot leave an incomplete `file`, so an incomplete `file` always indicates data loss.
  */
 export function createDatabase(file: string, migrations: readonly Migration[]): StoreResult {
   const tempFile = `${file}.new`

@@ -51,9 +51,11 @@ export type OpenReport = {
 export type OpenStoreResult = StoreResult<{ store: Store; found: OpenReport }>
 
 /**
- * Opens the state or creates a new one. A damaged file never prevents startup: it is moved aside with its auxiliary
- * files and replaced. The call fails, without changing anything, if the path is unusable, the disk is too full for a
- * new file, or a newer version wrote the state. Never throws.
+ * Opens the state database, or creates it if it is missing. A damaged database does not prevent startup: it is renamed,
+ * along with its auxiliary files, and a new one is created.
+ *
+ * Returns a failure if the path is unusable, the disk is too full for a new file, or a newer version wrote the
+ * database. Nothing is changed in these cases. Never throws.
  */
 export function openStore(options: StoreOptions): OpenStoreResult {
   const prepared = prepareDirectory(options.directory)
@@ -170,9 +172,10 @@ function buildStore(
 const AUXILIARY_SUFFIXES = ['-wal', '-shm', '-journal']
 
 /**
- * Renames an unusable state file and its auxiliary files to `FILE.corrupt-TIME`, without deleting or overwriting
- * anything. The database is moved first. If the process is killed halfway, an orphaned journal is detected and moved
- * later, whereas a database without its journal would look like a valid older state.
+ * Renames an unusable state file and its auxiliary files to `FILE.corrupt-TIME`. Nothing is deleted or overwritten.
+ *
+ * The database is renamed before its journal, in case the process is killed in between. A leftover journal is detected
+ * and moved later. A leftover database without its journal would be mistaken for a valid, older state.
  */
 function moveAside(file: string, wallMs: number): StoreResult<{ movedTo: string }> {
   const movedTo = unusedCorruptFileName(file, wallMs)

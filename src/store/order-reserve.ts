@@ -31,12 +31,12 @@ const slotSchema = z.object({
 type Slot = { readonly sequence: number; readonly rows: readonly Change[] }
 
 /**
- * A journal that can store operator commands even when the disk is full. The file `orders.reserve` is allocated in
- * advance and overwritten in place, which needs no free space unless the file system is copy-on-write. `load` includes
- * the rows in that file, and the next successful commit moves them into the journal.
+ * A journal that can store operator commands even when the disk is full. It falls back to the preallocated file
+ * `orders.reserve`. Overwriting that file needs no free space, unless the file system is copy-on-write. `load` includes
+ * the rows from the file, and the next successful commit moves them into the underlying journal.
  *
  * The file has two slots that are written alternately, so an interrupted write leaves the other slot intact. Each slot
- * holds a length and gzipped JSON. The gzip checksum detects an incomplete write.
+ * holds gzipped JSON with a length prefix. The gzip checksum detects an incomplete write.
  */
 export class JournalWithReserve implements Journal {
   readonly #journal: Journal
@@ -45,7 +45,9 @@ export class JournalWithReserve implements Journal {
   #sequence: number
   /** The rows that are in the reserve file but not yet in the journal. */
   #rows: readonly Change[]
-  /** True if the file is fully allocated and holds no rows that are already in the journal. */
+  /**
+   * True if the reserve file is fully allocated, and rows that were committed to the journal have been cleared from it.
+   */
   #isReady = false
 
   constructor(journal: Journal, directory: string) {
@@ -65,8 +67,8 @@ export class JournalWithReserve implements Journal {
       loaded[collection] = value === undefined ? others : { ...others, [key]: value }
     }
     const snapshot = loaded as Snapshot
-    // If the process crashed after a commit but before clearing the reserve file, that file holds an outdated ID
-    // counter. The higher counter from the database is used in that case.
+    // Use the ID counter from the database if it is higher. The counter in the reserve file is outdated if the process
+    // crashed between committing and clearing the file.
     const [storedMeta, mergedMeta] = [stored.meta.meta, snapshot.meta.meta]
     return storedMeta !== undefined && storedMeta.nextId > (mergedMeta?.nextId ?? 0)
       ? { ...snapshot, meta: stored.meta }
@@ -84,8 +86,8 @@ export class JournalWithReserve implements Journal {
   }
 
   commitToReserve(changes: readonly Change[]): CommitOutcome {
-    // Fail if the database could not be opened. The changes were then computed from an empty state, and would later
-    // overwrite the rows in the database.
+    // An empty commit fails if the database could not be opened. In that case, `changes` is based on an empty state and
+    // must not be saved, because it would later overwrite the real rows.
     const opened = this.#journal.commit([], [])
     if (!opened.ok) return opened
     const rowsByKey = new Map([...this.#rows, ...changes].map((row) => [`${row.collection}/${row.key}`, row]))
@@ -118,8 +120,8 @@ export class JournalWithReserve implements Journal {
       try {
         const { size } = fstatSync(fd)
         if (size < 2 * SLOT_BYTES) {
-          // The zeros are written explicitly, because extending the file by truncation would create a hole without
-          // allocating blocks.
+          // Fill the file with zeros to allocate its blocks. Extending it with ftruncate would only create a sparse
+          // file.
           writeAt(fd, Buffer.alloc(2 * SLOT_BYTES - size), size)
           syncDirectory(this.#directory)
         }

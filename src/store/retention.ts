@@ -16,10 +16,11 @@ const BATCH_SIZE = 500
 const MAX_BATCHES = 10
 
 /**
- * Enforces the retention limits of the event history, a few batches per call. A clock jump must not empty the history,
- * so the age limit applies only after the wall clock has agreed with the monotonic clock for ten minutes. Removal by
- * age proceeds in ID order and stops at the first unexpired event, so an event that was written while the clock showed
- * 1970 is kept as long as the events before it.
+ * Enforces the retention limits of the event history. Each call to `prune` removes a few batches of events.
+ *
+ * Two rules keep a wrong clock from erasing the history. First, the age limit applies only after the wall clock has run
+ * for ten minutes without a jump. Second, expired events are removed in ID order, up to the first unexpired event. For
+ * example, an event that is wrongly dated 1970 is kept until the events before it expire.
  */
 export class EventRetention {
   readonly #limits: RetentionLimits

@@ -39,8 +39,8 @@ export type Store = Journal & {
 }
 
 /**
- * Thrown by `load` if the disk fails after a successful start or the store is closed. It is an exception because
- * `Journal.load` has no way to return a failure.
+ * Thrown by `load` if the store is closed, or if the disk has failed since startup. `load` has to throw, because the
+ * `Journal` interface gives it no way to return a failure.
  */
 export class StateUnreadableError extends Error {
   override name = 'StateUnreadable'
@@ -106,9 +106,10 @@ export class SqliteStore implements Store {
   }
 
   /**
-   * Commits atomically, and returns once the data is on disk. If the disk fails in the last step of the commit, the
-   * call reports a failure, but the complete transaction may still be recovered after a crash, unless a later commit
-   * has overwritten it.
+   * Commits atomically, and returns once the data is on disk.
+   *
+   * A commit that reports a failure can still take effect if the disk failed in its last step. After a crash, SQLite
+   * may recover the whole transaction, unless a later commit has overwritten it.
    */
   commit(changes: readonly Change[], events: readonly Event[], incoming: readonly InboxItem[] = []): CommitOutcome {
     const encoded = encodeRows(changes)

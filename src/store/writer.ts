@@ -7,8 +7,8 @@ export type WriteResult<T> = StoreResult<{ value: T }>
 
 /**
  * The only writer of the state database. It runs one transaction at a time, and refuses to write if the file was
- * deleted or replaced. Writes are synchronous, so a direct call does not wait for writes that are queued elsewhere,
- * such as in `GroupCommit`.
+ * deleted or replaced. The writer is synchronous and has no queue, so a write can overtake rows that are still buffered
+ * in `GroupCommit`.
  */
 export class Writer {
   readonly database: DatabaseSync

@@ -117,8 +117,8 @@ export class SqliteAlertStore implements AlertStore {
 }
 
 /**
- * Combines the accessors of all alert tables. They throw SQLite errors, which the enclosing transaction returns as
- * failures.
+ * Combines the accessors of all alert tables. The accessors throw SQLite errors. The enclosing transaction catches
+ * these errors and returns a failure.
  */
 function createAlertAccessors(sql: AlertSql): AlertRows {
   return {
@@ -143,8 +143,8 @@ function createAlertAccessors(sql: AlertSql): AlertRows {
 const MAX_SCANNED_DELIVERIES = 2_000
 
 /**
- * Returns the creation times of the oldest inbox row and of the oldest critical message that no channel has accepted
- * yet.
+ * Returns the creation times of the oldest inbox row and the oldest undelivered critical message. A message is treated
+ * as delivered once any channel has accepted it.
  */
 export function findOldestPendingTimes(sql: AlertSql): OldestPendingTimes {
   const inboxMs = sql.selectNumber('select received_ms from inbox where id > 0 order by id limit 1')

@@ -23,7 +23,7 @@ import {
 
 const INSERT_EVENT = insertStatement('delivery_event', ['delivery', 'channel', 'incident', 'kind', 'at_ms', 'key'])
 
-/** Selects the next channel name in sort order. It seeks in the index, so the channels' deliveries are not scanned. */
+/** Selects the first channel name that sorts after the given name. This lists channels without a full table scan. */
 const SELECT_NEXT_CHANNEL = 'select min(channel) as channel from delivery where channel > ?'
 const COUNT_DELIVERIES = 'select count(*) from delivery where channel = ? and state = ?'
 const SELECT_OLDEST_DELIVERY = 'select created_ms from delivery where channel = ? and state = ? order by id limit 1'
@@ -210,9 +210,11 @@ function nextDeliveryMs(sql: AlertSql, channel: string): number | undefined {
 }
 
 /**
- * Reassigns the events of `incidents` from `delivery` to `targetDelivery`, or marks them as dropped if `targetDelivery`
- * is 0. Returns the number of events left in `delivery`. The event rows are kept, so that the events are not queued for
- * the channel again and report the state of `targetDelivery`.
+ * Moves the events of `incidents` from `delivery` to `targetDelivery`, or marks them as dropped if `targetDelivery` is
+ * 0. Returns the number of events left in `delivery`.
+ *
+ * The event rows are updated rather than deleted, which prevents the events from being queued for the channel again. A
+ * moved event takes its delivery state from `targetDelivery`.
  */
 function removeDeliveryEvents(
   sql: AlertSql,
@@ -248,9 +250,10 @@ function getChannelEventState(sql: AlertSql, channel: string, key: string): Deli
 }
 
 /**
- * Returns the delivery state of an event, so that a peer instance can decide whether to deliver the event itself. If
- * the event is neither delivered nor pending, for example because its delivery failed permanently or was dropped, the
- * result is `unknown` and the peer delivers the event.
+ * Returns the delivery state of an event. A peer instance uses the state to decide whether to deliver the event itself.
+ *
+ * The state is `held` while the event is pending. It is `unknown` if the event is neither delivered nor pending, for
+ * example after its delivery failed permanently or was dropped. In that case, the peer delivers the event.
  */
 function getEventDeliveryState(sql: AlertSql, key: string): 'delivered' | 'held' | 'unknown' {
   const states = sql

@@ -15,9 +15,9 @@ const NEXT_SILENCE_QUERIES = [
 
 type ClampStatement = readonly [what: keyof DueTimeLimits, statement: string]
 /**
- * The SQL statements that reset a due time to the current time if it is too far in the future. They do not change the
- * end times of silences, because a silence may last arbitrarily long, or expiry times, because expiring late does no
- * harm.
+ * The SQL statements that reset a due time to the current time if it is too far in the future. The end times of
+ * silences are not reset, because a silence may have any duration. Expiry times are not reset either, because a late
+ * expiry is harmless.
  */
 const CLAMP_STATEMENTS: readonly ClampStatement[] = [
   ['stepMs', `update notification set next_step_ms = ? where state = 'open' and next_step_ms > ?`],
@@ -49,8 +49,8 @@ const LOCAL_TIME_COLUMNS = {
 const LOCAL_SOURCE_CONDITION = `source in ('own', 'deadman', 'drill', 'test')`
 
 /**
- * The SQL statements that shift the due times of rows written before this process started. They run when the clock
- * jumps backwards, because those due times may have been set while the clock was ahead.
+ * The SQL statements that shift due times after the clock jumps backwards. They apply to rows from before this process
+ * started, whose due times may have been set while the clock was ahead.
  */
 const SHIFT_OLDER_DUE_TIMES = {
   notification: `update notification set next_step_ms = next_step_ms + ? where state = 'open' and next_step_ms >= ? and id <= ?`,
@@ -82,8 +82,9 @@ export function createDueTimeAccessors(sql: AlertSql): Pick<AlertRows, 'nextDueM
 type Table = keyof typeof LOCAL_TIME_COLUMNS
 
 /**
- * Returns the highest row ID of each table. It is called when the database is opened, so that `shiftTimes` can
- * distinguish the rows that this process wrote from older rows. Timestamps cannot be used for that after a clock jump.
+ * Returns the highest row ID of each table. The IDs are recorded when the database is opened, so any row with a higher
+ * ID was written by this process. `shiftTimes` identifies such rows by ID, because timestamps are unreliable after a
+ * clock jump.
  */
 function readMaxIds(sql: AlertSql): Readonly<Record<Table, number>> {
   const entries = Object.keys(LOCAL_TIME_COLUMNS).map((table) => [

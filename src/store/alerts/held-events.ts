@@ -62,9 +62,8 @@ function isEventKnown(sql: AlertSql, receiver: string, key: string): boolean {
 }
 
 /**
- * Returns up to `limit` postponed alert events that are now due. Events of the same alert group are returned together,
- * unless that group alone exceeds the limit. Among groups of equal severity, the one that has been due the longest
- * comes first.
+ * Returns up to `limit` postponed alert events that are now due. An alert group is split across calls only if it has
+ * more than `limit` events. Groups are sorted by severity and then by due time.
  */
 function listDueEvents(sql: AlertSql, nowMs: number, limit: number): readonly HeldEvent[] {
   const events: HeldEvent[] = []
@@ -80,8 +79,9 @@ function listDueEvents(sql: AlertSql, nowMs: number, limit: number): readonly He
 }
 
 /**
- * Returns the alert groups that are due, most severe first. The result is read in full, so the caller may modify groups
- * while iterating over it. Every group has at least one event, so `limit` groups are enough to supply `limit` events.
+ * Returns the alert groups that are due, most severe first. The query fetches up to `limit` groups per severity. That
+ * is enough for `limit` events, because a group is never empty. The result is an array rather than a cursor, so the
+ * caller may modify groups while iterating.
  */
 function listDueGroups(sql: AlertSql, nowMs: number, limit: number): readonly GroupId[] {
   return SEVERITIES_BY_URGENCY.flatMap((_, urgency) =>

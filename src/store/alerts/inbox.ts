@@ -79,8 +79,8 @@ const schemaAcceptsAll: readonly InboxItem[] extends z.input<typeof incomingSche
 void schemaAcceptsAll
 
 /**
- * Encodes alerts as one inbox row. Items that would fail to decode later are rejected here, so that the sender never
- * gets an acknowledgement for an alert that cannot be processed.
+ * Encodes alerts as one inbox row. Returns `invalid` if an item could not be decoded again. This ensures that the
+ * sender never gets an acknowledgement for an alert that cannot be processed.
  */
 export function encodeIncoming(items: readonly InboxItem[]): { readonly json: string } | { readonly invalid: string } {
   const reason = validationError(items)
@@ -125,8 +125,9 @@ const MAX_PENDING_ROWS = 10_000
 const MAX_PENDING_CHARACTERS = 64_000_000
 
 /**
- * Writes all rows that arrive in one event loop iteration in a single transaction. One disk sync per row would limit
- * the rate to a few thousand per second. Each caller gets a result once its row is on disk or the write has failed.
+ * Batches inbox writes: rows that arrive in the same event loop iteration share one transaction. Syncing each row
+ * separately would limit throughput to a few thousand rows per second. `add` resolves once the row is on disk or the
+ * write has failed.
  */
 export class GroupCommit {
   readonly #write: (rows: readonly PendingRow[]) => CommitOutcome

@@ -23,13 +23,13 @@ const BATCH_SIZE = 100
 const MAX_BATCHES = 10
 
 type PruneResult = { readonly removed: number; readonly hasMore: boolean }
-/** The lowest IDs to keep under the count limit and under the age limit. */
+/** The cutoff IDs for the count limit and the age limit. Rows with a lower ID are candidates for removal. */
 type RetentionCutoffs = { readonly minIdByCount: number; readonly minIdByAge: number }
 
 /**
- * Enforces the retention limits for alerts, a few batches per call. Rows that are still in use are never removed. As in
- * `EventRetention`, the age limit applies only while the wall clock is stable, and removal by age stops at the first
- * row that has not expired.
+ * Enforces the retention limits for alerts. Each call to `prune` removes a few batches of rows, but never a row that is
+ * still in use. The age limit works as in `EventRetention`: it applies only while the wall clock is stable. Rows are
+ * removed in ID order, up to the first unexpired row.
  */
 export class AlertRetention {
   readonly #writer: Writer
@@ -37,8 +37,8 @@ export class AlertRetention {
   readonly #limits: AlertLimits
   readonly #clockStability = new ClockStability()
   /**
-   * The ID of the first unexpired row that the last scan found in each table. The next scan starts at that ID, unless
-   * the clock has jumped.
+   * The ID of each table's first unexpired row, as of the last scan. The next scan resumes from this ID unless the
+   * clock has jumped.
    */
   readonly #firstUnexpiredIds = new Map<string, number>()
 
@@ -130,7 +130,7 @@ export class AlertRetention {
   }
 
   /**
-   * Removes the silences that ended before the retention period. No count limit applies, because there are few
+   * Removes the silences that ended longer ago than the retention period. No count limit applies, because there are few
    * silences. Removing an expired silence is harmless even if the clock was wrong when it was created.
    */
   #pruneSilences(now: Instant, isClockStable: boolean): WriteResult<PruneResult> {
@@ -163,8 +163,8 @@ type PrunedTable = {
 }
 
 /**
- * Returns an SQL condition that is true if a delivery or notification reported an incident that is still firing. Such
- * rows are kept, because they record which channels and receivers have been notified.
+ * Returns an SQL condition that matches deliveries or notifications about an incident that is still firing. These rows
+ * must be kept, because they record which channels and receivers have been notified.
  */
 const hasFiringIncidentSql = (table: string, parentTable: string) =>
   `exists (
@@ -173,8 +173,8 @@ const hasFiringIncidentSql = (table: string, parentTable: string) =>
    )`
 
 /**
- * The tables to prune, in order. Incidents come last, because an incident cannot be removed while a delivery that could
- * still be replayed refers to it.
+ * The tables to prune, in order. Incidents come last, because replaying a stored delivery requires its incidents to
+ * still exist.
  */
 const PRUNED_TABLES: readonly PrunedTable[] = [
   {

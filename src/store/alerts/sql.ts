@@ -45,8 +45,8 @@ export class AlertSql {
 
   /**
    * Runs a query on `table` and decodes each row with `read`. Unreadable rows are skipped, so that they cannot block
-   * alerting. Inside a transaction they are also moved to the `quarantine` table, and the query is repeated so that the
-   * result is not short of rows.
+   * alerting. Inside a transaction, they are also moved to the `quarantine` table. The query is then repeated, so that
+   * valid rows can take their place in the result.
    */
   readable<T extends object>(
     table: string,
@@ -83,8 +83,8 @@ export class AlertSql {
   }
 
   /**
-   * Prepares a write statement, and throws if no transaction is open. SQLite may roll back a transaction after an
-   * error, and later statements would then be committed individually.
+   * Prepares a write statement. Throws if no transaction is open, which can happen when SQLite rolls back automatically
+   * after an error. Without this check, the remaining statements would be committed one by one.
    */
   #prepareWrite(sql: string): StatementSync {
     if (!this.#database.isTransaction) throw new Error('Alert rows can only be written inside a transaction.')

@@ -5,12 +5,12 @@ import { TAIL_LIMITS, trimToNewestLines } from './limits.ts'
 export type BootLines = NodeKey & { readonly boot: string; readonly lines: readonly string[] }
 
 /**
- * Keeps journal tails in memory, with the same limits as on disk. It serves as the write buffer, and as a fallback if
- * there is no database.
+ * Keeps the most recent lines of each node's system journal in memory, with the same limits as on disk. It serves as
+ * the write buffer, and as a fallback if there is no database.
  */
 export class MemoryJournalTails implements JournalTails {
   readonly #flushOutcome: CommitOutcome
-  /** The tails by node and then by boot, with the newest last. */
+  /** The journal lines, keyed by node and then by boot ID. The newest boot comes last. */
   readonly #tails = new Map<string, Map<string, BootLines>>()
   readonly #kernelLines = new Map<string, KernelLine[]>()
   readonly #observations = new Map<string, NodeObservation>()
@@ -83,7 +83,10 @@ export class MemoryJournalTails implements JournalTails {
     return this.#flushOutcome
   }
 
-  /** Removes and returns a batch to write, with about `characters` characters of journal lines. */
+  /**
+   * Removes the next batch of data from the buffer and returns it. `characters` is the approximate size limit for the
+   * batch's journal lines.
+   */
   dequeueBatch(characters: number): TailBatch {
     const journals: BootLines[] = []
     let remainingCharacters = characters

@@ -1,7 +1,7 @@
 import type { Action } from '../../api/page.ts'
 import { DEFAULT_REASON } from '../../api/text/power.ts'
 
-/** Pauses, maintenance, silences, disarming and power-offs from the page expire after an hour by default. */
+/** The default duration of a pause, maintenance period, silence, disarm or power-off that is started in the web UI. */
 export const DEFAULT_DURATION_MS = 3_600_000
 
 export const POWER_ACTION_LABELS = { cycle: 'Power-cycle', off: 'Turn off', on: 'Turn on' } as const

@@ -18,8 +18,8 @@ const MAX_NOTE_LENGTH = 500
 const close = () => proposedAction.set(undefined)
 
 /**
- * The confirmation dialog for all actions. It asks the user to log in if necessary, shows a preview to confirm, and
- * then shows the result.
+ * The confirmation dialog for all actions. It asks the user to log in if necessary and previews the action. After the
+ * user confirms, it shows the result.
  */
 export function ActionDialog({ session }: { session: Session }) {
   const action = useObservable(proposedAction)
@@ -33,8 +33,7 @@ function Dialog({ action, session }: { action: Action; session: Session }) {
   useLayoutEffect(() => {
     const element = dialog.current
     element?.showModal()
-    // The dialog is closed explicitly, because only then does the browser return the focus to the button that opened
-    // it.
+    // Close the dialog explicitly, so that the browser returns the focus to the button that opened it.
     return () => element?.close()
   }, [])
   // Focus the title instead of a field, because a phone's keyboard would cover the preview.
@@ -94,7 +93,7 @@ function ConfirmationForm({ action, send }: { action: Action; send: (call: Previ
   const requestPreview = async (previewedAction: Action) => {
     const requestId = ++latestRequestId.current
     setChecking(true)
-    // The preview for a guest polls its storage, which is slow while that storage is unreachable.
+    // Previewing an action on a guest queries the guest's storage, which is slow if the storage is unreachable.
     const reply = await post<Preview>(
       PAGE_PATHS.preview,
       previewedAction,

@@ -14,8 +14,8 @@ const DURATIONS: SelectOptions<number> = [
 ]
 const DELAYS: SelectOptions<number> = [5, 10, 15, 30, 60].map((minutes) => [minutes * 60_000, `${minutes} minutes`])
 /**
- * The choices for how long an outlet stays off during a power cycle. Each is longer than the timeout of the API
- * request, so that a request that the browser resends cannot start a second power cycle.
+ * The choices for how long an outlet stays off during a power cycle. Each duration exceeds the API request timeout. If
+ * the browser resends the request, the first power cycle is still running, so a second one cannot start.
  */
 const POWER_OFF_DURATIONS: SelectOptions<number> = [
   [0, 'the default'],
@@ -25,8 +25,8 @@ const POWER_OFF_DURATIONS: SelectOptions<number> = [
 ]
 
 /**
- * `refusalCode` is the error code if the preview refused the action. For example, the option to switch a protected
- * outlet appears only after a `protected-outlet` refusal.
+ * `refusalCode` is the reason why the server refused the action in the preview, if it did. Some options depend on it.
+ * For example, the option to switch a protected outlet appears only if the code is `protected-outlet`.
  */
 type Props = { action: Action; onChange: (action: Action) => void; refusalCode?: string }
 

@@ -6,8 +6,8 @@ import type { PlanCheckResponse } from '../../api/ups.ts'
 import type { Reply } from '../data/api-client.ts'
 
 /**
- * The response to an action: the result of an operator command, a notification drill or a power failure rehearsal, or
- * an update plan.
+ * The API response to an action. Operator commands, notification drills, power failure rehearsals and update plans each
+ * have their own format.
  */
 export type ActionResponse =
   | { readonly ok: boolean; readonly sentence: string }

@@ -1,8 +1,8 @@
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 
 /**
- * The result of an API request. A failure has an API error code, or `no-reply` if it is unknown whether a POST was
- * carried out.
+ * The result of an API request. A failure has the API's error code, or `no-reply` if the watchdog did not respond.
+ * After `no-reply`, a POST may or may not have been carried out.
  */
 export type Reply<Value> = Result<{ value: Value }, CodedFailure>
 

@@ -31,8 +31,9 @@ let lastUpdate:
   | undefined
 
 /**
- * Returns the age of the displayed data. It takes the larger of the ages by the monotonic clock and the wall clock,
- * because the monotonic clock stops while a phone sleeps and the wall clock can be set back.
+ * Returns the age of the displayed data. The age is measured with both the monotonic clock and the wall clock, and the
+ * larger value is used. Neither is reliable alone: the monotonic clock stops while a phone sleeps, and the wall clock
+ * can be set back.
  */
 export function dataAgeMs(): number {
   return lastUpdate === undefined
@@ -69,8 +70,8 @@ export function withCountdown({ sentence, due }: CountdownMessage): string {
 }
 
 /**
- * Keeps the overview up to date while the page is visible. A hidden tab disconnects, because a browser allows only six
- * connections per server, and every notification link that the user follows opens another tab.
+ * Keeps the overview up to date while the page is visible. Hidden tabs disconnect, because browsers allow only six
+ * connections per server. That limit is easy to reach, since each link in a notification opens a new tab.
  */
 export function startLiveUpdates(): void {
   let controller: AbortController | undefined
@@ -102,7 +103,10 @@ async function awaitAccess(signal: AbortSignal): Promise<void> {
   for (await sleep(RETRY_STREAM_MS); !signal.aborted; await sleep(RETRY_STREAM_MS)) await refreshSession()
 }
 
-/** Alternates between polling and streaming. They never overlap, because each update builds on the previous one. */
+/**
+ * Fetches updates by polling or streaming. Only one method is active at a time, because each update builds on the
+ * previous one.
+ */
 async function followUpdates(signal: AbortSignal): Promise<void> {
   let streamAtMs = 0
   while (!signal.aborted) {
@@ -131,8 +135,8 @@ async function followUpdates(signal: AbortSignal): Promise<void> {
 type StreamEndReason = 'closed' | 'unusable' | 'aborted'
 
 /**
- * Applies streamed updates until the stream closes or lags. Lag is measured against `openedAt`, the server time in the
- * preceding poll response, which is reliable because proxies do not hold back such responses.
+ * Applies streamed updates until the stream closes or lags. `openedAt` is the server time from the preceding poll, and
+ * serves as the baseline for measuring lag. It is reliable because proxies may delay a stream but not a poll response.
  */
 function streamUpdates(openedAt: ServerTimeMs, signal: AbortSignal): Promise<StreamEndReason> {
   return new Promise((resolve) => {

@@ -8,8 +8,8 @@ export const SESSION_PATH = '/api/v1/session'
 export const session = new Observable<Session | undefined>(undefined)
 
 /**
- * Counts logins and logouts, so that `refreshSession` can discard a response that was requested before the latest login
- * or logout.
+ * The number of logins and logouts so far. `refreshSession` discards its response if this number changed during the
+ * request.
  */
 let sessionChangeCount = 0
 
@@ -22,8 +22,8 @@ export async function refreshSession(): Promise<void> {
 }
 
 /**
- * Sends a POST as the current user. If the request is denied, the session is refreshed, because it may have expired, or
- * the user may have logged in or out in another tab.
+ * Sends a POST as the current user, and refreshes the session if the request is denied. The session may have expired,
+ * or the user may have logged in or out in another tab.
  */
 export async function post<Value>(path: string, body: object, timeoutMs?: number): Promise<Reply<Value>> {
   const reply = await callApi<Value>(path, { body, timeoutMs, csrf: session.value?.csrf })

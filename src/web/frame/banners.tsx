@@ -17,7 +17,7 @@ export function UndeliveredBanner({ messages }: { messages: readonly StatusMessa
     >
       <Icon name="bell" />
       <p>
-        {/* Screen readers announce only this label, because the messages contain elapsed times and would be read out again every second. */}
+        {/* Only this label has the alert role. The messages contain elapsed times, so screen readers would repeat them every second. */}
         <span class="unseen" role="alert">
           Notification problems:{' '}
         </span>

@@ -7,8 +7,7 @@ const VISIBLE_STORAGES = 3
 
 export function ClusterCard({ cluster }: { cluster: ClusterRow }) {
   const { id, quorum, nodes, storages, trusted } = cluster
-  // While the cluster has quorum, split off the last clause of the sentence, which states the quorum margin, so that it
-  // can be highlighted.
+  // If the cluster has quorum, `quorum.sentence` ends with the quorum margin. Split that part off to highlight it.
   const [votes, margin] = trusted ? quorum.sentence.split(/; (?=[^;]*$)/) : [quorum.sentence]
   const visibleStorages = storages.filter(
     ({ tone }, index) => index < VISIBLE_STORAGES || tone === 'warning' || tone === 'critical',

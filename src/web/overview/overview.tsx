@@ -14,8 +14,8 @@ import { UpsCard } from './ups.tsx'
 
 const MAX_EVENTS = 5
 /**
- * If there are more hosts than this, the host list moves to the bottom of the page, so that phone users need not scroll
- * past it to reach the Pause button.
+ * If there are more hosts than this, the host list moves to the bottom of the page. Otherwise, phone users would have
+ * to scroll past a long list to reach the Pause button.
  */
 const MAX_HOSTS_ON_TOP = 40
 

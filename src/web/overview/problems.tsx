@@ -71,8 +71,8 @@ function ProblemList({ title, problems }: { title: string; problems: readonly Pr
 
 export function describeProblemAge({ kind, since, silenced, acknowledgedBy }: ProblemRow): string {
   return joinWithDots(
-    // The title of a power failure or an update names only the current stage. Spell out what the age refers to, so that
-    // it is not mistaken for the duration of that stage.
+    // For a power failure or an update, the title names the current stage, but `since` is the start of the whole event.
+    // Label the age, so that it is not mistaken for the duration of the stage.
     kind === 'power' || kind === 'update'
       ? `${kind === 'power' ? 'power failed' : 'started'} ${formatApproximateAge(since)} ago`
       : `for ${formatApproximateAge(since)}`,
@@ -81,7 +81,7 @@ export function describeProblemAge({ kind, since, silenced, acknowledgedBy }: Pr
   )
 }
 
-/** Shows what is being done about a problem, what it causes, and what the user can do. */
+/** Shows the details of a problem: the watchdog's current response, the consequences, and what the user can do. */
 export function ProblemBody({ problem }: { problem: ProblemRow }) {
   const { doing, due, action, detail, consequences } = problem
   const collapsed =
@@ -125,8 +125,8 @@ function Consequences({ consequences }: { consequences: ProblemRow['consequences
 }
 
 /**
- * Shows the actions for a problem. Only the action that resolves the problem is styled as a full button, so that the
- * buttons do not fill a phone's screen.
+ * Shows the actions for a problem. The action that fixes the problem is a button. The others are styled as links, to
+ * save space on phones.
  */
 function ProblemActions({ remedy, link, runbook, alert, planned, acknowledgedBy, silenced }: ProblemRow) {
   const isOpen = alert !== undefined && !planned && !silenced

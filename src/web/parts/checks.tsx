@@ -11,7 +11,7 @@ type CheckRow = CheckResult['rows'][number]
 
 const STATE_LABELS = { ok: 'ok', failing: 'failing', unknown: 'unknown', 'not-applicable': 'not in use' } as const
 const MAX_NOTES = 5
-/** The check that is listed first among checks of equal severity, because free space is what users usually look for. */
+/** This check is listed before others of the same severity, because users most often look for free storage space. */
 const FIRST_LISTED_CHECK = 'storage-full'
 
 export const useChecks = () => useFetch<{ checks: CheckResult[] }>('/api/v1/checks', { refreshIntervalMs: 10_000 })

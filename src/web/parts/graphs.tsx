@@ -11,7 +11,7 @@ import type { Plot, Series } from './plot.ts'
 /** The node or guest whose Proxmox graphs are shown. `target` is an ID such as `node/pve1` or `qemu/100`. */
 type ProxmoxGraphTarget = { readonly cluster: string; readonly target: string }
 
-/** Shows the watchdog's measurements of `host`, and what Proxmox has recorded about `subject`. */
+/** Shows graphs of the watchdog's own measurements for `host`, and of the Proxmox metrics for `subject`. */
 export function Graphs({ host, subject }: { host?: string; subject?: ProxmoxGraphTarget }) {
   const [range, setRange] = useState<GraphRange>('hour')
   return (

@@ -1,7 +1,7 @@
 import type { StatusMessage } from '../../api/page.ts'
 import { WithStatusIcon } from './tone.tsx'
 
-/** Renders a sentence with its `commands` formatted as code. The text is never interpreted as HTML. */
+/** Renders text, and formats the parts in backticks as code. The text is never interpreted as HTML. */
 export function InlineText({ text }: { text: string }) {
   return <>{text.split(/`([^`]+)`/).map((part, index) => (index % 2 === 0 ? part : <code key={index}>{part}</code>))}</>
 }

@@ -11,8 +11,7 @@ const ESTIMATED_ROW_PX = 64
 type Props<Item> = { items: readonly Item[]; renderRow: (item: Item) => ComponentChildren }
 
 /**
- * A list that renders only the rows near the viewport, so that a thousand rows cost no more than a hundred. `renderRow`
- * must return an `li`.
+ * A list that renders only the rows near the viewport, so that long lists stay fast. `renderRow` must return an `li`.
  */
 export function VirtualList<Item>({ items, renderRow }: Props<Item>) {
   return (

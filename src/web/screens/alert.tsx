@@ -108,7 +108,7 @@ function Summary({ report, overview }: { report: AlertReport; overview: Overview
           </a>
         )}
       </div>
-      {/* The sender of the alert controls this address, so it becomes a link only if it is HTTP or HTTPS. */}
+      {/* The URL comes from the alert's sender and is untrusted, so only HTTP and HTTPS URLs become links. */}
       {link && (
         <p class="dim">
           Source:{' '}

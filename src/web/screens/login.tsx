@@ -30,7 +30,7 @@ export function LoginScreen({ session }: { session: Session }) {
 
 /**
  * The login form. It always offers a password login, because the identity provider may run on the monitored cluster and
- * be down with it.
+ * be unavailable during an outage.
  */
 export function LoginForm({ session }: { session: Session }) {
   const [name, setName] = useState('')

@@ -129,7 +129,7 @@ function CurrentOutageCard({ outage }: { outage: UpsOutage }) {
           ...outage.stages.map((stage) => `Stage ${describeStageProgress({ ...stage, postponedTo: undefined })}`),
         ]}
       />
-      {/* Hosts in the `running` step are hidden, because that step only means that the plan has not started to shut the host down. The host may in fact be down already. */}
+      {/* Hide hosts in the `running` step, which could be misleading. It means that the plan has not started to shut the host down, not that the host is up. */}
       <DefinitionList
         rows={outage.hosts
           .filter(({ step, error }) => step !== 'running' || error)

@@ -136,7 +136,7 @@ function HostStateCard({ host, report }: { host: HostRow; report: HostReport }) 
 
 function HostPowerCard({ report }: { report: HostReport }) {
   const { name, watchedOnly } = report.host
-  // Only the state card shows a countdown, so the device timer and the boot grace period are omitted here.
+  // Omit the device timer and the boot grace period, because countdowns are shown only in the host's state card.
   const outlets = report.host.outlets.map((outlet) => ({ ...outlet, deviceTimer: undefined }))
   const withoutTimers = { ...report, host: { ...report.host, outlets, bootGraceUntil: undefined } }
   return (
