@@ -328,7 +328,7 @@ export const WATCHDOG_ALERTS = {
     severity: 'critical',
     about: 'host',
     kind: 'notice',
-    means: 'A node started its guests before their storage was not ready.',
+    means: 'A node started its guests before their storage was ready.',
     forMs: 0,
     keepFiringMs: 0,
     everyTime: true,

@@ -298,7 +298,7 @@ const firmwareStories: ProofStories = {
     const night = open({ meters: false }).keepsOffAfterPowerLoss('pve1')
     night.proxmox.node('pve1').wakeAddress = '02:00:00:00:00:01'
     expect(night.prove({ acceptRisk: true }).ends('no-boot').lastProof()).toBeUndefined()
-    expect(night.run.ended?.sentence).toMatch(/only after Wake-on-LAN.*firmware/)
+    expect(night.run.ended?.sentence).toMatch(/only after the watchdog tried Wake-on-LAN.*firmware/)
   },
 
   'a host that recovery would wake is woken in the same way, and is proved'(open) {
