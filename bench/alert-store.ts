@@ -2,10 +2,16 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { AlertRows, AlertStore } from '../src/ports/alert-store.ts'
-import { delivery, eventForIncident, incident, notification, transactOrThrow } from '../src/store/alerts/samples.ts'
+import {
+  sampleDelivery,
+  sampleIncident,
+  sampleIncidentEvent,
+  sampleNotification,
+  transactOrThrow,
+} from '../src/store/alerts/samples.ts'
 import { openStore } from '../src/store/open.ts'
 import type { Store } from '../src/store/store.ts'
-import { calibratedRow } from './calibration.ts'
+import { rowWithCalibratedLimit } from './calibration.ts'
 import { median } from './median.ts'
 import { type BenchModule, type BenchRow, rowWithMaxRatio } from './row.ts'
 
@@ -46,13 +52,16 @@ function fillQueue(alerts: AlertStore, count: number): void {
 }
 
 function enqueueAlert(rows: AlertRows, index: number, createdMs: number): void {
-  const { id } = rows.insertIncident(incident(`${index}`, { labels: LABELS, told: true, updatedMs: createdMs }))
-  const events = [eventForIncident(id)]
-  const storedNotification = rows.insertNotification(notification({ createdMs }), events)
+  const { id } = rows.insertIncident(sampleIncident(`${index}`, { labels: LABELS, told: true, updatedMs: createdMs }))
+  const events = [sampleIncidentEvent(id)]
+  const storedNotification = rows.insertNotification(sampleNotification({ createdMs }), events)
   const dueMs = index % 10 === 0 ? createdMs + 3_600_000 : createdMs
   const times = { createdMs, dueMs, expiresMs: createdMs + 3 * 86_400_000 }
   const channel = CHANNELS[index % CHANNELS.length]
-  rows.insertDelivery(delivery({ notification: storedNotification.id, channel, priority: index % 4, ...times }), events)
+  rows.insertDelivery(
+    sampleDelivery({ notification: storedNotification.id, channel, priority: index % 4, ...times }),
+    events,
+  )
 }
 
 /** Measures the time to open the store and run the dispatcher's startup queries. */
@@ -67,7 +76,11 @@ function measureStartup(directory: string): BenchRow {
   store.alerts.queues()
   const ours = performance.now() - startMs
   store.close()
-  return calibratedRow(`starting with ${QUEUED_DELIVERIES.toLocaleString('en')} deliveries queued`, ours, MAX_START_MS)
+  return rowWithCalibratedLimit(
+    `starting with ${QUEUED_DELIVERIES.toLocaleString('en')} deliveries queued`,
+    ours,
+    MAX_START_MS,
+  )
 }
 
 /** Returns the median milliseconds to find a channel's next delivery, postpone it, and query the next due time. */

@@ -14,7 +14,7 @@ const RUNS = 10
  * machine. On a slower machine, the limit is raised in proportion. On a faster machine it is not lowered, because some
  * durations include fixed delays.
  */
-export function calibratedRow(name: string, ms: number, referenceLimitMs: number, unit = 'ms'): BenchRow {
+export function rowWithCalibratedLimit(name: string, ms: number, referenceLimitMs: number, unit = 'ms'): BenchRow {
   const baseline = Math.max(REFERENCE_MS, measureWorkloadMs())
   return rowWithMaxRatio(referenceLimitMs / REFERENCE_MS, {
     name: `${name} (peer: calibration)`,

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { LAB_API_TOKEN, type Lab, startLab } from '../src/lab/servers/index.ts'
-import { FREE_PORTS, reserveSubnet } from '../src/lab/testing/network.ts'
+import { EPHEMERAL_PORTS, reserveSubnet } from '../src/lab/testing/network.ts'
 import type { WorldSpec } from '../src/lab/world/index.ts'
 import { type BenchModule, type BenchRow, type BenchSkip, rowWithMaxRatio } from './row.ts'
 
@@ -59,7 +59,7 @@ async function compareWithBaseline(size: ClusterSize, baseline: string, director
   const lab = await startLab({
     spec: buildWorldSpec(size),
     timeScale: size.pace,
-    ports: FREE_PORTS,
+    ports: EPHEMERAL_PORTS,
     network: await reserveSubnet(),
   })
   try {

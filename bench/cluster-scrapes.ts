@@ -2,7 +2,7 @@ import { Agent, get } from 'node:http'
 import { largeViews } from '../test/faces/cluster-situation.ts'
 import { FakeCluster } from '../test/faces/fake-cluster.ts'
 import { startTestServer } from '../test/faces/serving.ts'
-import { calibratedRow } from './calibration.ts'
+import { rowWithCalibratedLimit } from './calibration.ts'
 import type { BenchModule, BenchRow } from './row.ts'
 
 const NODES = 5
@@ -56,8 +56,8 @@ async function measureScrapes(path: string, scrape: () => Promise<number>): Prom
   const { user, system } = process.cpuUsage(cpuBefore)
   const label = `${path} of ${NODES} nodes and ${GUESTS} guests, ${Math.round(bytes / 1024)} KiB`
   return [
-    calibratedRow(`${label}, p99 of the quietest ${SCRAPES}`, bestMs, LIMIT_MS),
-    calibratedRow(`${label}, mean`, (user + system) / 1000 / (BATCHES * SCRAPES), LIMIT_MS, 'CPU ms'),
+    rowWithCalibratedLimit(`${label}, p99 of the quietest ${SCRAPES}`, bestMs, LIMIT_MS),
+    rowWithCalibratedLimit(`${label}, mean`, (user + system) / 1000 / (BATCHES * SCRAPES), LIMIT_MS, 'CPU ms'),
   ]
 }
 

@@ -2,7 +2,7 @@ import { SystemClock } from '../src/app/system-clock.ts'
 import { InProcess } from '../test/e2e/site/in-process.ts'
 import { LabSite } from '../test/e2e/site/lab-site.ts'
 import { until } from '../test/e2e/site/until.ts'
-import { calibratedRow } from './calibration.ts'
+import { rowWithCalibratedLimit } from './calibration.ts'
 import { median } from './median.ts'
 import type { BenchRow } from './row.ts'
 
@@ -19,7 +19,7 @@ export async function benchTimeToFirstByte(): Promise<readonly BenchRow[]> {
   const durations: number[] = []
   for (let run = 0; run < RUNS; run += 1) durations.push(await measureOnce())
   const row = (name: string, ms: number) =>
-    calibratedRow(`first byte to the strip after the deciding probe, ${name} of ${RUNS}`, ms, LIMIT_MS)
+    rowWithCalibratedLimit(`first byte to the strip after the deciding probe, ${name} of ${RUNS}`, ms, LIMIT_MS)
   return [row('median', median(durations)), row('slowest', Math.max(...durations))]
 }
 

@@ -2,7 +2,7 @@
 // -- probing` runs only the named benchmarks. docs/benchmarks.md describes them.
 
 import { delimiter, dirname } from 'node:path'
-import { installPeers } from '../scripts/peers.ts'
+import { installThirdPartyPrograms } from '../scripts/peers.ts'
 import { peer } from '../test/peers/find-peer.ts'
 import { benchAlertAcks } from './alert-acks.ts'
 import { benchAlertDelivery } from './alert-chain.ts'
@@ -12,7 +12,7 @@ import { benchChecks } from './checks.ts'
 import { benchClusterScrapes } from './cluster-scrapes.ts'
 import { benchDaemonMemory } from './daemon-memory.ts'
 import { benchTimeToFirstByte } from './first-byte.ts'
-import { scalingBenchmarkInSubprocess } from './growth/subprocess.ts'
+import { createSubprocessBenchmark } from './growth/subprocess.ts'
 import { benchOverduePowerOn } from './overdue-on.ts'
 import { benchOpenPages } from './page-load.ts'
 import { benchFailoverPair } from './pair.ts'
@@ -27,10 +27,10 @@ const BENCHMARKS: Record<string, BenchModule> = {
   'daemon-memory': benchDaemonMemory,
   'first-byte': benchTimeToFirstByte,
   'overdue-on': benchOverduePowerOn,
-  'growing-hosts': scalingBenchmarkInSubprocess('hosts'),
-  'growing-clusters': scalingBenchmarkInSubprocess('clusters'),
-  'growing-alerts': scalingBenchmarkInSubprocess('alerts'),
-  'growing-files': scalingBenchmarkInSubprocess('files'),
+  'growing-hosts': createSubprocessBenchmark('hosts'),
+  'growing-clusters': createSubprocessBenchmark('clusters'),
+  'growing-alerts': createSubprocessBenchmark('alerts'),
+  'growing-files': createSubprocessBenchmark('files'),
   store: async () => benchStore(),
   'alert-store': benchAlertStore,
   'alert-acks': benchAlertAcks,
@@ -85,7 +85,7 @@ async function runBenchmark([name, run]: readonly [string, BenchModule]): Promis
 
 /** Adds the fping that was downloaded for the tests to PATH, so that the daemon finds it as if it were installed. */
 async function addFpingToPath(): Promise<void> {
-  if ('missing' in peer('fping')) await installPeers((line) => console.error(line))
+  if ('missing' in peer('fping')) await installThirdPartyPrograms((line) => console.error(line))
   const fping = peer('fping')
   if ('path' in fping) process.env.PATH = `${process.env.PATH ?? ''}${delimiter}${dirname(fping.path)}`
 }

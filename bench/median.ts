@@ -12,7 +12,7 @@ export type MeasurementPair = { readonly measured: number; readonly baseline: nu
  * Returns the pair with the median ratio. The speed of a shared machine drifts, so only consecutive measurements are
  * comparable.
  */
-export function medianPair(pairs: readonly MeasurementPair[]): MeasurementPair {
+export function selectMedianByRatio(pairs: readonly MeasurementPair[]): MeasurementPair {
   return pairs.toSorted((a, b) => a.measured / a.baseline - b.measured / b.baseline)[
     Math.floor(pairs.length / 2)
   ] as MeasurementPair

@@ -9,7 +9,7 @@ import { type BenchRow, rowWithMaxRatio } from './row.ts'
 
 const RUNS = 3
 const MAX_RATIO = 20
-const OFF_HOLD_MS = 1_000
+const POWER_OFF_DURATION_MS = 1_000
 const NODE_PATH = fileURLToPath(new URL('../bin/node', import.meta.url))
 
 /**
@@ -26,7 +26,7 @@ export async function benchOverduePowerOn(): Promise<readonly BenchRow[]> {
       ...configuration,
       recovery: {
         ...configuration.recovery,
-        offHold: `${OFF_HOLD_MS}ms`,
+        offHold: `${POWER_OFF_DURATION_MS}ms`,
         maxCyclesPerOutage: 100,
         maxCyclesPerDay: 100,
       },
@@ -50,7 +50,7 @@ async function measureOverduePowerOn(site: LabSite, program: string): Promise<nu
   await lab.applyAction({ kind: 'hang', host: 'pve2' })
   await firstDaemon.sees(({ operations }) => operations[0]?.barrier === 'holding', 'the hold')
   await firstDaemon.kill()
-  await setTimeout(OFF_HOLD_MS)
+  await setTimeout(POWER_OFF_DURATION_MS)
   const startMs = performance.now()
   const restartedDaemon = site.start({ program })
   const isOn = await lab.waitUntil(({ strips }) => strips[0]?.outlets[1]?.on === true, 30_000)

@@ -6,7 +6,7 @@ import { homeLabWithUps } from '../src/lab/world/index.ts'
 import { launchBrowser, openTab, SCREENS } from '../test/page/browser.ts'
 import { PageSite } from '../test/page/page-site.ts'
 import { missingPeers } from '../test/peers/find-peer.ts'
-import { calibratedRow } from './calibration.ts'
+import { rowWithCalibratedLimit } from './calibration.ts'
 import { median } from './median.ts'
 import { loopbackAddresses } from './probing-targets.ts'
 import { type BenchModule, type BenchRow, rowWithAbsoluteLimit, rowWithoutLimit } from './row.ts'
@@ -52,7 +52,7 @@ export const benchPage: BenchModule = async () => {
   ]
 }
 
-function limitRow(name: string, measured: number, baseline: number, unit: string, max: number): BenchRow {
+function buildResultRow(name: string, measured: number, baseline: number, unit: string, max: number): BenchRow {
   return rowWithAbsoluteLimit(max, { name, measured, baseline, unit })
 }
 
@@ -61,8 +61,14 @@ async function measureBundleSizes(): Promise<BenchRow[]> {
   const kb = (paths: readonly string[]) => paths.reduce((sum, path) => sum + files.get(`${path}.gz`)!.length, 0) / 1000
   const allScripts = chunks.map(({ fileName }) => fileName)
   return [
-    limitRow('script of the page, gzip (peer: Uptime Kuma)', kb(initialScripts), UPTIME_KUMA_KB, 'kB', 60),
-    limitRow('script of the page with its graphs, gzip (peer: Uptime Kuma)', kb(allScripts), UPTIME_KUMA_KB, 'kB', 60),
+    buildResultRow('script of the page, gzip (peer: Uptime Kuma)', kb(initialScripts), UPTIME_KUMA_KB, 'kB', 60),
+    buildResultRow(
+      'script of the page with its graphs, gzip (peer: Uptime Kuma)',
+      kb(allScripts),
+      UPTIME_KUMA_KB,
+      'kB',
+      60,
+    ),
   ]
 }
 
@@ -124,7 +130,7 @@ async function measureRenderTime(
   }
   const hosts = site.configuration.hosts.length.toLocaleString('en')
   const name = `cold to the ${part} on a slow phone, ${hosts} hosts`
-  if (maxMs !== undefined) return calibratedRow(name, median(times), maxMs)
+  if (maxMs !== undefined) return rowWithCalibratedLimit(name, median(times), maxMs)
   const baseline = (UPTIME_KUMA_KB * 1e6) / SLOW_4G_NETWORK.downloadThroughput
   return rowWithoutLimit({
     name: `${name} (peer: downloading ${UPTIME_KUMA_KB} kB)`,
@@ -146,7 +152,7 @@ async function measureAlertLatency(browser: Browser, site: PageSite): Promise<Be
     await tab.waitForFunction((text) => document.body.textContent?.includes(text), title)
     times.push(performance.now() - startMs)
   }
-  return calibratedRow(`from an alert to an open page, slowest of ${ALERT_COUNT}`, Math.max(...times), 1_000)
+  return rowWithCalibratedLimit(`from an alert to an open page, slowest of ${ALERT_COUNT}`, Math.max(...times), 1_000)
 }
 
 /**
@@ -169,14 +175,14 @@ async function measureMemoryGrowth(browser: Browser, site: PageSite): Promise<Be
   await tab.evaluate(dispatchUpdates, { overview, from: warmUpCount, to: warmUpCount + UPDATE_COUNT })
   const after = await readPageMemory(devtools)
   return [
-    limitRow(
+    buildResultRow(
       'heap of the page after 5,000 updates (peer: before)',
       after.heapMb,
       before.heapMb,
       'MB',
       Number((before.heapMb + 1).toFixed(1)),
     ),
-    limitRow(
+    buildResultRow(
       'DOM nodes of the page after 5,000 updates (peer: before)',
       after.nodes,
       before.nodes,
@@ -257,5 +263,5 @@ async function measureScrolling(
   await phone.getByText(lastRowText, { exact: true }).waitFor()
   const p95 = frameDurations.sort((a, b) => a - b)[Math.floor(frameDurations.length * 0.95)]!
   const name = `scrolling ${label} on a slow phone, 95th percentile of ${frameDurations.length} frames`
-  return calibratedRow(name, p95, MAX_FRAME_MS)
+  return rowWithCalibratedLimit(name, p95, MAX_FRAME_MS)
 }

@@ -12,7 +12,7 @@ import { median } from './median.ts'
 import { type BenchModule, type BenchRow, rowWithMaxRatio, rowWithoutLimit } from './row.ts'
 
 const LEASE_MS = 15_000
-const MAX_FAILOVER_LEASE_PERIODS = 2
+const MAX_FAILOVER_TIME_IN_LEASES = 2
 const WARM_UP_MS = 10_000
 /** The idle measurement lasts for one probe round at the default interval. */
 const IDLE_MEASUREMENT_MS = 30_000
@@ -57,7 +57,7 @@ export const benchFailoverPair: BenchModule = async () => {
     await follower.logs('pair-failover')
     const failoverMs = Date.now() - killedAtMs
     return [
-      rowWithMaxRatio(MAX_FAILOVER_LEASE_PERIODS, {
+      rowWithMaxRatio(MAX_FAILOVER_TIME_IN_LEASES, {
         name: 'from kill -9 of the leader to the next one’s first decision (peer: the lease)',
         measured: failoverMs,
         baseline: LEASE_MS,

@@ -11,7 +11,7 @@ import { runChild } from '../src/io/process/run-child.ts'
 import type { Probe, ProbeTarget } from '../src/ports/probe.ts'
 import { missingPeers } from '../test/peers/find-peer.ts'
 import { measureCpuMs, measureCpuSeconds } from './cpu.ts'
-import { type MeasurementPair, medianPair } from './median.ts'
+import { type MeasurementPair, selectMedianByRatio } from './median.ts'
 import { httpsTargets, icmpTargets, loopbackAddresses } from './probing-targets.ts'
 import { type BenchRow, type BenchSkip, rowWithAbsoluteLimit, rowWithMaxRatio } from './row.ts'
 
@@ -47,13 +47,13 @@ async function measureIcmpCpu(): Promise<BenchRow> {
   const targets = icmpTargets(ICMP_TARGETS)
   await expectAllAlive(probe, targets.slice(0, 100))
   const { self, children } = await measureCpuSeconds(() => expectAllAlive(probe, targets))
-  const baseline = (await measureCpuSeconds(runPlainFping)).children
+  const baseline = (await measureCpuSeconds(runBaselineFping)).children
   const name = `${ICMP_TARGETS.toLocaleString('en')} ICMP targets, one round (peer: fping alone)`
   return rowWithMaxRatio(MAX_ICMP_RATIO, { name, measured: self + children, baseline, unit: 'CPU s' })
 }
 
 /** Runs fping by itself with the same arguments as the ICMP probe, and discards its output. */
-async function runPlainFping(): Promise<void> {
+async function runBaselineFping(): Promise<void> {
   const stdin = `127.0.0.1\n${loopbackAddresses(ICMP_TARGETS).join('\n')}\n`
   const args = ['-q', '-C', '1', '-p', '1500', '-t', '1500', '-i', '1']
   const command = ['-c', 'exec fping "$@" 2> /dev/null', 'sh', ...args]
@@ -67,7 +67,7 @@ async function measureHttpsCpu(port: number): Promise<BenchRow> {
   const targets = httpsTargets(HTTPS_BATCH, port)
   const measurePair = async () => ({
     measured: (await measureCpuMs(() => expectAllAlive(probe, targets))) / HTTPS_BATCH,
-    baseline: (await measureCpuMs(() => runPlainTlsRequests(port, HTTPS_BATCH))) / HTTPS_BATCH,
+    baseline: (await measureCpuMs(() => runBaselineTlsRequests(port, HTTPS_BATCH))) / HTTPS_BATCH,
   })
   // The first measurement is a warm-up, so that JIT compilation is not measured.
   await measurePair()
@@ -75,10 +75,10 @@ async function measureHttpsCpu(port: number): Promise<BenchRow> {
   while (pairs.length < HTTPS_MEASUREMENT_PAIRS) pairs.push(await measurePair())
   await probe.close()
   const name = 'a fresh HTTPS probe (peer: bare tls.connect, request, answer)'
-  return rowWithMaxRatio(MAX_HTTPS_RATIO, { name, ...medianPair(pairs), unit: 'CPU ms' })
+  return rowWithMaxRatio(MAX_HTTPS_RATIO, { name, ...selectMedianByRatio(pairs), unit: 'CPU ms' })
 }
 
-async function runPlainTlsRequests(port: number, count: number): Promise<void> {
+async function runBaselineTlsRequests(port: number, count: number): Promise<void> {
   const request = 'GET / HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n'
   let remaining = count
   const sendRequest = () =>

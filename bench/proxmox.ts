@@ -6,7 +6,7 @@ import { watchCluster } from '../src/clients/proxmox/watch.ts'
 import { InMemorySecret } from '../src/config/secret.ts'
 import { elapsedMs } from '../src/core/time.ts'
 import type { ClusterWatch } from '../src/ports/cluster.ts'
-import { calibratedRow } from './calibration.ts'
+import { rowWithCalibratedLimit } from './calibration.ts'
 import { readCpuSeconds } from './cpu.ts'
 import { collectGarbage } from './gc.ts'
 import { type BenchRow, rowWithAbsoluteLimit } from './row.ts'
@@ -20,7 +20,7 @@ const POLLS = 40
  * The clock speedup for measuring the age of the cluster data. It is lower than `CLOCK_SPEEDUP`, because a brief stall
  * of the machine would otherwise look like a missed poll.
  */
-const STALENESS_CLOCK_SPEEDUP = 10
+const DEAD_NODE_CLOCK_SPEEDUP = 10
 const POLLS_WITH_DEAD_NODE = 4
 const MAX_CALLS_PER_POLL = 45
 const MAX_KB_PER_POLL = 250
@@ -32,7 +32,7 @@ const MAX_GROWTH_MB = 1
 /** The clock speedup for the long memory benchmark. Two cores cannot keep up with a higher speedup. */
 const LONG_RUN_CLOCK_SPEEDUP = 150
 const LONG_RUN_POLLS = 10_000
-const SAMPLE_EVERY_POLLS = 250
+const POLLS_PER_HEAP_SAMPLE = 250
 
 type Server = { readonly child: ChildProcess; readonly ports: readonly number[] }
 
@@ -42,7 +42,7 @@ export async function benchProxmoxPolling(): Promise<readonly BenchRow[]> {
   try {
     return [
       ...(await withClusterWatch(server, CLOCK_SPEEDUP, measureSteadyState)),
-      await withClusterWatch(server, STALENESS_CLOCK_SPEEDUP, measureWithDeadNode),
+      await withClusterWatch(server, DEAD_NODE_CLOCK_SPEEDUP, measureWithDeadNode),
     ]
   } finally {
     server.child.stdin?.end()
@@ -70,14 +70,14 @@ async function measureHeapGrowth(watch: ClusterWatch, clock: PacedClock): Promis
   const initialPolls = countPolls()
   const samples: number[] = []
   while (countPolls() - initialPolls < LONG_RUN_POLLS) {
-    const next = initialPolls + (samples.length + 1) * SAMPLE_EVERY_POLLS
+    const next = initialPolls + (samples.length + 1) * POLLS_PER_HEAP_SAMPLE
     while (countPolls() < next) await clock.sleep(POLL_MS)
     samples.push(measureHeapMb())
   }
   const quarter = Math.floor(samples.length / 4)
   const growthMb = Math.min(...samples.slice(-quarter)) - Math.min(...samples.slice(0, quarter))
   const name = `5 Proxmox nodes and 500 guests: heap grown over ${countPolls() - initialPolls} polls, last quarter against first`
-  return limitRow(name, Math.max(0, growthMb), MAX_GROWTH_MB, 'MB')
+  return buildResultRow(name, Math.max(0, growthMb), MAX_GROWTH_MB, 'MB')
 }
 
 async function withClusterWatch<T>(
@@ -122,10 +122,10 @@ async function measureSteadyState(watch: ClusterWatch, clock: PacedClock): Promi
     throw new Error(`${views.length} views, ${guestCount} guests of the first node`)
   const name = '5 Proxmox nodes and 500 guests'
   return [
-    limitRow(`${name}: calls a poll`, (after.calls - before.calls) / polls, MAX_CALLS_PER_POLL, 'calls'),
-    limitRow(`${name}: a poll over the wire`, (after.bytes - before.bytes) / polls / 1000, MAX_KB_PER_POLL, 'kB'),
-    calibratedRow(`${name}: a poll`, (cpuUsedSeconds * 1000) / polls, MAX_CPU_MS, 'CPU ms'),
-    limitRow(
+    buildResultRow(`${name}: calls a poll`, (after.calls - before.calls) / polls, MAX_CALLS_PER_POLL, 'calls'),
+    buildResultRow(`${name}: a poll over the wire`, (after.bytes - before.bytes) / polls / 1000, MAX_KB_PER_POLL, 'kB'),
+    rowWithCalibratedLimit(`${name}: a poll`, (cpuUsedSeconds * 1000) / polls, MAX_CPU_MS, 'CPU ms'),
+    buildResultRow(
       `${name}: heap grown after ${POLLS} polls`,
       Math.max(0, measureHeapMb() - heapBefore),
       MAX_GROWTH_MB,
@@ -151,7 +151,7 @@ async function measureWithDeadNode(watch: ClusterWatch, clock: PacedClock, serve
     }
   }
   if (watch.views().views.pve5?.errors.status?.code !== 'timeout') throw new Error('the dead node was not noticed')
-  return limitRow(
+  return buildResultRow(
     'the oldest view of a living node beside a dead one',
     oldestMs / POLL_MS,
     MAX_DATA_AGE_IN_POLLS,
@@ -173,7 +173,7 @@ function measureHeapMb(): number {
   return process.memoryUsage().heapUsed / 1024 / 1024
 }
 
-function limitRow(name: string, measured: number, limit: number, unit: string): BenchRow {
+function buildResultRow(name: string, measured: number, limit: number, unit: string): BenchRow {
   return rowWithAbsoluteLimit(limit, { name, measured, unit })
 }
 

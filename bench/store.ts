@@ -5,8 +5,8 @@ import { DatabaseSync } from 'node:sqlite'
 import type { PowerOperation } from '../src/core/state/features/power.ts'
 import { openStore } from '../src/store/open.ts'
 import { sampleEvent, samplePowerOperation } from '../src/store/samples.ts'
-import { calibratedRow } from './calibration.ts'
-import { medianPair } from './median.ts'
+import { rowWithCalibratedLimit } from './calibration.ts'
+import { selectMedianByRatio } from './median.ts'
 import { type BenchRow, rowWithMinRatio } from './row.ts'
 
 const COMMITS = 500
@@ -28,7 +28,7 @@ function measureCallsPerSecond(task: (index: number) => void): number {
   return (COMMITS * 1_000) / (performance.now() - startMs)
 }
 
-function createPlainInserter(directory: string): (index: number) => void {
+function createBaselineSqliteWriter(directory: string): (index: number) => void {
   const database = new DatabaseSync(join(directory, 'bare.sqlite'))
   database.exec('pragma locking_mode = exclusive; pragma journal_mode = wal; pragma synchronous = full')
   database.exec('create table row (key text primary key, value text)')
@@ -37,7 +37,7 @@ function createPlainInserter(directory: string): (index: number) => void {
   return (index) => insert.run(`i${index % 50}`, value)
 }
 
-function createStoreCommitter(directory: string): {
+function createStoreWriter(directory: string): {
   commit: (index: number) => void
   fill: () => void
   close: () => void
@@ -77,13 +77,13 @@ function createStoreCommitter(directory: string): {
 export function benchStore(): BenchRow[] {
   const directory = mkdtempSync(join(tmpdir(), 'bench-store-'))
   try {
-    const insertRow = createPlainInserter(directory)
-    const committer = createStoreCommitter(join(directory, 'state'))
+    const insertRow = createBaselineSqliteWriter(directory)
+    const committer = createStoreWriter(join(directory, 'state'))
     const rounds = Array.from({ length: ROUNDS }, () => ({
       measured: measureCallsPerSecond(committer.commit),
       baseline: measureCallsPerSecond(insertRow),
     }))
-    const { measured, baseline } = medianPair(rounds)
+    const { measured, baseline } = selectMedianByRatio(rounds)
     committer.fill()
     committer.close()
     return [
@@ -110,5 +110,9 @@ function measureStoreOpen(directory: string): BenchRow {
   const ours = performance.now() - startMs
   if (!result.ok) throw new Error(result.sentence)
   result.store.close()
-  return calibratedRow(`opening and checking a state with ${EVENTS.toLocaleString('en')} events`, ours, MAX_OPEN_MS)
+  return rowWithCalibratedLimit(
+    `opening and checking a state with ${EVENTS.toLocaleString('en')} events`,
+    ours,
+    MAX_OPEN_MS,
+  )
 }

@@ -6,7 +6,7 @@ import { SystemClock } from '../src/app/system-clock.ts'
 import { LAB_UPSD_USER } from '../src/lab/servers/index.ts'
 import { InProcess } from '../test/e2e/site/in-process.ts'
 import { LabSite, smallLab } from '../test/e2e/site/lab-site.ts'
-import { calibratedRow } from './calibration.ts'
+import { rowWithCalibratedLimit } from './calibration.ts'
 import { readCpuSeconds } from './cpu.ts'
 import { median } from './median.ts'
 import { type BenchRow, rowWithMaxRatio } from './row.ts'
@@ -38,9 +38,11 @@ async function measureDetectionLatency(): Promise<readonly BenchRow[]> {
   const instance = await InProcess.start(site, new SystemClock())
   try {
     await instance.seesAllUp()
-    const pollLatencies = await timePowerFailures(site, instance, () => {})
+    const pollLatencies = await measurePowerFailureLatencies(site, instance, () => {})
     // Simulate upsmon's NOTIFYCMD running `ups notify`, which triggers an immediate poll.
-    const notifyLatencies = await timePowerFailures(site, instance, () => instance.daemon.upsControl()?.inspect())
+    const notifyLatencies = await measurePowerFailureLatencies(site, instance, () =>
+      instance.daemon.upsControl()?.inspect(),
+    )
     return [
       latencyRow('a UPS on battery is reported, by poll, slowest', Math.max(...pollLatencies)),
       latencyRow('by poll, median', median(pollLatencies)),
@@ -52,7 +54,7 @@ async function measureDetectionLatency(): Promise<readonly BenchRow[]> {
   }
 }
 
-async function timePowerFailures(site: LabSite, instance: InProcess, notify: () => void): Promise<number[]> {
+async function measurePowerFailureLatencies(site: LabSite, instance: InProcess, notify: () => void): Promise<number[]> {
   const latencies: number[] = []
   for (let run = 0; run < RUNS; run += 1) {
     // Start each power failure at a different point in the poll interval.
@@ -92,7 +94,7 @@ async function measurePollingCpu(): Promise<BenchRow> {
     const port = Number(output.toString())
     const baselineSeconds = await measureDaemonCpu(undefined)
     const ours = (await measureDaemonCpu(port)) - baselineSeconds
-    return calibratedRow(
+    return rowWithCalibratedLimit(
       `one second of polling ${UPS_COUNT} UPSes`,
       (ours * 1e6) / MEASUREMENT_MS,
       MAX_CPU_MS,

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { renderGeneratedFiles } from '../src/app/configuration/render.ts'
 import { generatedDocuments } from '../src/cli/documents.ts'
 import { generateClusterRules } from './cluster-rules.ts'
-import { generatedDashboards } from './grafana/files.ts'
+import { generateDashboardFiles } from './grafana/files.ts'
 import { generateHoldsDoc } from './holds-page.ts'
 import { generatePrometheusRule } from './prometheus-rule.ts'
 
@@ -16,7 +16,7 @@ const root = fileURLToPath(new URL('..', import.meta.url))
 for (const [path, content] of Object.entries({
   ...renderGeneratedFiles(),
   ...generatedDocuments(),
-  ...generatedDashboards(),
+  ...generateDashboardFiles(),
   ...generateHoldsDoc(),
   ...generateClusterRules(),
   ...generatePrometheusRule(),

@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { Apt } from './peers/apt.ts'
 import { RECIPES } from './peers/recipes.ts'
-import { isExecutable, type PeerLocation, unpackRecipe } from './peers/unpack.ts'
+import { isExecutable, type ProgramInstallResult, unpackRecipe } from './peers/unpack.ts'
 
 const CACHE_DIR = fileURLToPath(new URL('../.cache/peers', import.meta.url))
 const INSTALL_TIMEOUT_MS = 1_200_000
@@ -15,7 +15,7 @@ const INSTALL_TIMEOUT_MS = 1_200_000
  * unavailable. Tests that need an unavailable program are skipped, with the explanation from the file's `reasons`
  * field.
  */
-export async function installPeers(report: (line: string) => void): Promise<void> {
+export async function installThirdPartyPrograms(report: (line: string) => void): Promise<void> {
   mkdirSync(CACHE_DIR, { recursive: true })
   const signal = AbortSignal.timeout(INSTALL_TIMEOUT_MS)
   const apt = new Apt(join(CACHE_DIR, 'apt'), signal)
@@ -25,8 +25,8 @@ export async function installPeers(report: (line: string) => void): Promise<void
   for (const recipe of RECIPES) {
     const mustUnpack =
       recipe.needsRootFilesystem === true || recipe.alwaysUnpacked === true || process.env.PEERS_UNPACK === '1'
-    const installedPath = mustUnpack ? undefined : findInstalled(recipe.name)
-    const found: PeerLocation = installedPath
+    const installedPath = mustUnpack ? undefined : findInstalledProgram(recipe.name)
+    const found: ProgramInstallResult = installedPath
       ? { path: installedPath }
       : recipe.needsRootFilesystem && process.getuid?.() !== 0
         ? { reason: 'only root can run a separate Debian system' }
@@ -46,7 +46,7 @@ export async function installPeers(report: (line: string) => void): Promise<void
   renameSync(tempFile, join(CACHE_DIR, 'peers.json'))
 }
 
-function findInstalled(name: string): string | undefined {
+function findInstalledProgram(name: string): string | undefined {
   const folders = [...(process.env.PATH ?? '').split(':'), '/usr/local/sbin', '/usr/sbin', '/sbin']
   return folders
     .filter((folder) => folder.startsWith('/'))
@@ -54,4 +54,4 @@ function findInstalled(name: string): string | undefined {
     .find(isExecutable)
 }
 
-if (import.meta.main) await installPeers((line) => console.error(line))
+if (import.meta.main) await installThirdPartyPrograms((line) => console.error(line))

@@ -21,7 +21,7 @@ const isTemporaryClone = /\/_cacache\/tmp\/git-clone/.test(root)
 if (env._PACOTE_NO_PREPARE_ === undefined && !isLocalInstall) await prepare()
 
 async function prepare() {
-  const wasLinked = isTemporaryClone && env.npm_config_global === 'true' && unlinkFromGlobal()
+  const wasLinked = isTemporaryClone && env.npm_config_global === 'true' && removeGlobalSymlink()
   await import('./setup.mjs')
   if (process.exitCode) return
   if (wasLinked) bundleNodeBinary()
@@ -34,7 +34,7 @@ async function prepare() {
  * to install the dependencies of its temporary clone. This leaves a symlink to the clone in the global package
  * directory. This function replaces the symlink with an empty directory.
  */
-function unlinkFromGlobal() {
+function removeGlobalSymlink() {
   const globalPath = join(
     env.npm_config_global_prefix ?? env.npm_config_prefix ?? '',
     'lib/node_modules/proxmox-watchdog',

@@ -4,9 +4,9 @@ import { constants, tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseCLI } from 'vitest/node'
-import { installPeers } from './peers.ts'
+import { installThirdPartyPrograms } from './peers.ts'
 import { buildProgram } from './test/built-program.ts'
-import { DEEP_TEST_FILES, listTestFiles, needsPeers, SUITE_VARIABLE, SUITES } from './test/suites.ts'
+import { DEEP_TEST_FILES, listTestFiles, needsThirdPartyPrograms, SUITE_VARIABLE, SUITES } from './test/suites.ts'
 import { formatSummary, SUMMARY_FILE_VARIABLE, type TestRunSummary, type TestWithReason } from './test/summary.ts'
 
 /**
@@ -85,12 +85,12 @@ const [name, ...args] = process.argv.slice(2)
 const suite = SUITES.find((candidate) => candidate === name)
 if (suite === undefined) throw new Error(`The first argument must be one of ${SUITES.join(', ')}.`)
 const { filter: paths } = parseCLI(['vitest', 'run', ...args], { allowUnknownOptions: true })
-const runsWholeSuite = paths.length === 0
+const isFullSuiteRun = paths.length === 0
 // As in vitest, a path argument selects every file whose path contains it.
 const matchesPathFilter = (file: string) =>
   paths.some((path) => join(root, file).includes(path.replace(/^\.\/|:\d+$/g, '')))
-const files = runsWholeSuite ? listTestFiles(suite) : listTestFiles().filter(matchesPathFilter)
-const isQuickSuite = runsWholeSuite && suite === 'quick'
+const files = isFullSuiteRun ? listTestFiles(suite) : listTestFiles().filter(matchesPathFilter)
+const isQuickSuite = isFullSuiteRun && suite === 'quick'
 
 const checks = isQuickSuite ? Object.entries(STATIC_CHECKS) : []
 if (checks.length > 0) console.log('Checking types and lint.')
@@ -98,16 +98,16 @@ const checkResults = checks.map(async ([name, [program, ...programArgs]]) => ({
   name,
   ...(await runTool(program, programArgs)),
 }))
-if (!isQuickSuite && files.some(needsPeers)) await installPeers((line) => console.error(line))
+if (!isQuickSuite && files.some(needsThirdPartyPrograms)) await installThirdPartyPrograms((line) => console.error(line))
 const failedChecks: TestWithReason[] = (await Promise.all(checkResults)).filter(({ exitCode }) => exitCode !== 0)
 // Build the program only when running a whole suite, because a few test files run faster from source. Skip the build if
 // a static check failed, because the code may not compile.
-const BUILT_PROGRAM = runsWholeSuite && failedChecks.length === 0 && !receivedSignal ? buildProgram() : ''
+const BUILT_PROGRAM = isFullSuiteRun && failedChecks.length === 0 && !receivedSignal ? buildProgram() : ''
 const deepSuiteEnv = suite === 'deep' ? Object.assign({}, ...Object.values(DEEP_TEST_FILES), process.env) : {}
 const testResults = await runVitest(args, {
   ...deepSuiteEnv,
   BUILT_PROGRAM,
-  [SUITE_VARIABLE]: runsWholeSuite ? suite : '',
+  [SUITE_VARIABLE]: isFullSuiteRun ? suite : '',
 })
 const summary: TestRunSummary = {
   passed: testResults.passed + checks.length - failedChecks.length,

@@ -31,7 +31,7 @@ export const benchAlertScaling: BenchModule = async () => {
         const stateDir = mkdtempSync(join(directory, 'state-'))
         stateDirsByCount.set(count, stateDir)
         const instance = await startBenchDaemon(stateDir, sink.url, index)
-        return { run: () => acceptAlerts(instance, count), close: () => stopBenchDaemon(instance) }
+        return { run: () => submitAlerts(instance, count), close: () => stopBenchDaemon(instance) }
       },
     })
     const startupRow = await measureGrowth({
@@ -72,7 +72,7 @@ async function startBenchDaemon(stateDirectory: string, sinkUrl: string, index: 
   return instance
 }
 
-async function acceptAlerts(instance: StartedDaemon, count: number): Promise<void> {
+async function submitAlerts(instance: StartedDaemon, count: number): Promise<void> {
   for (let from = 0; from < count; from += ALERTS_PER_POST) {
     const outcome = await instance.daemon.alerting.accept(
       Array.from({ length: ALERTS_PER_POST }, (_, offset) => makeAlert(from + offset)),

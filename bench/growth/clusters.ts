@@ -23,10 +23,10 @@ const WARM_UP_SECONDS = 300
 /** The simulated time on battery. It is short enough that no host is shut down. */
 const ON_BATTERY_MS = 4 * 60_000
 
-const viewsForGuestCount = memoizeBySize((guests) => largeViews(NODES, guests))
+const cachedNodeViews = memoizeBySize((guests) => largeViews(NODES, guests))
 
 /** Creates a cluster from a fresh copy of the test data, so that no cached result is reused. */
-const createFakeCluster = (guests: number) => new FakeCluster(structuredClone(viewsForGuestCount(guests)))
+const createFakeCluster = (guests: number) => new FakeCluster(structuredClone(cachedNodeViews(guests)))
 
 function createFakeDaemon(guests: number): FakeDaemon {
   const daemon = new FakeDaemon()
@@ -96,7 +96,7 @@ const BENCHMARKS: readonly ScalingBenchmark[] = [
     typicalCount: 4,
     name: 'four minutes on battery, with a plan for them',
     prepare: (count, index) => {
-      const site = upsSiteForHostCount(count, index)
+      const site = cachedUpsFixture(count, index)
       const { ups } = site.state.policy
       if (ups === undefined) throw new Error('there is no UPS')
       const run = new ForecastRun(site.state, ups, site.now(), {})
@@ -110,7 +110,7 @@ const BENCHMARKS: readonly ScalingBenchmark[] = [
   },
 ]
 
-const upsSiteForHostCount = memoizeBySize((count) => {
+const cachedUpsFixture = memoizeBySize((count) => {
   const hosts = Array.from({ length: count }, (_, index) => ({ name: `pve${index}` }))
   const guests = hosts.flatMap(({ name: host }, hostIndex) =>
     Array.from({ length: GUESTS_PER_HOST }, (_, index) => ({

@@ -6,11 +6,11 @@ import { renderPlan } from '../../src/cli/render/plan.ts'
 import { renderStatus } from '../../src/cli/render/status.ts'
 import { createPainter } from '../../src/cli/text/paint.ts'
 import { previewNextDecision } from '../../src/core/plan/plan.ts'
-import { toExportedSituation } from '../../src/core/plan/snapshot.ts'
+import { toExportedSnapshot } from '../../src/core/plan/snapshot.ts'
 import { createMetrics } from '../../src/http/metrics/metrics.ts'
 import { buildStatusView } from '../../src/http/views/status.ts'
 import { openStore } from '../../src/store/open.ts'
-import { calibratedRow } from '../calibration.ts'
+import { rowWithCalibratedLimit } from '../calibration.ts'
 import type { BenchModule, BenchRow } from '../row.ts'
 import { measureGrowth, memoizeBySize, type ScalingBenchmark } from './measure.ts'
 import { LargeSite, LargeSiteDaemon, largeSiteYaml, parseConfigOrThrow } from './site.ts'
@@ -44,7 +44,7 @@ const BENCHMARKS: readonly (Omit<ScalingBenchmark, 'itemName' | 'typicalCount'> 
   {
     name: 'start',
     prepare: (size, index) =>
-      withStore(() => {
+      prepareRunWithStore(() => {
         const site = LargeSite.fromConfiguration(cachedConfiguration(size, index))
         return [site, () => site.start()]
       }),
@@ -52,7 +52,7 @@ const BENCHMARKS: readonly (Omit<ScalingBenchmark, 'itemName' | 'typicalCount'> 
   {
     name: 'a check of each power device',
     prepare: (size, index) =>
-      withStore(() => {
+      prepareRunWithStore(() => {
         const site = LargeSite.fromConfiguration(cachedConfiguration(size, index))
         site.start()
         return [site, () => site.pollDevices()]
@@ -62,7 +62,7 @@ const BENCHMARKS: readonly (Omit<ScalingBenchmark, 'itemName' | 'typicalCount'> 
     name: 'a round, all alive',
     limitMs: 100,
     prepare: (size, index) =>
-      withStore(async () => {
+      prepareRunWithStore(async () => {
         const site = (await siteWithAllHostsUp(size, index)).copy()
         return [site, () => site.round('life')]
       }),
@@ -70,7 +70,7 @@ const BENCHMARKS: readonly (Omit<ScalingBenchmark, 'itemName' | 'typicalCount'> 
   {
     name: `${FAILED_ROUNDS} rounds in which all die`,
     prepare: (size, index) =>
-      withStore(async () => {
+      prepareRunWithStore(async () => {
         const site = (await siteWithAllHostsUp(size, index)).copy()
         return [
           site,
@@ -84,7 +84,7 @@ const BENCHMARKS: readonly (Omit<ScalingBenchmark, 'itemName' | 'typicalCount'> 
     name: 'a round, all dead',
     limitMs: 500,
     prepare: (size, index) =>
-      withStore(async () => {
+      prepareRunWithStore(async () => {
         const site = (await siteWithAllHostsDown(size, index)).copy()
         return [site, () => site.round('silence')]
       }),
@@ -93,7 +93,7 @@ const BENCHMARKS: readonly (Omit<ScalingBenchmark, 'itemName' | 'typicalCount'> 
     name: 'plan FILE, all dead',
     prepare: async (size, index) => {
       const site = await siteWithAllHostsDown(size, index)
-      const text = JSON.stringify(toExportedSituation(site.state, site.now()))
+      const text = JSON.stringify(toExportedSnapshot(site.state, site.now()))
       return { run: () => renderPlanFromJson(text) }
     },
   },
@@ -122,7 +122,7 @@ function renderPlanFromJson(text: string): string {
 type SiteAndRun = [site: LargeSite, run: () => unknown]
 
 /** Attaches an on-disk store to the site, because the daemon writes each decision to disk. */
-async function withStore(setup: () => SiteAndRun | Promise<SiteAndRun>) {
+async function prepareRunWithStore(setup: () => SiteAndRun | Promise<SiteAndRun>) {
   const directory = mkdtempSync(join(tmpdir(), 'bench-growth-'))
   const [site, run] = await setup()
   const result = openStore({ directory, now: () => site.now() })
@@ -143,7 +143,7 @@ export const benchHostScaling: BenchModule = async () => {
     const row = await measureGrowth({ ...HOST_SCALE, ...benchmark })
     rows.push(row)
     if (limitMs !== undefined)
-      rows.push(calibratedRow(`${benchmark.name}, 5,000 hosts`, row.measured, limitMs, row.unit))
+      rows.push(rowWithCalibratedLimit(`${benchmark.name}, 5,000 hosts`, row.measured, limitMs, row.unit))
   }
   return rows
 }

@@ -1,9 +1,9 @@
 import { collectGarbage } from '../gc.ts'
-import { type MeasurementPair, medianPair } from '../median.ts'
+import { type MeasurementPair, selectMedianByRatio } from '../median.ts'
 import { type BenchRow, rowWithMaxRatio } from '../row.ts'
 
 /** The maximum slowdown allowed for a tenfold larger input. Quadratic growth would cause a slowdown of 100. */
-const MAX_GROWTH = 15
+const MAX_GROWTH_RATIO = 15
 const SCALE_FACTOR = 10
 /** The time to spend on measuring one benchmark, including its setup. */
 const BUDGET_MS = 1_500
@@ -11,7 +11,7 @@ const BUDGET_MS = 1_500
  * A benchmark must be measured at least this many times before it can fail. Noise alone can push a single result over
  * the limit.
  */
-const PAIRS_BEFORE_FAILURE = 5
+const MIN_ATTEMPTS_BEFORE_FAILING = 5
 /**
  * Workloads that finish faster than this are run several times per measurement. Otherwise a single garbage collection
  * could dominate the result.
@@ -48,8 +48,8 @@ export async function measureGrowth({ name, itemName, typicalCount, prepare }: S
     const measured = (await measureBatch(prepare, typicalCount * SCALE_FACTOR, count)) / count
     const baseline = (await measureBatch(prepare, typicalCount, count * SCALE_FACTOR)) / (count * SCALE_FACTOR)
     pairs.push({ measured, baseline })
-    const row = rowWithMaxRatio(MAX_GROWTH, { name: title, ...medianPair(pairs), unit: 'CPU ms' })
-    if (performance.now() >= endMs && (row.ok || pairs.length >= PAIRS_BEFORE_FAILURE)) return row
+    const row = rowWithMaxRatio(MAX_GROWTH_RATIO, { name: title, ...selectMedianByRatio(pairs), unit: 'CPU ms' })
+    if (performance.now() >= endMs && (row.ok || pairs.length >= MIN_ATTEMPTS_BEFORE_FAILING)) return row
   }
 }
 

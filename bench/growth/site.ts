@@ -71,7 +71,7 @@ const timestampAt = (monoMs: number): Instant => ({ wallMs: 1_700_000_000_000 + 
  * Runs the daemon's probe rounds without a network. Each probe returns immediately, and the reference target always
  * responds.
  */
-class InstantProber {
+class ZeroLatencyProber {
   readonly #rounds: RoundProber
   #probeResult: 'life' | 'silence' = 'life'
   #now = timestampAt(0)
@@ -109,12 +109,12 @@ class InstantProber {
  * state.
  */
 export class LargeSite {
-  readonly #prober: InstantProber
+  readonly #prober: ZeroLatencyProber
   #stateKeeper: BufferedStateStore
   #nowMs: number
   #round: number
 
-  private constructor(prober: InstantProber, state: State, nowMs: number, round: number) {
+  private constructor(prober: ZeroLatencyProber, state: State, nowMs: number, round: number) {
     this.#prober = prober
     this.#stateKeeper = new BufferedStateStore(NO_OP_JOURNAL, state)
     this.#nowMs = nowMs
@@ -123,7 +123,7 @@ export class LargeSite {
 
   static fromConfiguration(configuration: Configuration): LargeSite {
     return new LargeSite(
-      new InstantProber(configuration),
+      new ZeroLatencyProber(configuration),
       initialState(EMPTY_SNAPSHOT, toPolicy(configuration), timestampAt(0)),
       0,
       0,

@@ -8,7 +8,7 @@ const binPath = (name: string) => fileURLToPath(new URL(`../../bin/${name}`, imp
 const MAIN_SCRIPT = fileURLToPath(new URL('./main.ts', import.meta.url))
 
 /** Runs one scaling benchmark in a separate process, with the same small heap as the daemon. */
-export function scalingBenchmarkInSubprocess(name: 'hosts' | 'clusters' | 'alerts' | 'files'): BenchModule {
+export function createSubprocessBenchmark(name: 'hosts' | 'clusters' | 'alerts' | 'files'): BenchModule {
   return async () => {
     const { stdout } = await promisify(execFile)(binPath('node'), [...readHeapFlags(), MAIN_SCRIPT, name])
     return JSON.parse(stdout)

@@ -7,7 +7,7 @@ import { memoizeBySize, type ScalingBenchmark } from './measure.ts'
 /**
  * Returns the data that `updates plan` reads from three nodes with `count` guests, a fifth of which are managed by HA.
  */
-const forecastInputForGuestCount = memoizeBySize((count): UpdateForecastInput => {
+const cachedForecastInput = memoizeBySize((count): UpdateForecastInput => {
   const guests = Array.from({ length: count }, (_, index) => ({
     vmid: 100 + index,
     name: `vm${index}`,
@@ -32,7 +32,7 @@ export const UPDATE_PLAN_BENCHMARK: ScalingBenchmark = {
   itemName: 'guests',
   typicalCount: 200,
   prepare: (guests) => {
-    const input = structuredClone(forecastInputForGuestCount(guests))
+    const input = structuredClone(cachedForecastInput(guests))
     return { run: () => forecastUpdate(input) }
   },
 }

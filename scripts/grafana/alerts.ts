@@ -25,7 +25,7 @@ const deliveriesQuery = (resultMatcher: string, legend: string) => ({
   legend: `{{channel}} ${legend}`,
 })
 
-const heartbeatState = enumStateQuery<IncomingHeartbeatStatus['state']>(
+const heartbeatStateQuery = enumStateQuery<IncomingHeartbeatStatus['state']>(
   { name: 'proxmox_watchdog_heartbeat_in_state', label: 'state', groupBy: 'heartbeat' },
   {
     waiting: ['not received yet', 'text'],
@@ -163,8 +163,8 @@ export const alertsDashboard = buildDashboard({
         }),
         timelinePanel('Incoming heartbeats', HALF_WIDTH, {
           description: 'The state of each incoming heartbeat.',
-          queries: [{ expr: heartbeatState.expr, legend: '{{heartbeat}}' }],
-          states: heartbeatState.states,
+          queries: [{ expr: heartbeatStateQuery.expr, legend: '{{heartbeat}}' }],
+          states: heartbeatStateQuery.states,
           noDataText: 'No heartbeats configured',
           runbook: ['WatchdogHeartbeatMissing'],
         }),

@@ -44,13 +44,13 @@ function getMetricUnit(metric: string): string | undefined {
  * Returns `until` for a deadline, such as an expiry date, and `since` for any other timestamp metric. Returns undefined
  * if the metric is not a timestamp. Panels hide a timestamp of zero, which means "never".
  */
-function getTimeDirection(metric: string): 'since' | 'until' | undefined {
+function getRelativeTimeMode(metric: string): 'since' | 'until' | undefined {
   if (!metric.endsWith('_timestamp_seconds')) return undefined
   return /_(?:expiry|due)_/.test(metric) ? 'until' : 'since'
 }
 
 function buildMetricExpression(metric: string, selector: string): string {
-  const direction = getTimeDirection(metric)
+  const direction = getRelativeTimeMode(metric)
   if (direction === undefined) return `${metric}${selector}`
   return direction === 'since' ? `time() - (${metric}${selector} > 0)` : `(${metric}${selector} > 0) - time()`
 }
@@ -81,7 +81,7 @@ export function buildCheckSections(
     const panels = metrics.map(({ check: { source = 'cluster', alerts }, name, help, labels }, index) => {
       const groupLabels = source === 'cluster' ? labels : [...new Set([SOURCE_LABELS[source], ...labels])]
       const value = buildMetricExpression(name, source === 'cluster' ? '{cluster="$cluster"}' : '')
-      const direction = getTimeDirection(name)
+      const direction = getRelativeTimeMode(name)
       const isAloneInRow = index === metrics.length - 1 && index % 2 === 0
       return timeSeriesPanel(
         direction === undefined ? formatMetricTitle(name) : `${formatMetricTitle(name)} (time ${direction})`,

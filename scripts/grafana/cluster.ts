@@ -22,10 +22,10 @@ const MEMORY_USED = nodeMetric('memory_usage_bytes')
 const MEMORY_TOTAL = nodeMetric('memory_size_bytes')
 
 /** Adds the guest's name to each series, and filters the guests by the dashboard's `$node` variable. */
-const guestMetric = (value: string) =>
+const withGuestNameLabel = (value: string) =>
   `max by (id, name) (${value} * on (instance, id) group_left (name) ${pveMetric('guest_info', 'node=~"$node"')})`
 
-const guestThroughput = (metric: string) => `sum(${guestMetric(`rate(pve_${metric}_total[$__rate_interval])`)})`
+const guestThroughput = (metric: string) => `sum(${withGuestNameLabel(`rate(pve_${metric}_total[$__rate_interval])`)})`
 
 const STAT_SIZE: PanelSize = { width: 6, height: 4 }
 const HALF_WIDTH: PanelSize = { width: 12, height: 8 }
@@ -121,7 +121,7 @@ const SECTIONS = [
       barGaugePanel('Busiest guests', HALF_WIDTH, {
         description:
           'The ten guests with the highest CPU usage at the end of the time range, as a percentage of their assigned cores.',
-        queries: [{ expr: `topk(10, ${guestMetric('pve_cpu_usage_ratio')})`, legend: '{{name}}' }],
+        queries: [{ expr: `topk(10, ${withGuestNameLabel('pve_cpu_usage_ratio')})`, legend: '{{name}}' }],
         unit: 'percentunit',
         decimals: 0,
         min: 0,

@@ -1,7 +1,7 @@
 import type { Verdict } from '../../src/core/state/features/evidence.ts'
 import { buildDashboard, labelVariable } from './dashboard.ts'
 import { barGaugePanel, type PanelSize, statPanel, timelinePanel, timeSeriesPanel } from './panels.ts'
-import { countOrZero, enumStateQuery, increaseInRange, orPlaceholderSeries } from './promql.ts'
+import { countOrZero, enumStateQuery, increaseInRange, withPlaceholderSeries } from './promql.ts'
 
 const HOST_MATCHERS = 'cluster=~"$cluster",host=~"$host"'
 const OUTLET_LABELS = 'device, outlet, label, host'
@@ -14,7 +14,7 @@ const GUARD_REFUSALS_EXPR = increaseInRange(`proxmox_watchdog_guard_refusals_tot
 const STAT_SIZE: PanelSize = { width: 6, height: 4 }
 const HALF_WIDTH: PanelSize = { width: 12, height: 8 }
 
-const hostVerdictState = enumStateQuery<Verdict>(
+const hostStatusQuery = enumStateQuery<Verdict>(
   { name: 'proxmox_watchdog_host_verdict', label: 'verdict', where: HOST_MATCHERS, groupBy: 'host' },
   { up: ['up', 'green'], wedged: ['wedged', 'orange'], down: ['down', 'red'], unknown: ['unknown', 'text'] },
 )
@@ -112,8 +112,8 @@ export const powerDashboard = buildDashboard({
       panels: [
         timelinePanel('Hosts', HALF_WIDTH, {
           description: 'The state of each host. "Wedged" means that its kernel responds but its services do not.',
-          queries: [{ expr: hostVerdictState.expr, legend: '{{host}}' }],
-          states: hostVerdictState.states,
+          queries: [{ expr: hostStatusQuery.expr, legend: '{{host}}' }],
+          states: hostStatusQuery.states,
           runbook: ['ProxmoxHostDown'],
         }),
         timelinePanel('Outlets', HALF_WIDTH, {
@@ -160,7 +160,7 @@ export const powerDashboard = buildDashboard({
           description:
             'The number of power cycles that each safety guard blocked in the time range. Run `proxmox-watchdog explain HOST` for details.',
           queries: [
-            { expr: orPlaceholderSeries(`sum by (guard) (${GUARD_REFUSALS_EXPR})`, 'guard'), legend: '{{guard}}' },
+            { expr: withPlaceholderSeries(`sum by (guard) (${GUARD_REFUSALS_EXPR})`, 'guard'), legend: '{{guard}}' },
           ],
           decimals: 0,
           min: 0,
@@ -171,7 +171,7 @@ export const powerDashboard = buildDashboard({
           description: 'Periods during which a safety guard blocked a power cycle, by host.',
           queries: [
             {
-              expr: orPlaceholderSeries(
+              expr: withPlaceholderSeries(
                 `max by (host, guard) (proxmox_watchdog_guard_holding{${HOST_MATCHERS}})`,
                 'guard',
               ),

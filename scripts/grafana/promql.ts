@@ -32,5 +32,5 @@ export const increaseInRange = (counter: string) =>
 export const countOrZero = (condition: string) => `count(${condition}) or vector(0)`
 
 /** Adds a placeholder series named "none" that appears while the expression returns nothing. */
-export const orPlaceholderSeries = (expr: string, label: string) =>
+export const withPlaceholderSeries = (expr: string, label: string) =>
   `${expr} or on () label_replace(vector(0), "${label}", "none", "", "")`

@@ -13,7 +13,7 @@ const labelledUpsQuery = (metric: string, legendSuffix: string) => ({
 const STAT_SIZE: PanelSize = { width: 6, height: 4 }
 const HALF_WIDTH: PanelSize = { width: 12, height: 8 }
 
-const hostStepQuery = enumStateQuery<OutageHostStep>(
+const hostShutdownStateQuery = enumStateQuery<OutageHostStep>(
   { name: 'proxmox_watchdog_power_failure_host_step', label: 'step', groupBy: 'host' },
   {
     running: ['running', 'green'],
@@ -124,8 +124,8 @@ export const upsDashboard = buildDashboard({
         }),
         timelinePanel('Hosts', HALF_WIDTH, {
           description: 'Each host’s progress through the power failure plan.',
-          queries: [{ expr: hostStepQuery.expr, legend: '{{host}}' }],
-          states: hostStepQuery.states,
+          queries: [{ expr: hostShutdownStateQuery.expr, legend: '{{host}}' }],
+          states: hostShutdownStateQuery.states,
           runbook: ['PowerFailureHost', 'PowerHostNotBack'],
         }),
       ],

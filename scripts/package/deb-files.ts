@@ -75,7 +75,10 @@ export function listDebFiles(buildInfo: PackageBuildInfo): PackageFile[] {
       path: 'usr/share/fish/vendor_completions.d/proxmox-watchdog.fish',
       content: renderFishCompletion(program),
     },
-    { path: 'usr/share/man/man1/proxmox-watchdog.1.gz', content: gzipBest(renderManPage(program, version, date)) },
+    {
+      path: 'usr/share/man/man1/proxmox-watchdog.1.gz',
+      content: gzipWithMaxCompression(renderManPage(program, version, date)),
+    },
     {
       path: `${DOC_DIR}/copyright`,
       content: `${read('LICENSE')}
@@ -84,15 +87,15 @@ The licences of the bundled components are in notices.gz in this directory.
     },
     {
       path: `${DOC_DIR}/notices.gz`,
-      content: gzipBest(
+      content: gzipWithMaxCompression(
         notices.join(`
 ${'='.repeat(80)}
 
 `),
       ),
     },
-    { path: `${DOC_DIR}/changelog.gz`, content: gzipBest(renderDebianChangelog(buildInfo)) },
-    { path: `${DOC_DIR}/NEWS.md.gz`, content: gzipBest(read('CHANGELOG.md')) },
+    { path: `${DOC_DIR}/changelog.gz`, content: gzipWithMaxCompression(renderDebianChangelog(buildInfo)) },
+    { path: `${DOC_DIR}/NEWS.md.gz`, content: gzipWithMaxCompression(read('CHANGELOG.md')) },
     { path: `${DOC_DIR}/README.md`, content: read('README.md') },
     ...readDirectory(join(root, 'docs'), `${DOC_DIR}/docs`, /\.md$/),
     ...readDirectory(join(root, 'examples'), `${DOC_DIR}/examples`),
@@ -100,7 +103,7 @@ ${'='.repeat(80)}
   ].map((file) => ('link' in file ? file : { mode: 0o644, ...file }))
 }
 
-const gzipBest = (text: string | Buffer) => gzipSync(text, { level: 9 })
+const gzipWithMaxCompression = (text: string | Buffer) => gzipSync(text, { level: 9 })
 
 /**
  * Adapts the repository's systemd unit to the paths of the Debian package. The resulting unit does not start without a

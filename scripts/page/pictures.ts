@@ -2,12 +2,12 @@
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import type { Page } from 'playwright-core'
-import { SqliteHostDays } from '../../src/store/host-days.ts'
+import { SqliteHostDayStore } from '../../src/store/host-days.ts'
 import { Writer } from '../../src/store/writer.ts'
 import { launchBrowser, openTab, SCREENS } from '../../test/page/browser.ts'
 import { PASSWORD, PageSite } from '../../test/page/page-site.ts'
 import { missingPeers } from '../../test/peers/find-peer.ts'
-import { installPeers } from '../peers.ts'
+import { installThirdPartyPrograms } from '../peers.ts'
 
 async function takeScreenshot(page: Page, name: string): Promise<void> {
   const path = `docs/pictures/${name}.png`
@@ -31,13 +31,13 @@ async function addHistory(site: PageSite): Promise<void> {
   await site.stop()
   const file = join(info.stateDirectory, 'state.sqlite')
   const writer = new Writer(new DatabaseSync(file), file)
-  new SqliteHostDays(writer).save(days, 0)
+  new SqliteHostDayStore(writer).save(days, 0)
   writer.close()
   await site.start()
   await site.seesAllUp()
 }
 
-if (missingPeers('chromium') !== undefined) await installPeers((line) => console.error(line))
+if (missingPeers('chromium') !== undefined) await installThirdPartyPrograms((line) => console.error(line))
 await using browser = await launchBrowser()
 await using site = await PageSite.open()
 const { page: desktop } = await openTab(browser, { colorScheme: 'light', viewport: { width: 1280, height: 1090 } })

@@ -60,7 +60,7 @@ export async function debootstrap(
   return null
 }
 
-const EXTEND_ROOT_SCRIPT = `
+const DERIVED_ROOTFS_SCRIPT = `
 base=$1 work=$2 root=$3
 cp -a "$base" "$root"
 cd "$root"
@@ -77,14 +77,14 @@ rm -f etc/dpkg/dpkg.cfg.d/making usr/sbin/policy-rc.d etc/ssh/ssh_host_* var/lib
 `
 
 /** Copies the Debian root file system at `base` to `root`, and installs the packages from `workDir` into the copy. */
-export async function extendRoot(
+export async function buildDerivedRootfs(
   base: string,
   workDir: string,
   root: string,
   signal: AbortSignal,
 ): Promise<{ readonly reason: string } | null> {
   const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', LC_ALL: 'C.UTF-8', DEBIAN_FRONTEND: 'noninteractive' }
-  const script = ['sh', '-ec', EXTEND_ROOT_SCRIPT, 'sh', base, workDir, root, DPKG_SETTINGS]
+  const script = ['sh', '-ec', DERIVED_ROOTFS_SCRIPT, 'sh', base, workDir, root, DPKG_SETTINGS]
   const result = await runCommand('unshare', [...UNSHARE_FLAGS, ...script], { signal, timeout: 0, env })
   return result.ok ? null : { reason: `apt-get install: ${result.stderr.trim().split('\n').slice(-3).join(' ')}` }
 }

@@ -14,10 +14,10 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { Apt, runCommand } from './apt.ts'
-import { debootstrap, extendRoot } from './debootstrap.ts'
+import { buildDerivedRootfs, debootstrap } from './debootstrap.ts'
 import type { Recipe } from './recipes.ts'
 
-export type PeerLocation = { readonly path: string } | { readonly reason: string }
+export type ProgramInstallResult = { readonly path: string } | { readonly reason: string }
 
 // The directories to search for a program. Package-specific directories come first, so that a real binary is preferred
 // over a wrapper script of the same name.
@@ -43,7 +43,7 @@ export async function unpackRecipe(
   apt: Apt,
   signal: AbortSignal,
   report: (line: string) => void,
-): Promise<PeerLocation> {
+): Promise<ProgramInstallResult> {
   const installDir = join(cache, recipe.name)
   const stamp = recipeFingerprint(recipe)
   const wrapper = join(installDir, 'run', recipe.name)
@@ -121,7 +121,7 @@ async function installAndVerify(
   const root = join(workDir, 'root')
   const base = baseRootPath(recipe, workDir)
   const failure = base
-    ? await extendRoot(base, workDir, root, signal)
+    ? await buildDerivedRootfs(base, workDir, root, signal)
     : await (recipe.needsRootFilesystem ? debootstrap : extractDebs)(workDir, root, signal)
   if (failure) return failure
   rmSync(join(root, 'usr/share/doc'), { recursive: true, force: true })

@@ -77,14 +77,16 @@ export function listTestFiles(suite?: string): string[] {
   const allFiles = globSync('{src,test}/**/*.test.ts', { cwd: root }).sort()
   if (!suite) return allFiles
   const isQuick = (file: string) =>
-    matchesAnyGlob(file, QUICK_TEST_PATTERNS) && !matchesAnyGlob(file, SLOW_TEST_PATTERNS) && !needsPeers(file)
+    matchesAnyGlob(file, QUICK_TEST_PATTERNS) &&
+    !matchesAnyGlob(file, SLOW_TEST_PATTERNS) &&
+    !needsThirdPartyPrograms(file)
   return allFiles.filter((file) => file === CONTRACT_TEST_FILE || isQuick(file) === (suite === 'quick'))
 }
 
 /**
  * Reports whether a test file needs a third-party program, either directly or through the test helpers that it imports.
  */
-export function needsPeers(file: string): boolean {
+export function needsThirdPartyPrograms(file: string): boolean {
   const visited = new Set([file])
   for (const importer of visited) {
     for (const [, path = ''] of readFileSync(join(root, importer), 'utf8').matchAll(

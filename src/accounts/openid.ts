@@ -18,7 +18,7 @@ type OpenIdUser = { readonly name: string; readonly groups: readonly string[] }
 
 const TIMEOUT_S = 5
 /** Concurrent logins are limited because anyone can start one, and each holds a connection to the provider. */
-export const MAX_OPENID_CALLS = 4
+export const MAX_CONCURRENT_OPENID_CALLS = 4
 
 /**
  * Implements the authorization code flow with PKCE. The state, nonce and verifier are derived from one secret that the
@@ -75,8 +75,11 @@ export class OpenId {
     { issuer, clientId, clientSecret }: OpenIdSettings,
     use: (provider: client.Configuration, authenticator: ClientAuthenticator) => Promise<Value>,
   ): Promise<Result<Value, OpenIdFailure>> {
-    if (this.#callsInFlight >= MAX_OPENID_CALLS) {
-      return failure('unreachable', `Too many logins (${MAX_OPENID_CALLS}) are waiting for a response from ${issuer}.`)
+    if (this.#callsInFlight >= MAX_CONCURRENT_OPENID_CALLS) {
+      return failure(
+        'unreachable',
+        `Too many logins (${MAX_CONCURRENT_OPENID_CALLS}) are waiting for a response from ${issuer}.`,
+      )
     }
     this.#callsInFlight += 1
     let provider: client.Configuration | undefined

@@ -1,4 +1,4 @@
-import { type Revealable, SecretMissing } from '../config/secret.ts'
+import { MissingSecretError, type Revealable } from '../config/secret.ts'
 import type { AuthenticationResult, Credentials } from '../ports/access.ts'
 import { type RoleGroups, resolveRole } from './roles.ts'
 import { constantTimeEquals, deriveSecret } from './secrets.ts'
@@ -20,7 +20,7 @@ export function hasProxySecret(credentials: Credentials, { secret }: ProxySettin
   try {
     return headerValue !== undefined && constantTimeEquals(headerValue, secret.reveal())
   } catch (error) {
-    if (error instanceof SecretMissing) return false
+    if (error instanceof MissingSecretError) return false
     throw error
   }
 }

@@ -34,8 +34,8 @@ export class LoginThrottle {
     this.#pruneOldFailures(nowMs)
     const record = this.#failuresByAddress.get(source) ?? { failures: 0, lastAttemptMs: nowMs }
     const waitMs = record.lastAttemptMs + delayAfterFailures(record.failures) - nowMs
-    if (waitMs > 0) return throttledFailure('Too many failed logins from this address.', waitMs)
-    if (this.#queuedCount >= MAX_QUEUED_LOGINS) return throttledFailure('Too many logins are in progress.', 1000)
+    if (waitMs > 0) return createRateLimitFailure('Too many failed logins from this address.', waitMs)
+    if (this.#queuedCount >= MAX_QUEUED_LOGINS) return createRateLimitFailure('Too many logins are in progress.', 1000)
     // Count the attempt as a failure before checking the password, so that concurrent guesses are throttled too.
     record.failures += 1
     record.lastAttemptMs = nowMs
@@ -77,7 +77,7 @@ function delayAfterFailures(failures: number): number {
     : Math.min(MAX_LOGIN_DELAY_MS, 2000 * 2 ** (failures - FAILURES_BEFORE_DELAY))
 }
 
-function throttledFailure(reason: string, waitMs: number): LoginFailure {
+function createRateLimitFailure(reason: string, waitMs: number): LoginFailure {
   const retryInMs = Math.ceil(waitMs / 1000) * 1000
   return { ...failure('too-many-logins', `${reason} Try again in ${formatDurationText(retryInMs)}.`), retryInMs }
 }

@@ -62,16 +62,16 @@ const disarmStateSchema = z.object({
   note: z.string(),
 })
 
-export const nodeWatchdogProgressSchema = z.object({
+export const armingProgressSchema = z.object({
   request: disarmStateSchema.optional().describe('the current request to arm or disarm, if there is one'),
   working: z.boolean().describe('whether the request is still in progress'),
   steps: z.array(z.object({ id: z.int(), at: pastTimeSchema, sentence: z.string() })).describe('oldest first'),
 })
-export type NodeWatchdogProgressResponse = z.infer<typeof nodeWatchdogProgressSchema>
+export type ArmingProgressResponse = z.infer<typeof armingProgressSchema>
 
 const watchdogClientStateSchema = z.enum(['active', 'closed', 'unknown'])
 
-const nodeWatchdogStatusSchema = nodeWatchdogProgressSchema.extend({
+const nodeWatchdogStatusSchema = armingProgressSchema.extend({
   cluster: z.string(),
   node: z.string(),
   armed: z.string().describe('the cluster-wide HA state: armed, standby, disarming, disarmed or unknown'),
@@ -141,7 +141,7 @@ export const AUDIT_ROUTES = {
     on: 'socket',
     description: 'Returns the progress of arming or disarming a node’s watchdog, without contacting the node.',
     query: nodeWatchdogQuery,
-    response: nodeWatchdogProgressSchema,
+    response: armingProgressSchema,
   },
   disarmNodeWatchdog: {
     method: 'POST',

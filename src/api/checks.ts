@@ -11,7 +11,7 @@ const subjectSchema = z
     'the object that was checked, such as `pve1/tank`; empty if the check applies to the whole cluster or server',
   )
 
-const rowValueSchema = z.object({
+const labelledValueSchema = z.object({
   label: z.string(),
   text: z.string().optional().describe('exactly one of `text`, `ratio`, `bytes` and `timeMs` is set'),
   ratio: z.number().optional().describe('0 to 1'),
@@ -48,7 +48,7 @@ export const checkResultSchema = z.object({
         name: z.string(),
         state: checkStateSchema,
         severity: severitySchema.optional(),
-        values: z.array(rowValueSchema),
+        values: z.array(labelledValueSchema),
       }),
     )
     .describe('the objects that were checked'),

@@ -72,7 +72,7 @@ export const guestListSchema = z.object({
 export type GuestsResponse = z.infer<typeof guestListSchema>
 
 const ratioSchema = z.number().describe('0 to 1')
-const viewReliabilitySchema = z
+const nodeDataFreshnessSchema = z
   .enum(['fresh', 'no-quorum', 'stale', 'silent'])
   .describe(
     'how reliable the node’s data is. `no-quorum`: the node has no quorum, so its information about other nodes may be outdated. `silent`: the node has never responded',
@@ -84,7 +84,7 @@ export const clusterNodeSchema = z.object({
     .boolean()
     .nullable()
     .describe('whether the node is online according to a node with quorum; null if unknown'),
-  standing: viewReliabilitySchema,
+  standing: nodeDataFreshnessSchema,
   viewAgeMs: z.number().optional().describe('the time since the node was last polled successfully'),
   sees: z.array(z.string()).describe('the cluster members according to this node'),
   seenBy: z.array(z.string()).describe('the recently polled nodes that report this node as a cluster member'),

@@ -1,7 +1,7 @@
 import { isRecord } from '../core/json.ts'
 
 /** Maps the path of each renamed field to its former name. In a path, `[]` stands for every item of a list. */
-type FormerNames = Readonly<Record<string, string>>
+type LegacyFieldNames = Readonly<Record<string, string>>
 
 const OPERATION_FIELDS = { operation: 'intent' }
 const POWER_FIELDS = { operations: 'plans', requests: 'claims' }
@@ -11,7 +11,7 @@ const EVENT_LIST_FIELDS = { 'events[].operation': 'intent' }
  * The JSON fields that were renamed after a release. Each key is the API route or offline CLI command that outputs the
  * fields. All other code uses only the current names.
  */
-export const FORMER_FIELDS: Readonly<Record<string, FormerNames>> = {
+export const LEGACY_FIELD_NAMES: Readonly<Record<string, LegacyFieldNames>> = {
   status: {
     ...POWER_FIELDS,
     ...EVENT_LIST_FIELDS,
@@ -39,22 +39,21 @@ export const FORMER_FIELDS: Readonly<Record<string, FormerNames>> = {
 
 /**
  * Returns a copy of `value` in which each renamed field appears under both its current and its former name. `source` is
- * a key of `FORMER_FIELDS`. This keeps scripts that use the former names working, and lets the CLI parse responses from
- * a daemon that still runs an older version.
+ * a key of `LEGACY_FIELD_NAMES`. This keeps scripts that use the former names working, and lets the CLI parse responses
+ * from a daemon that still runs an older version.
  */
-export function withBothNames<Value>(source: string, value: Value): Value {
-  return Object.entries(FORMER_FIELDS[source] ?? {}).reduce(
-    (result, [path, formerName]) => copyToBothNames(result, path.replaceAll('[]', '').split('.'), formerName) as Value,
+export function withLegacyFieldAliases<Value>(source: string, value: Value): Value {
+  return Object.entries(LEGACY_FIELD_NAMES[source] ?? {}).reduce(
+    (result, [path, formerName]) => addFieldAlias(result, path.replaceAll('[]', '').split('.'), formerName) as Value,
     value,
   )
 }
 
-function copyToBothNames(value: unknown, path: readonly string[], formerName: string): unknown {
-  if (Array.isArray(value)) return value.map((item) => copyToBothNames(item, path, formerName))
+function addFieldAlias(value: unknown, path: readonly string[], formerName: string): unknown {
+  if (Array.isArray(value)) return value.map((item) => addFieldAlias(item, path, formerName))
   if (!isRecord(value)) return value
   const [name = '', ...rest] = path
-  if (rest.length > 0)
-    return name in value ? { ...value, [name]: copyToBothNames(value[name], rest, formerName) } : value
+  if (rest.length > 0) return name in value ? { ...value, [name]: addFieldAlias(value[name], rest, formerName) } : value
   const field = value[name] ?? value[formerName]
   return field === undefined ? value : { ...value, [name]: field, [formerName]: field }
 }

@@ -6,7 +6,7 @@ import { checkResultSchema } from './checks.ts'
 import * as clusters from './cluster.ts'
 import { API_ERRORS, apiErrorSchema } from './errors.ts'
 import { eventSchema } from './events.ts'
-import { FORMER_FIELDS } from './former-names.ts'
+import { LEGACY_FIELD_NAMES } from './former-names.ts'
 import { HOOK_ROUTES, type HookRoute, hookResponse } from './hooks.ts'
 import * as power from './power.ts'
 import { rebootSchema } from './reboots.ts'
@@ -35,7 +35,7 @@ const COMPONENT_SCHEMAS: Readonly<Record<string, z.ZodType>> = {
   Device: power.deviceStatusSchema,
   Reference: referenceTargetSchema,
   PowerOperation: power.powerOperationSchema,
-  Leg: power.outletStepSchema,
+  Leg: power.outletProgressSchema,
   PowerRequest: power.powerRequestSchema,
   Event: eventSchema,
   Health: healthSchema,
@@ -159,7 +159,7 @@ function buildHealthOperation(operationId: string, successDescription: string): 
   const access = 'If `http.read` is `login`, unauthenticated callers receive only `live` and `ready`.'
   return {
     operationId,
-    description: `A health check for load balancers and Kubernetes. ${access}\n\n${describeFormerNames('health')}`,
+    description: `A health check for load balancers and Kubernetes. ${access}\n\n${describeLegacyFieldNames('health')}`,
     responses: {
       200: { description: successDescription, content },
       503: { description: 'The check failed. The response body lists the reasons.', content },
@@ -225,7 +225,7 @@ function buildRouteOperation(name: string, route: Route, schema: Schema): OpenAp
   const content = stream ? { 'text/event-stream': { 'x-itemSchema': schema } } : jsonContent(schema)
   return {
     operationId: name,
-    description: [description, ACCESS_NOTES[accessLevel], describeFormerNames(name)]
+    description: [description, ACCESS_NOTES[accessLevel], describeLegacyFieldNames(name)]
       .filter((part) => part !== '')
       .join('\n\n'),
     ...(accessLevel === 'operator' && { security: [{ token: ['operator'] }] }),
@@ -240,8 +240,8 @@ function buildRouteOperation(name: string, route: Route, schema: Schema): OpenAp
   }
 }
 
-function describeFormerNames(route: string): string {
-  const fields = Object.entries(FORMER_FIELDS[route] ?? {}).map(
+function describeLegacyFieldNames(route: string): string {
+  const fields = Object.entries(LEGACY_FIELD_NAMES[route] ?? {}).map(
     ([path, formerName]) => `\`${path}\` as \`${formerName}\``,
   )
   return fields.length === 0 ? '' : `These fields also appear under their former names: ${fields.join(', ')}.`

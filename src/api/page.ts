@@ -31,7 +31,9 @@ export const PAGE_PATHS = {
   guest: '/api/v1/page/guest',
   /** Returns the power failure forecast as a `PowerPlan`. This may take seconds on a large site. */
   plan: '/api/v1/page/plan',
-  /** Accepts an `Action` by POST and returns its `Preview`. It changes nothing, but requires the operator role. */
+  /**
+   * Accepts an `Action` by POST and returns its `ActionPreview`. It changes nothing, but requires the operator role.
+   */
   preview: '/api/v1/page/preview',
 } as const
 
@@ -50,10 +52,10 @@ export type ServerTimeMs = number
  */
 export type Tone = 'ok' | 'info' | 'unknown' | 'warning' | 'critical'
 
-const TONES_BY_SEVERITY: readonly Tone[] = ['critical', 'warning', 'info', 'unknown', 'ok']
+const SEVERITY_ORDER: readonly Tone[] = ['critical', 'warning', 'info', 'unknown', 'ok']
 
 /** Compares tones by severity, so that the most severe tone sorts first. */
-export const compareTones = (a: Tone, b: Tone) => TONES_BY_SEVERITY.indexOf(a) - TONES_BY_SEVERITY.indexOf(b)
+export const compareTones = (a: Tone, b: Tone) => SEVERITY_ORDER.indexOf(a) - SEVERITY_ORDER.indexOf(b)
 
 /** A sentence for display. If `due` is set, the page appends a countdown to that time. */
 export type CountdownMessage = { readonly sentence: string; readonly due?: ServerTimeMs }
@@ -161,10 +163,10 @@ export type ProblemRow = Pick<
 }
 
 /** The characters that encode the result of each probe round in `HostRow.answers`. */
-export const ROUND_SYMBOLS = { all: '+', some: '~', none: '-', unknown: '?' } as const
-export const HISTORY_BAR_ROUNDS = 30
+export const PROBE_RESULT_SYMBOLS = { all: '+', some: '~', none: '-', unknown: '?' } as const
+export const PROBE_HISTORY_LENGTH = 30
 /** The characters that encode each day in `HostRow.availability`. `brief` means an outage of less than an hour. */
-export const DAY_SYMBOLS = { up: '+', planned: 'p', brief: '~', down: '-', unknown: '?' } as const
+export const AVAILABILITY_SYMBOLS = { up: '+', planned: 'p', brief: '~', down: '-', unknown: '?' } as const
 export const AVAILABILITY_DAYS = 30
 
 /** The time ranges of graphs, in milliseconds. */
@@ -185,13 +187,13 @@ export type HostRow = Pick<Host, 'address' | 'cluster' | 'verdict' | 'watchedOnl
    */
   readonly since?: ServerTimeMs
   /**
-   * The results of the most recent probe rounds (at most `HISTORY_BAR_ROUNDS`), oldest first. Each round is encoded as
-   * one character from `ROUND_SYMBOLS`.
+   * The results of the most recent probe rounds (at most `PROBE_HISTORY_LENGTH`), oldest first. Each round is encoded
+   * as one character from `PROBE_RESULT_SYMBOLS`.
    */
   readonly answers: string
   /**
-   * The host's availability over the last 30 UTC days. `days` has one character from `DAY_SYMBOLS` per day. `ratio` is
-   * undefined if nothing has been recorded.
+   * The host's availability over the last 30 UTC days. `days` has one character from `AVAILABILITY_SYMBOLS` per day.
+   * `ratio` is undefined if nothing has been recorded.
    */
   readonly availability: { readonly ratio?: number; readonly downMs: number; readonly days: string }
   readonly watts?: number
@@ -479,7 +481,7 @@ export type Action =
   /** Starts the power failure plan of this UPS now. */
   | { readonly order: 'force-shutdown'; readonly ups: string }
 
-export type Preview = {
+export type ActionPreview = {
   /** The effects that the action will have. */
   readonly will: readonly string[]
   /** The warnings from the safety checks. The user may proceed in spite of them. */

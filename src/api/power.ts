@@ -47,7 +47,7 @@ export type Device = z.infer<typeof deviceStatusSchema>
 export const outletsResponse = z.object({ outlets: z.array(outletSchema), devices: z.array(deviceStatusSchema) })
 export type OutletsResponse = z.infer<typeof outletsResponse>
 
-export const outletStepSchema = z.object({
+export const outletProgressSchema = z.object({
   device: z.string(),
   outlet: z.string(),
   step: z.enum(['planned', 'arming', 'turning-off', 'off', 'turning-on', 'settling', 'on']),
@@ -74,7 +74,7 @@ export const powerOperationSchema = z.object({
   mustBeOnBy: futureTimeSchema.optional(),
   aborted: codedErrorSchema.optional(),
   verifiesMapping: z.boolean(),
-  legs: z.array(outletStepSchema),
+  legs: z.array(outletProgressSchema),
 })
 export type Operation = z.infer<typeof powerOperationSchema>
 
@@ -97,7 +97,7 @@ export type PowerRequest = z.infer<typeof powerRequestSchema>
 const targetNameSchema = singleLineString(255)
 const reasonSchema = singleLineString(500)
 
-const switchOrderSchema = z
+const powerSwitchRequestSchema = z
   .strictObject({
     by: callerNameSchema,
     order: z.literal('switch'),
@@ -127,7 +127,7 @@ const switchOrderSchema = z
   })
 
 export const orderRequestSchema = z.discriminatedUnion('order', [
-  switchOrderSchema,
+  powerSwitchRequestSchema,
   z.strictObject({
     by: callerNameSchema,
     order: z.literal('pause'),

@@ -6,7 +6,7 @@ import { pastTimeSchema } from './values.ts'
 const REBOOT_CAUSE_CODES = Object.keys(REBOOT_CAUSES) as [RebootCause, ...RebootCause[]]
 const rebootCauseSchema = z.enum(REBOOT_CAUSE_CODES)
 
-export const rebootVerdictSchema = z.object({
+export const rebootDiagnosisSchema = z.object({
   cause: rebootCauseSchema.describe(
     'a stable code for the reboot cause; docs/reboots.md explains each code and what to do',
   ),
@@ -30,9 +30,9 @@ export const rebootVerdictSchema = z.object({
   couldBe: z.array(rebootCauseSchema).describe('other causes that are consistent with the same evidence'),
   before: rebootCauseSchema.optional().describe('why the node was down before its power was cut'),
 })
-export type RebootVerdictReport = z.infer<typeof rebootVerdictSchema>
+export type RebootDiagnosisReport = z.infer<typeof rebootDiagnosisSchema>
 
-export const rebootSchema = rebootVerdictSchema.extend({
+export const rebootSchema = rebootDiagnosisSchema.extend({
   boot: z.int().describe('the reboot index: -1 is the most recent, and -2 is the one before it'),
   bootId: z.string().optional().describe('the ID of the new boot'),
   began: pastTimeSchema.describe('when the new boot began'),

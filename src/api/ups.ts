@@ -65,12 +65,12 @@ export const upsSetRequest = z.strictObject({
 })
 export const forcedShutdownRequest = z.strictObject({ ups: z.string().min(1) })
 
-export const planCheckResultSchema = z.object({
+export const upsPlanCheckSchema = z.object({
   about: z.string().describe('the UPS, cluster or host that was checked'),
   result: z.enum(['ok', 'hint', 'failed']),
   sentence: z.string(),
 })
-export type PlanCheckResponse = z.infer<typeof planCheckResultSchema>
+export type PlanCheckResponse = z.infer<typeof upsPlanCheckSchema>
 
 export const UPS_ROUTES = {
   ups: {
@@ -94,7 +94,7 @@ export const UPS_ROUTES = {
     on: 'socket',
     description:
       'Checks access to every UPS, API, shell and power device that the power failure plan needs, without changing anything.',
-    response: z.object({ parts: z.array(planCheckResultSchema) }),
+    response: z.object({ parts: z.array(upsPlanCheckSchema) }),
   },
   upsCommands: {
     method: 'GET',

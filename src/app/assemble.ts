@@ -6,7 +6,7 @@ import type { Result } from '../core/result.ts'
 import type { Policy, ReferencePolicy, WakeOnLan } from '../core/state/policy.ts'
 import { RoundProber, type RoundTarget } from '../engine/probe-rounds.ts'
 import type { Clock } from '../ports/clock.ts'
-import { OFF_SEND_DEADLINE_MS, type PowerDevice } from '../ports/power-device.ts'
+import { OFF_COMMAND_SEND_DEADLINE_MS, type PowerDevice } from '../ports/power-device.ts'
 import type { Probe } from '../ports/probe.ts'
 import { listLocalAddresses } from './configuration/machine-facts.ts'
 import { defaultGateway } from './default-gateway.ts'
@@ -62,7 +62,7 @@ function scaleTimeouts(policy: Policy, clock: Clock): Policy {
     ...device,
     slowestCommandMs: device.slowestCommandMs * clock.pace,
   }))
-  return { ...policy, devices, offLeavesWithinMs: OFF_SEND_DEADLINE_MS * clock.pace }
+  return { ...policy, devices, offLeavesWithinMs: OFF_COMMAND_SEND_DEADLINE_MS * clock.pace }
 }
 
 export function listProbeTargets({ hosts, references }: Configuration): RoundTarget[] {

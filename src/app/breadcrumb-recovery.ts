@@ -1,6 +1,6 @@
 import type { EventCode } from '../core/codes.ts'
 import { outletKey } from '../core/state/features/power.ts'
-import type { FoundBreadcrumb, Input, State } from '../core/state/types.ts'
+import type { Input, LoadedBreadcrumb, State } from '../core/state/types.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Breadcrumb } from '../ports/journal.ts'
 import type { BreadcrumbFolder } from '../store/breadcrumbs.ts'
@@ -35,7 +35,7 @@ type BreadcrumbRecoveryDeps = {
 }
 
 type StartupBreadcrumbs = {
-  readonly breadcrumbs: readonly FoundBreadcrumb[]
+  readonly breadcrumbs: readonly LoadedBreadcrumb[]
   readonly unreadBreadcrumbs?: { readonly lastId: number }
 }
 
@@ -185,6 +185,6 @@ function abbreviateList(names: readonly string[]): string {
   return `${names.slice(0, MAX_LISTED_NAMES).join(', ')}${overflowSuffix}`
 }
 
-function toFoundBreadcrumb({ offAtWallMs, bootId, offAtMonoMs, ...breadcrumb }: Breadcrumb): FoundBreadcrumb {
+function toFoundBreadcrumb({ offAtWallMs, bootId, offAtMonoMs, ...breadcrumb }: Breadcrumb): LoadedBreadcrumb {
   return { ...breadcrumb, offAt: { wallMs: offAtWallMs, bootId, monoMs: offAtMonoMs } }
 }

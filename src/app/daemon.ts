@@ -2,7 +2,7 @@ import type { Configuration } from '../config/configuration.ts'
 import type { AuditFinding } from '../core/audit/types.ts'
 import type { EventCode } from '../core/codes.ts'
 import type { ImageCheck } from '../core/images/types.ts'
-import { toExportedSituation } from '../core/plan/snapshot.ts'
+import { toExportedSnapshot } from '../core/plan/snapshot.ts'
 import { listProtectionGaps, type ProtectionGap } from '../core/protection.ts'
 import { explainHost } from '../core/recovery/explain.ts'
 import type { Result } from '../core/result.ts'
@@ -10,7 +10,7 @@ import { initialState } from '../core/state/initial.ts'
 import type { Event, OperatorRequest, State } from '../core/state/types.ts'
 import type { Instant } from '../core/time.ts'
 import type { AlertPath } from '../engine/alerting/alert-path.ts'
-import { DeviceChecks } from '../engine/device-checks.ts'
+import { PeriodicDeviceChecker } from '../engine/device-checks.ts'
 import { DeviceQueues } from '../engine/device-queues.ts'
 import { Engine } from '../engine/engine.ts'
 import { HostArchive } from '../engine/host-archive.ts'
@@ -42,7 +42,7 @@ import type { RebootListResult } from '../ports/reboots.ts'
 import type { OrderResponse, UpdatesControl } from '../ports/updates.ts'
 import type { UpsControl } from '../ports/ups.ts'
 import type { BreadcrumbFolder } from '../store/breadcrumbs.ts'
-import { JournalWithReserve } from '../store/order-reserve.ts'
+import { DiskFullFallbackJournal } from '../store/order-reserve.ts'
 import type { Store } from '../store/store.ts'
 import { type AlertSenders, AlertService, loadSenders } from './alerting/alert-service.ts'
 import type { DaemonComponents } from './assemble.ts'
@@ -80,7 +80,7 @@ type PreparedReload = Result<{
  * At startup, the daemon waits for pending power commands to be sent before it loads the alerting and optional
  * services. This is the timeout for that wait.
  */
-const STARTUP_COMMAND_WAIT_MS = 1_000
+const STARTUP_COMMAND_TIMEOUT_MS = 1_000
 const PRUNE_INTERVAL_MS = 60_000
 const MAX_EVENTS = 10_000
 const MAX_FIRING_ALERTS = 10_000
@@ -96,7 +96,7 @@ export class RunningDaemon implements Daemon {
   readonly #deps: DaemonDeps
   readonly #engine: Engine
   readonly #probeRounds: RoundScheduler
-  readonly #deviceChecks: DeviceChecks
+  readonly #deviceChecks: PeriodicDeviceChecker
   readonly #breadcrumbRecovery: BreadcrumbRecovery
   readonly #services: OptionalServices
   readonly #pairService: PairService | undefined
@@ -129,7 +129,7 @@ export class RunningDaemon implements Daemon {
     this.#configuration = components.configuration
     this.#deviceQueues = new DeviceQueues(components.devices, clock)
     this.#pairService = this.#createPair()
-    const journal = new JournalWithReserve(store, deps.info.stateDirectory)
+    const journal = new DiskFullFallbackJournal(store, deps.info.stateDirectory)
     this.#engine = new Engine({
       leadership: this.#pairService?.coordinator,
       clock,
@@ -182,7 +182,7 @@ export class RunningDaemon implements Daemon {
       dispatch: (input) => this.#engine.dispatch(input),
       reportEvent: (code, sentence) => this.reportEvent(code, sentence),
     })
-    this.#deviceChecks = new DeviceChecks(this.#engine, clock, this.#deviceQueues, (device) =>
+    this.#deviceChecks = new PeriodicDeviceChecker(this.#engine, clock, this.#deviceQueues, (device) =>
       this.#breadcrumbRecovery.hasPendingOutlets(device),
     )
   }
@@ -250,7 +250,7 @@ export class RunningDaemon implements Daemon {
    */
   async #startServices(storeLost: string | undefined): Promise<void> {
     const { clock, store, components, log } = this.#deps
-    await this.#deviceQueues.waitForCommands(AbortSignal.timeout(STARTUP_COMMAND_WAIT_MS))
+    await this.#deviceQueues.waitForCommands(AbortSignal.timeout(STARTUP_COMMAND_TIMEOUT_MS))
     const senders = await loadSenders(components.configuration.alerting, clock.pace)
     this.#alertService = new AlertService({
       clock,
@@ -507,7 +507,7 @@ export class RunningDaemon implements Daemon {
   }
 
   exportState(): unknown {
-    return toExportedSituation(this.#engine.state, this.now())
+    return toExportedSnapshot(this.#engine.state, this.now())
   }
 
   subscribe(listener: (event: Event) => void): () => void {

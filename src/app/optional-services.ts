@@ -6,7 +6,7 @@ import { failure } from '../core/result.ts'
 import type { PatchingService } from '../engine/patching/patching-service.ts'
 import type { UpdateLoop } from '../engine/updates/update-loop.ts'
 import type { Actions } from '../ports/actions.ts'
-import type { CheckData } from '../ports/check-source.ts'
+import type { CheckDataProvider } from '../ports/check-source.ts'
 import type { ClusterWatch } from '../ports/cluster.ts'
 import type { Patching, PatchRuns } from '../ports/patching.ts'
 import { listLocalAddresses } from './configuration/machine-facts.ts'
@@ -74,7 +74,7 @@ export class OptionalServices {
     return this.#clients?.watches() ?? []
   }
 
-  checkData(): CheckData | undefined {
+  checkData(): CheckDataProvider | undefined {
     return this.#proxmox?.checkData()
   }
 

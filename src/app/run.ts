@@ -39,7 +39,7 @@ const FORCE_EXIT_MS = GRACEFUL_STOP_TIMEOUT_MS + 20_000
 const EXIT_AFTER_CLOSE_MS = 10_000
 
 /** The compile cache is written after this delay, so that it is saved even if the process does not exit gracefully. */
-const FLUSH_COMPILE_CACHE_MS = 20_000
+const COMPILE_CACHE_FLUSH_DELAY_MS = 20_000
 /** The maximum number of outlets that are listed when startup fails. */
 const MAX_LISTED_OUTLETS = 20
 
@@ -82,12 +82,12 @@ export async function runDaemon(options: DaemonRunOptions): Promise<ExitReason> 
   })
   if (!started.ok) {
     const problems = started.problems === undefined ? [] : [formatProblems(started.problems)]
-    for (const sentence of [...problems, ...started.messages, ...outletsLeftOffWarnings(options)]) {
+    for (const sentence of [...problems, ...started.messages, ...describeOutletsLeftOff(options)]) {
       process.stderr.write(`${escapeInvisible(sentence)}\n`)
     }
     return started.code
   }
-  setTimeout(flushCompileCache, FLUSH_COMPILE_CACHE_MS).unref()
+  setTimeout(flushCompileCache, COMPILE_CACHE_FLUSH_DELAY_MS).unref()
   const systemdSettings = readSystemdWatchdogSettings(options.env)
   const stopNotifying =
     systemdSettings === undefined
@@ -113,7 +113,7 @@ function withStateDirectory(configuration: Configuration, { stateDirectory }: Da
  * Returns warnings about outlets that a previous run left off. If startup fails, the watchdog cannot turn these outlets
  * back on.
  */
-function outletsLeftOffWarnings({ env, stateDirectory }: DaemonRunOptions): string[] {
+function describeOutletsLeftOff({ env, stateDirectory }: DaemonRunOptions): string[] {
   const directory = stateDirectory ?? (env.STATE_DIRECTORY?.split(':')[0] || DEFAULT_STATE_DIRECTORY)
   const breadcrumbs = openBreadcrumbFolder(directory)
   const names = breadcrumbs.names()

@@ -63,7 +63,7 @@ export async function startDaemon(options: StartOptions): Promise<StartedDaemon 
   if (!loaded.ok) return { ok: false, code: 'configuration', messages: [], problems: loaded.problems }
   const { configuration } = loaded
   // An empty configuration is an error. However, if a previous run left outlets off, start anyway to turn them back on.
-  if (hasNothingToDo(configuration) && !openBreadcrumbFolder(configuration.stateDirectory).hasOutletsLeftOff()) {
+  if (hasNothingToMonitor(configuration) && !openBreadcrumbFolder(configuration.stateDirectory).hasOutletsLeftOff()) {
     const sentence = 'No hosts are configured, so there is nothing to monitor. Add `hosts:` to the file or set HOSTS.'
     return { ok: false, code: 'configuration', messages: [sentence] }
   }
@@ -94,14 +94,14 @@ export async function startDaemon(options: StartOptions): Promise<StartedDaemon 
   const daemon = await createDaemon(options, configuration, store, breadcrumbs)
   daemon.subscribe((event) => logEvent(options.log, event))
   daemon.start(describeStateLoss(openReport, breadcrumbs, configuration))
-  return serve(options, configuration, daemon, store, lockResult.lock)
+  return startServerAndProbes(options, configuration, daemon, store, lockResult.lock)
 }
 
 /**
  * Reports whether the configuration gives the watchdog nothing to do. Receiving heartbeats or relaying alerts counts as
  * work even without hosts.
  */
-function hasNothingToDo({ hosts, alerting }: Configuration): boolean {
+function hasNothingToMonitor({ hosts, alerting }: Configuration): boolean {
   return hosts.length === 0 && alerting.expectations.length === 0 && alerting.hooks === undefined
 }
 
@@ -220,7 +220,7 @@ async function rebuildComponents(
 ): Promise<ReloadedComponents> {
   if (!loaded.ok) return loaded
   const { configuration } = loaded
-  if (hasNothingToDo(configuration)) return { ok: false, sentence: 'No hosts are configured.' }
+  if (hasNothingToMonitor(configuration)) return { ok: false, sentence: 'No hosts are configured.' }
   const components = await createComponents(changes.effectiveConfiguration(configuration), clock)
   return { ok: true, components, recordApplied: () => changes.record(configuration) }
 }
@@ -229,7 +229,7 @@ async function rebuildComponents(
  * Starts the HTTP server and the probe rounds. If the port cannot be bound, the error is reported and binding is
  * retried while monitoring continues.
  */
-async function serve(
+async function startServerAndProbes(
   options: StartOptions,
   configuration: Configuration,
   daemon: RunningDaemon,

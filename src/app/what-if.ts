@@ -10,7 +10,7 @@ import { findHostNodeName, predictEachHostFailure, predictHostFailure } from '..
 import type { ClusterWatch } from '../ports/cluster.ts'
 import type { Daemon, WhatIfRequest } from '../ports/daemon.ts'
 import { gatherAlertDependencies } from './proxmox/alert-dependencies.ts'
-import { buildPolledFailoverFacts, readFailoverFacts } from './proxmox/failover-facts.ts'
+import { buildFailoverFactsFromCache, readFailoverFacts } from './proxmox/failover-facts.ts'
 
 type WhatIfSources = Pick<Daemon, 'state' | 'now' | 'clusters' | 'checkData'>
 
@@ -62,7 +62,7 @@ async function buildWhatIfCluster(
   const polledReadings = daemon.checkData?.()?.getCheckInputs(watch.cluster)?.readings
   const facts = fresh
     ? await readFailoverFacts(watch.checkSource, model, { polledReadings, node })
-    : buildPolledFailoverFacts(model, polledReadings)
+    : buildFailoverFactsFromCache(model, polledReadings)
   const privileges = optionalPrivileges(oldestMajorVersion(model.nodes.map(({ version }) => version)))
   const requiredPrivileges = privileges.map((privilege) => ({ path: '/', anyOf: [privilege], below: true }))
   // Get the cluster state again, because the requests above may have been slow and the safety guards reject stale data.

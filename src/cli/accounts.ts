@@ -7,12 +7,12 @@ import type { StoreFailureCode, StoreResult } from '../store/failure.ts'
 import { parseDurationOption } from './arguments.ts'
 import { type Cli, fail } from './cli.ts'
 import { resolveStateDirectory } from './client.ts'
-import type { Exit } from './exit-codes.ts'
+import type { ExitStatus } from './exit-codes.ts'
 import { promptSecret } from './prompt.ts'
 import { createCanvas } from './text/canvas.ts'
 import { renderTable } from './text/table.ts'
 
-export function addUser(cli: Cli, name: string, role: Role): Promise<Exit> {
+export function addUser(cli: Cli, name: string, role: Role): Promise<ExitStatus> {
   return withStateDirectory(cli, async (directory) => {
     const passwordInput = await readNewPassword(directory, name)
     if (!passwordInput.ok) return passwordInput
@@ -22,7 +22,7 @@ export function addUser(cli: Cli, name: string, role: Role): Promise<Exit> {
   })
 }
 
-export function setPassword(cli: Cli, name: string): Promise<Exit> {
+export function setPassword(cli: Cli, name: string): Promise<ExitStatus> {
   return withStateDirectory(cli, async (directory) => {
     const passwordInput = await readNewPassword(directory, name)
     if (!passwordInput.ok) return passwordInput
@@ -32,7 +32,7 @@ export function setPassword(cli: Cli, name: string): Promise<Exit> {
   })
 }
 
-export async function addToken(cli: Cli, name: string, role: Role, expires?: string): Promise<Exit> {
+export async function addToken(cli: Cli, name: string, role: Role, expires?: string): Promise<ExitStatus> {
   const duration = expires === undefined ? undefined : await parseDurationOption('--expires', expires)
   if (duration?.ok === false) return fail(cli, duration)
   const expiresMs = duration && Date.now() + duration.ms
@@ -46,7 +46,7 @@ export async function addToken(cli: Cli, name: string, role: Role, expires?: str
   })
 }
 
-export function removeAccountByName(cli: Cli, kind: AccountKind, name: string): Promise<Exit> {
+export function removeAccountByName(cli: Cli, kind: AccountKind, name: string): Promise<ExitStatus> {
   return withStateDirectory(cli, (directory) => {
     const removed = manage.removeAccount(directory, kind, name)
     if (removed.ok) cli.terminal.out(`The ${kind} ${name} was removed.`)
@@ -56,7 +56,7 @@ export function removeAccountByName(cli: Cli, kind: AccountKind, name: string): 
 
 const COLUMNS = [{ title: 'NAME' }, { title: 'ROLE' }, { title: 'CREATED' }]
 
-export function printAccounts(cli: Cli, kind: AccountKind, json: boolean): Promise<Exit> {
+export function printAccounts(cli: Cli, kind: AccountKind, json: boolean): Promise<ExitStatus> {
   return withStateDirectory(cli, (directory) => {
     const found = manage.listAccounts(directory, kind)
     if (!found.ok) return found
@@ -83,17 +83,22 @@ function formatExpiry(expires: string | undefined): string {
   return `${expires.slice(0, 10)}${Date.parse(expires) <= Date.now() ? ' (expired)' : ''}`
 }
 
-const EXIT_BY_FAILURE_CODE: Partial<Record<StoreFailureCode, Exit>> = { invalid: 'usage', exists: 'no', missing: 'no' }
+const EXIT_STATUS_BY_FAILURE_CODE: Partial<Record<StoreFailureCode, ExitStatus>> = {
+  invalid: 'usage',
+  exists: 'no',
+  missing: 'no',
+}
 
 async function withStateDirectory(
   cli: Cli,
   action: (directory: string) => StoreResult | Promise<StoreResult>,
-): Promise<Exit> {
+): Promise<ExitStatus> {
   const found = await resolveStateDirectory(cli)
   if (!found.ok) return fail(cli, found)
   const result = await action(found.directory)
   if (result.ok) return 'ok'
-  if (result.code !== 'permission') return fail(cli, { ...result, exit: EXIT_BY_FAILURE_CODE[result.code] ?? 'state' })
+  if (result.code !== 'permission')
+    return fail(cli, { ...result, exit: EXIT_STATUS_BY_FAILURE_CODE[result.code] ?? 'state' })
   return fail(cli, {
     exit: 'noPermission',
     sentence: `${result.sentence} Use sudo, or run the command as the watchdog’s user.`,

@@ -2,7 +2,7 @@ import type { DrillChannelResult } from '../api/alerts.ts'
 import { parseDurationOption } from './arguments.ts'
 import { type Cli, fail } from './cli.ts'
 import { type Reply, resolveClient } from './client.ts'
-import type { Exit } from './exit-codes.ts'
+import type { ExitStatus } from './exit-codes.ts'
 import { canonicalName } from './names.ts'
 import { requesterName } from './orders.ts'
 import { alertsTable, deadLettersTable, drillResultsTable, renderAlert, silencesTable } from './render/alerts.ts'
@@ -14,7 +14,7 @@ type OutputOptions = { readonly json?: boolean }
 export async function listAlerts(
   cli: Cli,
   options: OutputOptions & { readonly all?: boolean; readonly limit: number },
-): Promise<Exit> {
+): Promise<ExitStatus> {
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const { all, limit } = options
@@ -25,14 +25,14 @@ export async function listAlerts(
   })
 }
 
-export async function showAlert(cli: Cli, id: number, options: OutputOptions): Promise<Exit> {
+export async function showAlert(cli: Cli, id: number, options: OutputOptions): Promise<ExitStatus> {
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('alert', { id })
   return printReply(cli, reply, options, renderAlert)
 }
 
-export async function listSilences(cli: Cli, options: OutputOptions): Promise<Exit> {
+export async function listSilences(cli: Cli, options: OutputOptions): Promise<ExitStatus> {
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   return printReply(cli, await found.client.call('silences'), options, ({ silences }, canvas) =>
@@ -43,7 +43,7 @@ export async function listSilences(cli: Cli, options: OutputOptions): Promise<Ex
 export async function listDeadLetters(
   cli: Cli,
   options: OutputOptions & { readonly channel?: string; readonly limit: number },
-): Promise<Exit> {
+): Promise<ExitStatus> {
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const { limit } = options
@@ -59,7 +59,7 @@ function printReply<Value>(
   reply: Reply<Value>,
   { json }: OutputOptions,
   render: (value: Value, canvas: Canvas) => string,
-): Exit {
+): ExitStatus {
   if (!reply.ok) return fail(cli, reply)
   const { terminal } = cli
   terminal.out(json === true ? JSON.stringify(reply.value, null, 2) : render(reply.value, createCanvas(terminal)))
@@ -68,7 +68,11 @@ function printReply<Value>(
 
 type ActionResult = { readonly ok: boolean; readonly sentence: string }
 
-export async function acknowledgeAlert(cli: Cli, id: number, options: { readonly comment?: string }): Promise<Exit> {
+export async function acknowledgeAlert(
+  cli: Cli,
+  id: number,
+  options: { readonly comment?: string },
+): Promise<ExitStatus> {
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   return printActionResult(
@@ -81,7 +85,7 @@ export async function createSilence(
   cli: Cli,
   matchers: readonly string[],
   options: { readonly for: string; readonly comment?: string },
-): Promise<Exit> {
+): Promise<ExitStatus> {
   const duration = await parseDurationOption('--for', options.for)
   if (!duration.ok) return fail(cli, duration)
   const found = await resolveClient(cli)
@@ -96,7 +100,7 @@ export async function createSilence(
   )
 }
 
-export async function removeSilence(cli: Cli, id: number): Promise<Exit> {
+export async function removeSilence(cli: Cli, id: number): Promise<ExitStatus> {
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   return printActionResult(cli, await found.client.call('endSilence', { id, body: { by: requesterName(cli.env) } }))
@@ -106,7 +110,7 @@ export async function replayDeadLetters(
   cli: Cli,
   ids: readonly number[],
   { channel, all }: { readonly channel?: string; readonly all?: boolean },
-): Promise<Exit> {
+): Promise<ExitStatus> {
   const selectorCount = [ids.length > 0, channel !== undefined, all === true].filter((isSet) => isSet).length
   if (selectorCount !== 1) {
     const sentence = 'Specify exactly one of: IDs from `alerts dead`, --channel NAME, or --all.'
@@ -122,7 +126,7 @@ export async function replayDeadLetters(
 /**
  * Prints the watchdog's response. The text is sanitized because it may contain untrusted input, such as an alert name.
  */
-function printActionResult(cli: Cli, reply: Reply<ActionResult>, suffix = ''): Exit {
+function printActionResult(cli: Cli, reply: Reply<ActionResult>, suffix = ''): ExitStatus {
   if (!reply.ok) return fail(cli, reply)
   if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: `Refused: ${sanitizeLine(reply.value.sentence)}` })
   cli.terminal.out(`${sanitizeLine(reply.value.sentence)}${suffix}`)
@@ -136,7 +140,7 @@ type ChannelTestOptions = { readonly channel?: string; readonly json?: boolean }
  */
 const DRILL_TIMEOUT_MS = 15 * 60_000
 
-export async function testChannels(cli: Cli, options: ChannelTestOptions): Promise<Exit> {
+export async function testChannels(cli: Cli, options: ChannelTestOptions): Promise<ExitStatus> {
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const { json } = options
@@ -145,7 +149,7 @@ export async function testChannels(cli: Cli, options: ChannelTestOptions): Promi
   return printChannelResults(cli, reply, json, 'accepted the message')
 }
 
-export async function runAlertDrill(cli: Cli, options: ChannelTestOptions): Promise<Exit> {
+export async function runAlertDrill(cli: Cli, options: ChannelTestOptions): Promise<ExitStatus> {
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const { json } = options
@@ -162,7 +166,7 @@ function printChannelResults(
   reply: Reply<{ readonly ok: boolean; readonly legs: readonly DrillChannelResult[] }>,
   json: boolean | undefined,
   successText: string,
-): Exit {
+): ExitStatus {
   if (!reply.ok) return fail(cli, reply)
   const { terminal } = cli
   const { ok, legs } = reply.value

@@ -2,11 +2,11 @@ import { type Command, InvalidArgumentError } from 'commander'
 import { closestMatch } from '../config/problems/closest-match.ts'
 import type { TimeZoneCalendar } from '../core/history/calendar.ts'
 import type { Failure, Result } from '../core/result.ts'
-import type { Exit } from './exit-codes.ts'
+import type { ExitStatus } from './exit-codes.ts'
 
 const MAX_DURATION_MS = 366 * 86_400_000
 
-type ParsedDuration = Result<{ ms: number }, Failure<{ exit: Exit }>>
+type ParsedDuration = Result<{ ms: number }, Failure<{ exit: ExitStatus }>>
 
 /**
  * Parses a duration option such as `2h` into milliseconds. The parser is imported lazily because zod is slow to load.

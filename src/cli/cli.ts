@@ -1,4 +1,4 @@
-import type { Exit } from './exit-codes.ts'
+import type { ExitStatus } from './exit-codes.ts'
 import type { Terminal } from './terminal.ts'
 
 /** The context that is passed to every command. */
@@ -8,11 +8,11 @@ export type Cli = {
   /** Returns the global options, which may appear before or after any command. */
   globals(): { readonly stateDirectory?: string; readonly config?: string; readonly lab?: number }
   /** Sets the exit status of the command. */
-  setExitStatus(exit: Exit): void
+  setExitStatus(exit: ExitStatus): void
 }
 
 /** Prints a failure on standard error and returns its exit status. */
-export function fail(cli: Cli, failure: { readonly exit: Exit; readonly sentence: string }): Exit {
+export function fail(cli: Cli, failure: { readonly exit: ExitStatus; readonly sentence: string }): ExitStatus {
   cli.terminal.err(failure.sentence)
   return failure.exit
 }

@@ -3,7 +3,7 @@ import { request } from 'node:http'
 import { dirname, join, resolve } from 'node:path'
 import type { z } from 'zod'
 import { apiErrorSchema } from '../api/errors.ts'
-import { withBothNames } from '../api/former-names.ts'
+import { withLegacyFieldAliases } from '../api/former-names.ts'
 import { ROUTES, type RouteName } from '../api/routes.ts'
 import { SOCKET_NAME } from '../api/socket-name.ts'
 import { DEFAULT_CONFIG_FILES, DEFAULT_STATE_DIRECTORY, locateConfigFile } from '../config/locate.ts'
@@ -11,9 +11,9 @@ import { parseJson } from '../core/json.ts'
 import type { Failure, Result } from '../core/result.ts'
 import { exchange } from '../io/http-client/exchange.ts'
 import type { Cli } from './cli.ts'
-import type { Exit } from './exit-codes.ts'
+import type { ExitStatus } from './exit-codes.ts'
 
-export type CliFailure = Failure<{ exit: Exit }>
+export type CliFailure = Failure<{ exit: ExitStatus }>
 export type Reply<T> = Result<{ value: T }, CliFailure>
 
 type RouteResponse<Name extends RouteName> = z.output<(typeof ROUTES)[Name]['response']>
@@ -55,10 +55,10 @@ export class Client {
     if (body === undefined) return this.#incompatibleServerError('its response is not JSON')
     if (status >= 400 && !('refusalStatus' in route && route.refusalStatus === status))
       return this.#failureFromResponse(status, body)
-    const parsed = route.response.safeParse(withBothNames(name, body))
+    const parsed = route.response.safeParse(withLegacyFieldAliases(name, body))
     // Parsing drops the deprecated field names from the response. They are added back here, because `--json` must still
     // print them.
-    if (parsed.success) return { ok: true, value: withBothNames(name, parsed.data) as RouteResponse<Name> }
+    if (parsed.success) return { ok: true, value: withLegacyFieldAliases(name, parsed.data) as RouteResponse<Name> }
     const issue = parsed.error.issues[0]
     return this.#incompatibleServerError(`${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'unexpected response'}`)
   }

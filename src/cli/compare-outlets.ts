@@ -9,7 +9,7 @@ import { listOutletFaults } from '../core/power/outlet-faults.ts'
 import { outletKey } from '../core/state/features/power.ts'
 import { getPolicyIndex } from '../core/state/policy-index.ts'
 import type { PinnedDeviceIdentity } from '../core/state/types.ts'
-import { outletsPoweringHosts, withUnlistedOutlets } from '../engine/unlisted-outlets.ts'
+import { fillMissingOutletReadings, listHostOutletNames } from '../engine/unlisted-outlets.ts'
 import type { DeviceIdentity, PowerDevice } from '../ports/power-device.ts'
 import { openOffline } from '../store/offline.ts'
 import { Client } from './client.ts'
@@ -33,7 +33,7 @@ export async function compareOutlets(configuration: Configuration, queryDevices:
   const comparisonErrors: string[] = []
   const faults: OutletComparison['warnings'][number][] = []
   for (const device of configuration.powerDevices) {
-    const hostOutlets = outletsPoweringHosts(policy, device.name)
+    const hostOutlets = listHostOutletNames(policy, device.name)
     if (hostOutlets.length === 0) continue
     const queryResult = queryDevices ? await queryDevice(device, hostOutlets) : undefined
     if (typeof queryResult === 'object') {
@@ -45,7 +45,7 @@ export async function compareOutlets(configuration: Configuration, queryDevices:
       }
     } else if (queryResult !== undefined) comparisonErrors.push(queryResult)
     else if (pins[device.name] === undefined && (await createDevice(device)).listsAllOutlets === true)
-      comparisonErrors.push(notComparedMessage(device))
+      comparisonErrors.push(formatUncheckedOutletsWarning(device))
   }
   const facts: OutletFacts = { policy, pins, hosts: storedState.hosts }
   const conflicts = policy.hosts.flatMap((host) =>
@@ -62,7 +62,7 @@ function createDevice({ name, driver, settings }: PowerDeviceConfiguration): Pro
   return lookUpDriver(REGISTRIES.drivers, driver).create(name, settings)
 }
 
-function notComparedMessage({ name }: PowerDeviceConfiguration): string {
+function formatUncheckedOutletsWarning({ name }: PowerDeviceConfiguration): string {
   return `The outlets configured for ${name} have not been checked against the device yet: run \`config check --devices\`. Kasa and Shelly outlets are numbered from 0.`
 }
 
@@ -85,7 +85,7 @@ async function queryDevice(configuration: PowerDeviceConfiguration, hostOutlets:
   const device = await createDevice(configuration)
   const found = await device.identify(AbortSignal.timeout(QUERY_TIMEOUT_MS))
   const signal = AbortSignal.timeout(QUERY_TIMEOUT_MS + configuration.slowestCommandMs)
-  const outlets = found.ok ? await withUnlistedOutlets(device, found.value.outlets, hostOutlets, signal) : []
+  const outlets = found.ok ? await fillMissingOutletReadings(device, found.value.outlets, hostOutlets, signal) : []
   await device.close()
   return found.ok
     ? { pin: toPinnedIdentity(device.name, found.value, device.listsAllOutlets === true), outlets }

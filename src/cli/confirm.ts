@@ -1,13 +1,13 @@
 import type { Failure, Result } from '../core/result.ts'
 import type { Cli } from './cli.ts'
-import type { Exit } from './exit-codes.ts'
+import type { ExitStatus } from './exit-codes.ts'
 
 /** Prints what will happen and asks for confirmation. Without a terminal, `--yes` is required. */
 export async function confirm(
   cli: Cli,
   message: string,
   yes: boolean,
-): Promise<Result<unknown, Failure<{ exit: Exit }>>> {
+): Promise<Result<unknown, Failure<{ exit: ExitStatus }>>> {
   cli.terminal.err(message)
   if (yes) return { ok: true }
   if (!cli.terminal.canPrompt) {

@@ -1,6 +1,6 @@
 import { parseDocument } from 'yaml'
 import { REGISTRIES } from '../app/registry.ts'
-import { collectSecrets, SecretMissing } from '../config/secret.ts'
+import { collectSecrets, MissingSecretError } from '../config/secret.ts'
 import { isRecord } from '../core/json.ts'
 import type { Result } from '../core/result.ts'
 import type {
@@ -149,7 +149,7 @@ function findMissingSecret(settings: unknown): string | undefined {
     for (const { secret } of collectSecrets(settings)) secret.reveal()
     return undefined
   } catch (error) {
-    if (error instanceof SecretMissing) return error.message
+    if (error instanceof MissingSecretError) return error.message
     throw error
   }
 }

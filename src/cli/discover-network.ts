@@ -1,11 +1,11 @@
 import { networkInterfaces } from 'node:os'
 import { REGISTRIES } from '../app/registry.ts'
 import type { Result } from '../core/result.ts'
-import type { DiscoveryNetwork, FoundDevice } from '../ports/power-device.ts'
+import type { DiscoveredPowerDevice, DiscoveryNetwork } from '../ports/power-device.ts'
 import type { CliFailure } from './client.ts'
 import { loadDriver } from './discover-device.ts'
 
-type DiscoveredDevice = FoundDevice & { readonly driver: string }
+type DiscoveredDevice = DiscoveredPowerDevice & { readonly driver: string }
 
 export type NetworkDiscoveryResult = Result<
   { devices: readonly DiscoveredDevice[]; errors: readonly string[] },

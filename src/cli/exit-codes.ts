@@ -26,9 +26,9 @@ export const EXIT_CODES = {
   brokenPipe: [141, 'The program reading the output closed the pipe.'],
 } as const satisfies Record<string, readonly [number, string]>
 
-export type Exit = keyof typeof EXIT_CODES
+export type ExitStatus = keyof typeof EXIT_CODES
 
-export function exitCode(exit: Exit): number {
+export function exitCode(exit: ExitStatus): number {
   return EXIT_CODES[exit][0]
 }
 

@@ -1,7 +1,7 @@
 import { formatClockTime } from '../api/text/format.ts'
 import { type Cli, fail } from './cli.ts'
 import type { Client } from './client.ts'
-import type { Exit } from './exit-codes.ts'
+import type { ExitStatus } from './exit-codes.ts'
 import { interruptSignal, pause } from './interruption.ts'
 import { sanitizeLine } from './text/paint.ts'
 
@@ -17,7 +17,7 @@ const POLL_INTERVAL_MS = 500
  * Prints the progress of arming or disarming a node's watchdog device until the operation ends. The daemon continues
  * the operation even if this command is interrupted.
  */
-export async function followNodeWatchdog(cli: Cli, client: Client, target: NodeWatchdogTarget): Promise<Exit> {
+export async function followNodeWatchdog(cli: Cli, client: Client, target: NodeWatchdogTarget): Promise<ExitStatus> {
   const { node, cluster, goal } = target
   const signal = interruptSignal()
   let lastId = 0
@@ -33,7 +33,7 @@ export async function followNodeWatchdog(cli: Cli, client: Client, target: NodeW
         lastId = id
         cli.terminal.out(`${formatClockTime(at.at)}  ${sanitizeLine(sentence)}`)
       }
-      if (!working) return finalExitStatus(cli, goal, request?.goal)
+      if (!working) return checkFinalWatchdogState(cli, goal, request?.goal)
     } else if (!isUnreachable) {
       isUnreachable = true
       cli.terminal.err('The watchdog is not responding. Waiting for it to come back and continue the operation.')
@@ -48,11 +48,11 @@ export async function followNodeWatchdog(cli: Cli, client: Client, target: NodeW
  * Returns 'ok' if the node's watchdog device is in the requested state. Otherwise it reports that the operation was
  * rolled back. If `recordedGoal` is undefined, the device is assumed to be armed.
  */
-function finalExitStatus(
+function checkFinalWatchdogState(
   cli: Cli,
   goal: NodeWatchdogTarget['goal'],
   recordedGoal: 'armed' | 'disarmed' | undefined,
-): Exit {
+): ExitStatus {
   const finalState = recordedGoal ?? 'armed'
   if (finalState === goal) return 'ok'
   return fail(cli, {

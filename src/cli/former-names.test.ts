@@ -8,7 +8,7 @@ import { call, startTestServer, type TestServer } from '../../test/faces/serving
 import { powerCyclingState } from '../../test/faces/situation.ts'
 import { onBattery, outageOf } from '../../test/faces/ups-situation.ts'
 import type { Event } from '../api/events.ts'
-import { FORMER_FIELDS } from '../api/former-names.ts'
+import { LEGACY_FIELD_NAMES } from '../api/former-names.ts'
 import { ROUTES, type RouteName } from '../api/routes.ts'
 import { buildRequestPath, Client } from './client.ts'
 import { readEvents } from './event-reader.ts'
@@ -32,7 +32,7 @@ beforeAll(async () => {
 })
 afterAll(() => served.close())
 
-const CALLS = Object.keys(FORMER_FIELDS).filter((name) => name in ROUTES && name !== 'stream') as RouteName[]
+const CALLS = Object.keys(LEGACY_FIELD_NAMES).filter((name) => name in ROUTES && name !== 'stream') as RouteName[]
 
 function optionsOf(name: RouteName) {
   const body = name === 'orders' ? { by: 'cli:anna', order: 'resume', target: '*' } : undefined
@@ -47,7 +47,7 @@ async function rawAnswer(name: RouteName): Promise<unknown> {
 
 /** Returns the objects in a response that have a renamed field. Every renamed field must occur at least once. */
 function renamedIn(source: string, answer: unknown) {
-  return Object.entries(FORMER_FIELDS[source] ?? {}).flatMap(([path, former]) => {
+  return Object.entries(LEGACY_FIELD_NAMES[source] ?? {}).flatMap(([path, former]) => {
     const steps = path.replaceAll('[]', '').split('.')
     const name = steps.pop() as string
     const holders = steps.reduce<Json[]>((all, step) => all.flatMap((each) => each[step] as Json[]), [answer as Json])

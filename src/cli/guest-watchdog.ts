@@ -4,7 +4,7 @@ import { formatGuestTitle } from '../core/format.ts'
 import type { GuestSystem, WatchdogAction } from '../core/state/features/guests.ts'
 import { type Cli, fail } from './cli.ts'
 import { type Client, resolveClient } from './client.ts'
-import type { Exit } from './exit-codes.ts'
+import type { ExitStatus } from './exit-codes.ts'
 import { requesterName } from './orders.ts'
 import { promptLine } from './prompt.ts'
 import { renderGuestWatchdog, renderSetupInstructions } from './render/guest-watchdog.ts'
@@ -30,7 +30,7 @@ export async function runGuestWatchdog(
   subcommand: GuestWatchdogSubcommand,
   guest: string,
   options: Options,
-): Promise<Exit> {
+): Promise<ExitStatus> {
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const { client } = found
@@ -57,7 +57,7 @@ async function runWatchdogTest(
   client: Client,
   status: GuestWatchdogResponse,
   options: Options,
-): Promise<Exit> {
+): Promise<ExitStatus> {
   const { terminal } = cli
   const { guest, cluster, name, node, untestable } = status
   if (untestable !== undefined) return fail(cli, { exit: 'no', sentence: `${name} cannot be tested. ${untestable}` })

@@ -1,6 +1,6 @@
 import type { Cli } from './cli.ts'
 import type { Reply } from './client.ts'
-import type { Exit } from './exit-codes.ts'
+import type { ExitStatus } from './exit-codes.ts'
 import { type Canvas, createCanvas } from './text/canvas.ts'
 
 /** Returns a signal that aborts on the first SIGINT or SIGTERM. A second one terminates the process as usual. */
@@ -60,7 +60,7 @@ export async function watch<T>(
   fetchValue: () => Promise<Reply<T>>,
   { json }: { readonly json?: boolean },
   render: (value: T, canvas: Canvas) => string,
-): Promise<Exit> {
+): Promise<ExitStatus> {
   await redrawUntilInterrupted(cli, async (canvas) => {
     const reply = await fetchValue()
     if (json === true) return JSON.stringify(reply.ok ? reply.value : { error: reply.sentence })

@@ -17,7 +17,7 @@ export type LeftoversResult = Result<{ leftovers: readonly string[] }, CliFailur
  * Lists what a running watchdog has left unfinished: power operations, outlets that are still off, and timers on power
  * devices. Each item is one sentence.
  */
-export function leftoversFromStatus(status: Status): LeftoversResult {
+export function listLeftoversFromStatus(status: Status): LeftoversResult {
   const leftovers = status.operations.map(
     (operation) => `A power ${operation.kind} of ${operation.target} is in progress.`,
   )
@@ -41,7 +41,7 @@ export function leftoversFromStatus(status: Status): LeftoversResult {
 /**
  * Reads the state directory of a stopped watchdog. Lists unfinished power operations and outlets that are still off.
  */
-export function leftoversFromDirectory(directory: string): LeftoversResult {
+export function listLeftoversFromDirectory(directory: string): LeftoversResult {
   if (!existsSync(stateFilePath(directory)) && !existsSync(`${directory}/breadcrumbs`)) {
     const sentence = `No watchdog is running, and there is no saved state in ${directory}: specify the correct --state-directory or --config.`
     return { ok: false, exit: 'unavailable', sentence }
@@ -61,10 +61,10 @@ export function leftoversFromDirectory(directory: string): LeftoversResult {
   const loaded = opened.state.load()
   opened.state.close()
   if (!loaded.ok) return { ok: false, exit: 'software', sentence: loaded.sentence }
-  return { ok: true, leftovers: [...leftovers, ...leftoversFromSnapshot(loaded.snapshot)] }
+  return { ok: true, leftovers: [...leftovers, ...listLeftoversFromSnapshot(loaded.snapshot)] }
 }
 
-function leftoversFromSnapshot(snapshot: Snapshot): string[] {
+function listLeftoversFromSnapshot(snapshot: Snapshot): string[] {
   const operations = Object.values(snapshot.operations).flatMap(({ target, kind, outlets }) =>
     outlets
       .filter((outlet) => (outlet.offCommittedAt !== undefined && outlet.step !== 'on') || outlet.timerArmed === 'yes')

@@ -14,7 +14,7 @@ import type { Failure, Result } from '../core/result.ts'
 import { type Cli, fail } from './cli.ts'
 import { loadCliConfiguration } from './configuration.ts'
 import { confirm } from './confirm.ts'
-import type { Exit } from './exit-codes.ts'
+import type { ExitStatus } from './exit-codes.ts'
 import { type Canvas, createCanvas } from './text/canvas.ts'
 import { type Style, sanitizeLine } from './text/paint.ts'
 
@@ -25,7 +25,10 @@ export type NodesOptions = {
   readonly json?: boolean
 }
 
-type NodeSelection = Result<{ configuration: Configuration; nodes: readonly ManagedNode[] }, Failure<{ exit: Exit }>>
+type NodeSelection = Result<
+  { configuration: Configuration; nodes: readonly ManagedNode[] },
+  Failure<{ exit: ExitStatus }>
+>
 
 const MAX_CONCURRENT_CONNECTIONS = 8
 const DIFF_STYLE: Readonly<Record<string, Style>> = { '+': 'green', '-': 'red', '~': 'yellow' }
@@ -33,12 +36,12 @@ const LEVEL_STYLE = { ok: 'green', off: 'dim', warning: 'yellow' } as const
 const COMPLETION_LABELS = { install: 'installed', configure: 'configured', remove: 'removed' } as const
 
 /** Plans the change on all nodes first, then applies it to one node at a time and stops at the first failure. */
-export async function changeNodes(
+export async function runNodePackageCommand(
   cli: Cli,
   subcommand: PackageCommand,
   names: readonly string[],
   options: NodesOptions,
-): Promise<Exit> {
+): Promise<ExitStatus> {
   const selection = selectNodes(cli, names, options.all === true)
   if (!selection.ok) return fail(cli, selection)
   const { configuration } = selection
@@ -52,7 +55,7 @@ export async function changeNodes(
   const failures = plans.filter((plan) => !plan.ok)
   if (failures[0] !== undefined) {
     const sentence = [...failures.map((failure) => failure.sentence), 'Nothing was changed.'].join('\n')
-    return fail(cli, { exit: exitForNodeFailure(failures[0]), sentence })
+    return fail(cli, { exit: nodeFailureToExitStatus(failures[0]), sentence })
   }
   const changes = plans.filter((plan) => plan.ok)
   cli.terminal.out(renderDiffs(changes, canvas))
@@ -71,7 +74,7 @@ export async function changeNodes(
     if (!applied.ok) {
       const rest = pendingNames.slice(index + 1)
       const sentence = `${applied.sentence}${rest.length > 0 ? ` Nodes skipped: ${formatList(rest)}.` : ''} It is safe to run the command again.`
-      return fail(cli, { exit: exitForNodeFailure(applied), sentence })
+      return fail(cli, { exit: nodeFailureToExitStatus(applied), sentence })
     }
     cli.terminal.out(
       [
@@ -81,12 +84,12 @@ export async function changeNodes(
     )
     if (subcommand !== 'remove') cli.terminal.out(renderComponentStatus(await node.status(), canvas))
   }
-  const reminder = followUpReminder(configuration, subcommand, pendingNames)
+  const reminder = formatNextStepHint(configuration, subcommand, pendingNames)
   if (reminder !== undefined) cli.terminal.err(reminder)
   return 'ok'
 }
 
-export async function showNodes(cli: Cli, names: readonly string[], options: NodesOptions): Promise<Exit> {
+export async function showNodes(cli: Cli, names: readonly string[], options: NodesOptions): Promise<ExitStatus> {
   const selection = selectNodes(cli, names, options.all ?? names.length === 0)
   if (!selection.ok) return fail(cli, selection)
   const found = await mapInBatches(selection.nodes, async (node) => ({ node: node.name, status: await node.status() }))
@@ -140,13 +143,13 @@ async function mapInBatches<T>(nodes: readonly ManagedNode[], query: (node: Mana
   return results
 }
 
-function exitForNodeFailure({ code }: NodeFailure): Exit {
+function nodeFailureToExitStatus({ code }: NodeFailure): ExitStatus {
   if (code === 'not-configured') return 'configuration'
   if (code === 'unauthorized') return 'noPermission'
   return code === 'unreachable' || code === 'timeout' ? 'unavailable' : 'no'
 }
 
-function followUpReminder(
+function formatNextStepHint(
   { nodes, mode }: Configuration,
   subcommand: PackageCommand,
   changedNodes: readonly string[],

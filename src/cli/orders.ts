@@ -2,12 +2,12 @@ import { userInfo } from 'node:os'
 import type { OrderRequest } from '../api/power.ts'
 import { type Cli, fail } from './cli.ts'
 import type { Client } from './client.ts'
-import type { Exit } from './exit-codes.ts'
+import type { ExitStatus } from './exit-codes.ts'
 
-type WithoutRequester<Order> = Order extends unknown ? Omit<Order, 'by'> : never
+type OmitRequester<Order> = Order extends unknown ? Omit<Order, 'by'> : never
 
 /** Sends an operator command that takes effect immediately, and prints the watchdog's response. */
-export async function sendOrder(cli: Cli, order: WithoutRequester<OrderRequest>): Promise<Exit> {
+export async function sendOrder(cli: Cli, order: OmitRequester<OrderRequest>): Promise<ExitStatus> {
   const { resolveClient } = await import('./client.ts')
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
@@ -26,8 +26,8 @@ export async function sendOrder(cli: Cli, order: WithoutRequester<OrderRequest>)
  */
 async function withCanonicalNames(
   client: Client,
-  order: WithoutRequester<OrderRequest>,
-): Promise<WithoutRequester<OrderRequest>> {
+  order: OmitRequester<OrderRequest>,
+): Promise<OmitRequester<OrderRequest>> {
   const { canonicalName } = await import('./names.ts')
   if ('device' in order) return { ...order, device: await canonicalName(client, 'device', order.device) }
   if ('host' in order) return { ...order, host: await canonicalName(client, 'host', order.host) }

@@ -44,7 +44,7 @@ export function parseAlertmanagerYaml(fileText: string, file: string): ReadResul
   // configuration.
   if (text.replaceAll(/^\s*#.*$/gm, '').trim() === '') return { ok: false, sentence: `${file} is empty.` }
   const { document, problems } = readDocument(text, file, readAlertmanagerScalar)
-  if (document === undefined || problems.length > 0 || UNICODE_INDENT.test(text)) {
+  if (document === undefined || problems.length > 0 || UNICODE_INDENT_PATTERN.test(text)) {
     return { ok: false, sentence: explainProblems(text, file, problems) }
   }
   const { data } = document
@@ -58,7 +58,7 @@ export function parseAlertmanagerYaml(fileText: string, file: string): ReadResul
 }
 
 /** Matches indentation made of Unicode spaces, which YAML treats as part of the key. */
-const UNICODE_INDENT = /^[ -]*(?! )[\p{Zs}\p{Cf}]\s*[\w-]+:/mu
+const UNICODE_INDENT_PATTERN = /^[ -]*(?! )[\p{Zs}\p{Cf}]\s*[\w-]+:/mu
 
 /** The keys whose values are not secret and may be quoted in messages. */
 const NON_SECRET_KEYS = new Set(
@@ -76,14 +76,14 @@ const STRUCTURE_ERROR_CODES: ReadonlySet<string> = new Set([
   'receiver-undefined',
   'receiver-unnamed',
 ])
-const MAX_DIAGNOSED_LENGTH = 64 * 1024
+const MAX_DIAGNOSTIC_INPUT_LENGTH = 64 * 1024
 
 /**
  * Explains a syntax error and suggests a corrected line. Invisible characters that break the syntax are reported as
  * errors, because Alertmanager does not remove them before parsing.
  */
 function explainProblems(text: string, file: string, problems: readonly ConfigurationProblem[]): string {
-  if (text.length > MAX_DIAGNOSED_LENGTH) return formatProblems(problems)
+  if (text.length > MAX_DIAGNOSTIC_INPUT_LENGTH) return formatProblems(problems)
   const checkText = {
     parse(candidateText: string) {
       const result = readDocument(candidateText, file, readAlertmanagerScalar)

@@ -1,6 +1,6 @@
 import { type Command, CommanderError } from 'commander'
 import type { Cli } from './cli.ts'
-import { type Exit, exitCode } from './exit-codes.ts'
+import { type ExitStatus, exitCode } from './exit-codes.ts'
 import { buildProgram } from './program.ts'
 import { createProcessTerminal, type Terminal } from './terminal.ts'
 import { reflowHelpText } from './text/help-text.ts'
@@ -15,7 +15,7 @@ const HELP_WIDTH = 80
 export async function runCli(argv: readonly string[], env: NodeJS.ProcessEnv = process.env): Promise<number> {
   const terminal = createProcessTerminal(env)
   exitOnClosedOutput()
-  let exit: Exit = 'ok'
+  let exit: ExitStatus = 'ok'
   const cli: Cli = {
     terminal,
     env,

@@ -3,7 +3,7 @@ import { formatClockTime } from '../api/text/format.ts'
 import {
   countUpdateBlockers,
   describeUpdateAbort,
-  describeUpdateStart,
+  formatUpdateStartWarning,
   isTestRun,
   UPDATES_NOT_CONFIGURED_MESSAGE,
 } from '../api/text/updates.ts'
@@ -11,7 +11,7 @@ import { formatList } from '../core/format.ts'
 import { type Cli, fail } from './cli.ts'
 import type { Client, Reply } from './client.ts'
 import { confirm } from './confirm.ts'
-import type { Exit } from './exit-codes.ts'
+import type { ExitStatus } from './exit-codes.ts'
 import { interruptSignal, pause as sleep, watch } from './interruption.ts'
 import { canonicalName } from './names.ts'
 import { requesterName } from './orders.ts'
@@ -31,20 +31,20 @@ const POLL_INTERVAL_MS = 1_000
  */
 const MAX_UNREACHABLE_MS = 1_800_000
 
-export async function status(cli: Cli, client: Client, flags: UpdateFlags): Promise<Exit> {
+export async function status(cli: Cli, client: Client, flags: UpdateFlags): Promise<ExitStatus> {
   const fetchUpdates = () => client.call('updates')
   return flags.watch === true
     ? watch(cli, fetchUpdates, flags, renderUpdates)
     : printReply(cli, await fetchUpdates(), flags, renderUpdates)
 }
 
-export async function history(cli: Cli, client: Client, flags: UpdateFlags): Promise<Exit> {
+export async function history(cli: Cli, client: Client, flags: UpdateFlags): Promise<ExitStatus> {
   return printReply(cli, await client.call('updateHistory'), flags, ({ runs }, canvas) =>
     renderUpdateHistory(runs, canvas),
   )
 }
 
-export async function plan(cli: Cli, client: Client, flags: UpdateFlags): Promise<Exit> {
+export async function plan(cli: Cli, client: Client, flags: UpdateFlags): Promise<ExitStatus> {
   if (cli.terminal.interactive) cli.terminal.err('Running apt-get update on the hosts...')
   const reply = await client.call('planUpdate', {
     body: await buildUpdateOptions(client, flags),
@@ -56,28 +56,28 @@ export async function plan(cli: Cli, client: Client, flags: UpdateFlags): Promis
   return reply.ok && countUpdateBlockers(reply.value) > 0 ? 'no' : exit
 }
 
-export async function run(cli: Cli, client: Client, flags: UpdateFlags): Promise<Exit> {
+export async function run(cli: Cli, client: Client, flags: UpdateFlags): Promise<ExitStatus> {
   const reply = await client.call('updates')
   if (!reply.ok) return fail(cli, reply)
   if (reply.value.schedule === undefined) return fail(cli, { exit: 'no', sentence: UPDATES_NOT_CONFIGURED_MESSAGE })
   const options = await buildUpdateOptions(client, flags)
   const confirmation = await confirm(
     cli,
-    describeUpdateStart(formatList(options.only ?? reply.value.schedule.hosts)),
+    formatUpdateStartWarning(formatList(options.only ?? reply.value.schedule.hosts)),
     flags.yes === true,
   )
   return confirmation.ok ? sendUpdateRequest(cli, client, 'run', options, flags.wait) : fail(cli, confirmation)
 }
 
-export function pause(cli: Cli, client: Client): Promise<Exit> {
+export function pause(cli: Cli, client: Client): Promise<ExitStatus> {
   return sendUpdateRequest(cli, client, 'pause', {})
 }
 
-export function resume(cli: Cli, client: Client, { now, wait }: UpdateFlags): Promise<Exit> {
+export function resume(cli: Cli, client: Client, { now, wait }: UpdateFlags): Promise<ExitStatus> {
   return sendUpdateRequest(cli, client, 'resume', { now }, wait)
 }
 
-export async function abort(cli: Cli, client: Client, { force, yes }: UpdateFlags): Promise<Exit> {
+export async function abort(cli: Cli, client: Client, { force, yes }: UpdateFlags): Promise<ExitStatus> {
   const confirmation = force === true ? await confirm(cli, describeUpdateAbort(true), yes === true) : undefined
   return confirmation?.ok === false ? fail(cli, confirmation) : sendUpdateRequest(cli, client, 'abort', { force })
 }
@@ -87,7 +87,7 @@ function printReply<T>(
   reply: Reply<T>,
   { json }: UpdateFlags,
   render: (value: T, canvas: Canvas) => string,
-): Exit {
+): ExitStatus {
   if (!reply.ok) return fail(cli, reply)
   cli.terminal.out(
     json === true ? JSON.stringify(reply.value, null, 2) : render(reply.value, createCanvas(cli.terminal)),
@@ -109,7 +109,7 @@ async function sendUpdateRequest(
   action: 'run' | 'pause' | 'resume' | 'abort',
   body: object,
   shouldFollow = false,
-): Promise<Exit> {
+): Promise<ExitStatus> {
   const latestEventReply = shouldFollow ? await client.call('events', { query: { limit: 1 } }) : undefined
   if (latestEventReply?.ok === false) return fail(cli, latestEventReply)
   const reply = await client.call(`${action}Update`, { body: { ...body, by: requesterName(cli.env) } })
@@ -123,7 +123,7 @@ async function sendUpdateRequest(
 }
 
 /** Prints each step of a rolling update until the update finishes or needs manual action. */
-export async function followUpdate(cli: Cli, client: Client, afterId: number): Promise<Exit> {
+export async function followUpdate(cli: Cli, client: Client, afterId: number): Promise<ExitStatus> {
   const signal = interruptSignal()
   const print = (at: string, sentence: string) => cli.terminal.out(`${formatClockTime(at)}  ${sanitizeLine(sentence)}`)
   let after = afterId

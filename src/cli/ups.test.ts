@@ -5,13 +5,13 @@ import { run } from '../../test/faces/command-line.ts'
 import { startTestServer, type TestServer } from '../../test/faces/serving.ts'
 import { healthySiteState } from '../../test/faces/situation.ts'
 import { PowerNight } from '../../test/sim/power/power-night.ts'
-import { toExportedSituation } from '../core/plan/snapshot.ts'
+import { toExportedSnapshot } from '../core/plan/snapshot.ts'
 
 let served: TestServer
 beforeAll(async () => {
   served = await startTestServer()
   const { daemon } = served
-  Object.assign(daemon, { exportState: () => toExportedSituation(daemon.current, daemon.clock) })
+  Object.assign(daemon, { exportState: () => toExportedSnapshot(daemon.current, daemon.clock) })
 })
 afterAll(() => served.close())
 afterEach(() => {
@@ -162,7 +162,7 @@ test('ups plan shows routine steps only in its JSON', async () => {
 test('ups plan can read the situation from a file', async () => {
   shown(0, true)
   const file = join(served.directory, 'night.json')
-  writeFileSync(file, JSON.stringify(toExportedSituation(served.daemon.current, served.daemon.clock)))
+  writeFileSync(file, JSON.stringify(toExportedSnapshot(served.daemon.current, served.daemon.clock)))
   expect((await command('ups', 'plan', file)).out).toContain('If mains power failed now')
   // A variadic option consumes all following arguments.
   expect((await command('ups', 'plan', '--ups', 'rack', file)).out).toContain('If mains power failed now')

@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs'
 import type { Failure, Result } from '../core/result.ts'
-import type { Exit } from './exit-codes.ts'
+import type { ExitStatus } from './exit-codes.ts'
 
 /** Writes a new file. It fails if the file exists, so that it never overwrites the user's data. */
-export function writeNewFile(file: string, text: string, mode = 0o640): Result<unknown, Failure<{ exit: Exit }>> {
+export function writeNewFile(file: string, text: string, mode = 0o640): Result<unknown, Failure<{ exit: ExitStatus }>> {
   try {
     writeFileSync(file, text, { flag: 'wx', mode })
     return { ok: true }

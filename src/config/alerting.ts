@@ -1,6 +1,6 @@
 import type { AlertPolicy, ChannelPolicy } from '../core/alerts/policy.ts'
 import { DEAD_HOST_INHIBITIONS } from '../core/alerts/routing/muting.ts'
-import { exactly } from './exactly.ts'
+import { exactTypeChecker } from './exactly.ts'
 import { receiverSchema, routeSchema } from './schema/alerts.ts'
 import type { ParsedChannel } from './schema/channels.ts'
 import type { ParsedFile } from './schema/configuration.ts'
@@ -48,7 +48,7 @@ function toHeartbeatConfiguration(parsed: unknown) {
 export function toAlertPolicy(configuration: AlertingConfiguration, channels: readonly ChannelPolicy[]): AlertPolicy {
   const { sender, drill, inhibit, disable, ...alerts } = configuration.alerts
   const [first = defaultReceiver(channels), ...others] = alerts.receivers
-  return exactly<AlertPolicy>()({
+  return exactTypeChecker<AlertPolicy>()({
     ...alerts,
     channels,
     receivers: [first, ...others],

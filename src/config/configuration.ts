@@ -5,7 +5,7 @@ import type { DeviceRef } from '../core/state/features/power.ts'
 import { resolveAlerting } from './alerting.ts'
 import type { ConfigFinding } from './checks/finding.ts'
 import { checkUpsSection } from './checks/ups.ts'
-import { resolveNodes, validateNodesSection } from './nodes.ts'
+import { resolveNodesSection, validateNodesSection } from './nodes.ts'
 import { type Path, valueAt } from './path.ts'
 import { resolveCluster } from './proxmox.ts'
 import type { Registries } from './registry.ts'
@@ -18,7 +18,7 @@ import { resolveUps } from './ups.ts'
 import { formatDuration } from './values.ts'
 
 /** The cluster name given to the hosts listed under `deadman.probe`. */
-const DEADMAN_CLUSTER = 'outside'
+const EXTERNAL_TARGETS_CLUSTER = 'outside'
 
 export type ResolvedConfiguration = {
   readonly configuration: Configuration
@@ -99,12 +99,12 @@ export function buildConfiguration(
     proxmox: parsed.proxmox.map((cluster) => resolveCluster(cluster, guests)),
     ups: resolveUps(parsed),
     updates: resolveUpdates(parsed),
-    ...resolveNodes(parsed),
+    ...resolveNodesSection(parsed),
     hosts: [
       ...parsed.hosts.map((host, index) =>
         toHostConfiguration(host, recovery, resolveProbes(host.probes, ['hosts', index])),
       ),
-      ...buildDeadmanHosts(deadman, registries).map((host, index) => {
+      ...buildExternalProbeHosts(deadman, registries).map((host, index) => {
         return toHostConfiguration(host, recovery, resolveProbes(host.probes, ['deadman', 'probe', index]))
       }),
     ],
@@ -141,11 +141,11 @@ function toHostConfiguration(
 }
 
 /** Turns the addresses under `deadman.probe` into hosts with default settings, in a cluster of their own. */
-function buildDeadmanHosts({ probe }: ParsedFile['deadman'], { probes }: Registries) {
+function buildExternalProbeHosts({ probe }: ParsedFile['deadman'], { probes }: Registries) {
   if (probe.length === 0) return []
   const schema = hostSchema(probes)
   return probe.map((entry) => ({
-    ...schema.parse({ name: entry.name, address: entry.address, cluster: DEADMAN_CLUSTER }),
+    ...schema.parse({ name: entry.name, address: entry.address, cluster: EXTERNAL_TARGETS_CLUSTER }),
     ...entry,
   }))
 }

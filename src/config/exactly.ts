@@ -5,21 +5,21 @@ type Exact<Value, Type> = Value extends readonly (infer Item)[]
     ? {
         [Field in keyof Value]: Field extends keyof Type
           ? Exact<Value[Field], NonNullable<Type[Field]>>
-          : FieldMissingFromPolicyType
+          : UnexpectedFieldMarker
       }
     : Value
 
 /**
  * If a compiler error mentions this type, a configuration field is missing from the policy type in `core`. Add the
- * field to the policy type, or remove it from the object that is passed to `exactly`.
+ * field to the policy type, or remove it from the object that is passed to `exactTypeChecker`.
  */
-type FieldMissingFromPolicyType = { readonly notInThePolicyType: never }
+type UnexpectedFieldMarker = { readonly notInThePolicyType: never }
 
 /**
  * Returns an identity function that fails to compile if its argument has a field that `Type` does not declare.
  * TypeScript normally allows such fields if they come from a spread. `state export` writes the policy to a file, so
  * configuration fields must not be copied into the policy by accident.
  */
-export function exactly<Type>() {
+export function exactTypeChecker<Type>() {
   return <Value extends Type>(value: Value & Exact<Value, Type>): Type => value
 }

@@ -33,7 +33,7 @@ export function configurationJsonSchema(registries: Registries): JsonSchema {
   const schema = z.toJSONSchema(configurationSchema(registries), {
     io: 'input',
     unrepresentable: 'any',
-    override: ({ zodSchema, jsonSchema }) => formatDefault(zodSchema, jsonSchema as JsonSchema),
+    override: ({ zodSchema, jsonSchema }) => rewriteDurationDefault(zodSchema, jsonSchema as JsonSchema),
   }) as JsonSchema
   for (const section of Object.values(schema.properties ?? {})) {
     // Allow null, so that editors accept a section such as `hosts:` with only comments under it, as is common in a new
@@ -44,7 +44,7 @@ export function configurationJsonSchema(registries: Registries): JsonSchema {
 }
 
 /** Rewrites a default given in milliseconds as a duration string. */
-function formatDefault(zodSchema: z.core.$ZodTypes, schema: JsonSchema): void {
+function rewriteDurationDefault(zodSchema: z.core.$ZodTypes, schema: JsonSchema): void {
   const { def } = zodSchema._zod
   if (def.type !== 'default' || typeof def.defaultValue !== 'number' || schema.type !== 'string') return
   schema.default = formatDuration(def.defaultValue)

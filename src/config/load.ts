@@ -46,7 +46,7 @@ export type ConfigurationSource = {
 }
 
 /** Files longer than this are not searched for typos, since they are unlikely to have been written by hand. */
-const MAX_DIAGNOSED_LENGTH = 64 * 1024
+const MAX_TYPO_CHECK_LENGTH = 64 * 1024
 
 /**
  * Loads a configuration, and returns either the whole configuration or all of its problems. It does no I/O, does not
@@ -57,14 +57,14 @@ const MAX_DIAGNOSED_LENGTH = 64 * 1024
  */
 export function parseConfiguration(source: ConfigurationSource, registries: Registries): LoadResult {
   const { text, file = 'configuration' } = source
-  const initialResult = loadText(source, registries)
+  const initialResult = parseAndValidate(source, registries)
   if (initialResult.ok || text === undefined) return initialResult
   const normalizedText = normalizePastedText(text)
   const normalizedResult =
     normalizedText === text.replaceAll('\r\n', '\n')
       ? initialResult
-      : loadText({ ...source, text: normalizedText }, registries)
-  if (normalizedResult.ok || normalizedText.length > MAX_DIAGNOSED_LENGTH) return normalizedResult
+      : parseAndValidate({ ...source, text: normalizedText }, registries)
+  if (normalizedResult.ok || normalizedText.length > MAX_TYPO_CHECK_LENGTH) return normalizedResult
   const checker: TextChecker = {
     parse(editedText) {
       const { document, problems } = readDocument(editedText, file)
@@ -73,7 +73,7 @@ export function parseConfiguration(source: ConfigurationSource, registries: Regi
     load(editedText) {
       const parsed = this.parse(editedText)
       if (!parsed.readable) return parsed
-      const result = loadText({ ...source, text: editedText }, registries)
+      const result = parseAndValidate({ ...source, text: editedText }, registries)
       return { readable: true, problems: result.ok ? [] : result.problems }
     },
   }
@@ -81,14 +81,14 @@ export function parseConfiguration(source: ConfigurationSource, registries: Regi
   return { ok: false, problems: sortProblems(explainMistakes(normalizedText, { file, checkText: checker, knownKeys })) }
 }
 
-function loadText({ file, text, env }: ConfigurationSource, registries: Registries): LoadResult {
+function parseAndValidate({ file, text, env }: ConfigurationSource, registries: Registries): LoadResult {
   const readResult = text === undefined ? { problems: [] } : readDocument(text, file ?? 'configuration')
   const document: SourceDocument | undefined = 'document' in readResult ? readResult.document : undefined
   if (text !== undefined && document === undefined) return { ok: false, problems: sortProblems(readResult.problems) }
   const overlaid = overlayEnvironment(withoutEmptySections(document?.data), env)
   const sources: ValueSources = { document, origins: overlaid.origins }
   const { parsed, data } = validateWithCorrections(overlaid.data, getSchemas(registries).schema)
-  const findings = findContradictions(data, registries)
+  const findings = checkConsistency(data, registries)
   const problems = [...readResult.problems, ...overlaid.problems]
   if (parsed.success) {
     const resolved = resolveConfiguration(parsed.data, data, registries, file)
@@ -134,7 +134,7 @@ function withoutEmptySections(data: unknown): unknown {
   return Object.fromEntries(Object.entries(data).filter(([, value]) => value !== null))
 }
 
-function findContradictions(data: unknown, registries: Registries): ConfigFinding[] {
+function checkConsistency(data: unknown, registries: Registries): ConfigFinding[] {
   const outline = buildConfigOutline(data)
   return [
     ...checkDuplicateNames(outline),

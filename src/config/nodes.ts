@@ -6,7 +6,7 @@ import { netconsoleSchema } from './schema/proxmox.ts'
  * Fills in the default for `nodes.hosts`, and enables the netconsole receiver if `nodes.witnesses` (crash logging) is
  * set.
  */
-export function resolveNodes(parsed: ParsedFile) {
+export function resolveNodesSection(parsed: ParsedFile) {
   const { nodes } = parsed
   return {
     nodes: nodes && { ...nodes, hosts: nodes.hosts ?? listClusterHosts(parsed) },

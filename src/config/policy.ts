@@ -3,7 +3,7 @@ import type { DeviceRef } from '../core/state/features/power.ts'
 import type { HostPolicy, OutletPolicy, Policy } from '../core/state/policy.ts'
 import { isOwnAddress } from './addresses.ts'
 import type { Configuration, PowerDeviceConfiguration, ProbeConfiguration } from './configuration.ts'
-import { exactly } from './exactly.ts'
+import { exactTypeChecker } from './exactly.ts'
 import { DEFAULT_MAX_WATTS } from './schema/power-devices.ts'
 
 /**
@@ -23,7 +23,7 @@ export function toPolicy(configuration: Configuration, ownAddresses: readonly st
   const rescueHosts = new Set(
     rescue?.enabled || configuration.nodes?.networkCards.reset ? configuration.nodes?.hosts : [],
   )
-  return exactly<Policy>()({
+  return exactTypeChecker<Policy>()({
     mode: configuration.mode,
     ...rounds,
     ...recovery,
@@ -67,7 +67,7 @@ function buildOutletPolicies(
   refs: readonly DeviceRef[],
 ): OutletPolicy[] {
   const outlets = new Map<string, OutletPolicy>(
-    configuredOutlets.map((outlet) => [outlet.outlet, exactly<OutletPolicy>()(outlet)]),
+    configuredOutlets.map((outlet) => [outlet.outlet, exactTypeChecker<OutletPolicy>()(outlet)]),
   )
   for (const ref of refs) {
     if (outlets.has(ref.outlet)) continue

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, describe, expect, it } from 'vitest'
-import { findSecretProblem, Secret, type SecretForm, SecretMissing } from './secret.ts'
+import { findSecretProblem, MissingSecretError, Secret, type SecretKind } from './secret.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'secret-'))
 const file = join(directory, 'secret')
@@ -11,7 +11,7 @@ afterEach(() => {
   delete process.env.SECRET_OF_TEST
 })
 
-const inFile = (content: string | Buffer, form?: SecretForm) => {
+const inFile = (content: string | Buffer, form?: SecretKind) => {
   writeFileSync(file, content)
   return new Secret({ file }, form).reveal()
 }
@@ -45,7 +45,7 @@ describe('a secret in a file', () => {
   })
 
   it('an empty secret file counts as a missing secret', () => {
-    for (const content of ['', '\n', '\uFEFF\r\n']) expect(() => inFile(content)).toThrow(SecretMissing)
+    for (const content of ['', '\n', '\uFEFF\r\n']) expect(() => inFile(content)).toThrow(MissingSecretError)
   })
 })
 
@@ -64,7 +64,7 @@ describe('a secret in the environment', () => {
 })
 
 describe('mistakes in a secret', () => {
-  it.each<[string, SecretForm, boolean | undefined, string]>([
+  it.each<[string, SecretKind, boolean | undefined, string]>([
     ['s3cret pass', 'text', undefined, ''],
     ['pässwörd', 'text', undefined, ''],
     ['s3cret ', 'text', true, 'ends with a space'],

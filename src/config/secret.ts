@@ -18,16 +18,16 @@ export type SecretSource = { readonly env: string } | { readonly file: string }
  */
 export class Secret implements Revealable {
   readonly source: SecretSource
-  readonly form: SecretForm
+  readonly form: SecretKind
 
-  constructor(source: SecretSource, form: SecretForm = 'text') {
+  constructor(source: SecretSource, form: SecretKind = 'text') {
     this.source = source
     this.form = form
   }
 
   /**
-   * Reads the secret and returns it without a byte order mark or surrounding line breaks. Throws `SecretMissing` if the
-   * secret is unset, empty or unreadable, or is still the placeholder.
+   * Reads the secret and returns it without a byte order mark or surrounding line breaks. Throws `MissingSecretError`
+   * if the secret is unset, empty or unreadable, or is still the placeholder.
    */
   reveal(): string {
     if ('env' in this.source) {
@@ -40,9 +40,9 @@ export class Secret implements Revealable {
 
   #trimAndValidate(text: string, sourceLabel: string, emptyMessage: string): string {
     const value = trimSecret(text, this.form)
-    if (value === '') throw new SecretMissing(`${sourceLabel} ${emptyMessage}`)
+    if (value === '') throw new MissingSecretError(`${sourceLabel} ${emptyMessage}`)
     if (value === PLACEHOLDER)
-      throw new SecretMissing(`${sourceLabel} still contains ${PLACEHOLDER} instead of the secret`)
+      throw new MissingSecretError(`${sourceLabel} still contains ${PLACEHOLDER} instead of the secret`)
     return value
   }
 
@@ -51,7 +51,7 @@ export class Secret implements Revealable {
       return decodeText(readFileSync(file))
     } catch (error) {
       const reason = (error as NodeJS.ErrnoException).code ?? 'unknown error'
-      throw new SecretMissing(`the file ${file} cannot be read (${reason})`)
+      throw new MissingSecretError(`the file ${file} cannot be read (${reason})`)
     }
   }
 
@@ -88,7 +88,7 @@ export class InMemorySecret implements Revealable {
   }
 }
 
-export class SecretMissing extends Error {
+export class MissingSecretError extends Error {
   override name = 'SecretMissing'
 }
 
@@ -96,7 +96,7 @@ export class SecretMissing extends Error {
  * The kind of a secret, which determines the characters it may contain. `text` is a password, in which spaces are
  * significant. `header` is the value of an HTTP header. `token` is used in a header or URL and has no spaces.
  */
-export type SecretForm = 'text' | 'header' | 'token'
+export type SecretKind = 'text' | 'header' | 'token'
 
 /**
  * The deployment manifests use this placeholder for values that the user must fill in. It is never accepted as an
@@ -110,7 +110,7 @@ const BYTE_ORDER_MARK = '\uFEFF'
  * Strips the byte order mark and the surrounding line breaks, which cannot be part of a typed password. Leading and
  * trailing spaces are stripped from tokens and headers, but kept in passwords.
  */
-function trimSecret(text: string, form: SecretForm): string {
+function trimSecret(text: string, form: SecretKind): string {
   const withoutBom = text.startsWith(BYTE_ORDER_MARK) ? text.slice(1) : text
   const line = withoutBom.replace(/^\s*[\r\n]/, '').replace(/[\r\n]\s*$/, '')
   return form === 'text' ? line : line.trim()
@@ -124,7 +124,7 @@ export type SecretProblem = { readonly isUsable: boolean; readonly description: 
 
 const SAVE_AS_UTF8_REMEDY = 'Save it again as one line of UTF-8.'
 
-export function findSecretProblem(secret: string, form: SecretForm): SecretProblem | undefined {
+export function findSecretProblem(secret: string, form: SecretKind): SecretProblem | undefined {
   const unusableProblem = (description: string, remedy = SAVE_AS_UTF8_REMEDY): SecretProblem => ({
     isUsable: false,
     description,

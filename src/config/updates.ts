@@ -1,12 +1,12 @@
 import type { UpdatesPolicy } from '../core/state/features/updates.ts'
 import { type ConfigFinding, describeUnknownName } from './checks/finding.ts'
-import { exactly } from './exactly.ts'
+import { exactTypeChecker } from './exactly.ts'
 import type { ParsedFile } from './schema/configuration.ts'
 
 /** Returns the update policy, or undefined if updates are not configured. */
 export function resolveUpdates(parsed: ParsedFile): UpdatesPolicy | undefined {
   const { updates } = parsed
-  return updates && exactly<UpdatesPolicy>()({ ...updates, hosts: updates.hosts ?? hostsWithSsh(parsed) })
+  return updates && exactTypeChecker<UpdatesPolicy>()({ ...updates, hosts: updates.hosts ?? hostsWithSsh(parsed) })
 }
 
 function hostsWithSsh({ hosts, proxmox }: ParsedFile): readonly string[] {

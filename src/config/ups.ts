@@ -1,5 +1,5 @@
 import type { UpsPolicy } from '../core/state/ups-policy.ts'
-import { exactly } from './exactly.ts'
+import { exactTypeChecker } from './exactly.ts'
 import type { ParsedFile } from './schema/configuration.ts'
 import { stageSchema } from './schema/ups.ts'
 
@@ -12,7 +12,7 @@ export function resolveUps(parsed: ParsedFile) {
   return {
     units: units.map(({ deadMs, nominalWatts, login, ...connection }) => ({ ...connection, ...login })),
     pollMs,
-    policy: exactly<UpsPolicy>()({
+    policy: exactTypeChecker<UpsPolicy>()({
       units: units.map(({ server, port, upsName, login, tls, ...unit }) => unit),
       hosts: hosts.map((entry) => resolvePoweredHost(parsed, entry)),
       stages: stages.length === 0 ? defaultStages(hosts, primary) : stages,

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
 import { z } from 'zod'
-import { Secret, type SecretForm } from './secret.ts'
+import { Secret, type SecretKind } from './secret.ts'
 
 const UNIT_MS: Record<string, number> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 const DURATION_PATTERN = /^(?:\d+(?:\.\d+)?(?:ms|s|m|h|d))+$/
@@ -57,7 +57,7 @@ export const INVALID_VARIABLE_MESSAGE = 'expected the name of an environment var
  * The schema of a secret, which is `{ env: NAME }` or `{ file: PATH }` and never the value itself. `form` determines
  * whether the secret may contain spaces.
  */
-export const secret = (form: SecretForm = 'text') =>
+export const secret = (form: SecretKind = 'text') =>
   z
     .union(
       [

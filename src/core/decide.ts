@@ -21,7 +21,7 @@ import { getClusterFeeds, getMeta, getRoundState } from './state/initial.ts'
 import type { ClusterFeeds, Decision, Input, State } from './state/types.ts'
 import type { Instant } from './time.ts'
 import { recordUpsReadings } from './ups/battery/units.ts'
-import { withLastRunning } from './ups/guests/progress.ts'
+import { withLastKnownRunningGuests } from './ups/guests/progress.ts'
 import { stepPowerFailurePlan } from './ups/step.ts'
 
 /**
@@ -38,7 +38,7 @@ export type DecisionStep = (draft: Draft, input: Input) => void
 export function decide(state: State, input: Input, now: Instant, stepUpdates?: DecisionStep): Decision {
   const draft = new Draft(state, now)
   if (input.kind !== 'started') discardEvidenceAfterStall(draft)
-  observe(draft, input)
+  recordInput(draft, input)
   if (!getRoundState(draft.state).stopping) stepPowerFailurePlan(draft, input)
   stepUpdates?.(draft, input)
   expireRequests(draft)
@@ -52,7 +52,7 @@ export function decide(state: State, input: Input, now: Instant, stepUpdates?: D
 }
 
 /** Records an input in the state. It is called by both `decide` and `decideAsNonLeader`. */
-export function observe(draft: Draft, input: Input): void {
+export function recordInput(draft: Draft, input: Input): void {
   switch (input.kind) {
     case 'started':
       return resumeAfterRestart(draft, input)
@@ -75,7 +75,7 @@ export function observe(draft: Draft, input: Input): void {
     case 'device-failed':
       return observeDeviceFailure(draft, input.device, input.code, input.sentence)
     case 'devices-looked-at':
-      for (const pollResult of input.devicePolls) observe(draft, pollResult)
+      for (const pollResult of input.devicePolls) recordInput(draft, pollResult)
       return
     case 'command-result':
       return handleCommandResult(draft, input.command, input.result)
@@ -86,7 +86,7 @@ export function observe(draft: Draft, input: Input): void {
     case 'ups-read':
       return recordUpsReadings(draft, input.readings)
     case 'power-site':
-      return draft.put('powerSites', input.site.cluster, withLastRunning(input.site, draft.state))
+      return draft.put('powerSites', input.site.cluster, withLastKnownRunningGuests(input.site, draft.state))
     case 'service-changes':
       for (const { collection, key, value } of input.changes) draft.put(collection, key, value)
       return

@@ -35,7 +35,7 @@ export function withGuestTitles(text: string, guests: readonly { guest: string; 
 }
 
 /** Removes the final full stop, so that a sentence can be embedded in another. */
-export function asClause(sentence: string): string {
+export function stripFinalPeriod(sentence: string): string {
   return sentence.replace(/\.+$/, '')
 }
 

@@ -4,7 +4,7 @@ import { decide } from './decide.ts'
 import { applyChanges } from './state/apply.ts'
 import { EMPTY_SNAPSHOT, initialState } from './state/initial.ts'
 import type { Policy } from './state/policy.ts'
-import type { FoundBreadcrumb, Input, State } from './state/types.ts'
+import type { Input, LoadedBreadcrumb, State } from './state/types.ts'
 
 const at = (monoMs: number) => ({ wallMs: 1_000_000 + monoMs, bootId: 'boot', monoMs })
 
@@ -17,7 +17,7 @@ const HOSTLESS: Policy = {
   devices: [{ name: 'strip', driver: 'kasa', slowestCommandMs: 10_000, outlets: [{ outlet: '1', protected: false }] }],
 }
 
-const breadcrumb = (part: Partial<FoundBreadcrumb>): FoundBreadcrumb => ({
+const breadcrumb = (part: Partial<LoadedBreadcrumb>): LoadedBreadcrumb => ({
   operation: 'plan-41',
   target: 'pve1',
   device: 'strip',
@@ -31,7 +31,7 @@ const breadcrumb = (part: Partial<FoundBreadcrumb>): FoundBreadcrumb => ({
 const step = (state: State, input: Input, monoMs: number): State =>
   applyChanges(state, decide(state, input, at(monoMs)).changes)
 
-function started(...breadcrumbs: readonly FoundBreadcrumb[]): State {
+function started(...breadcrumbs: readonly LoadedBreadcrumb[]): State {
   const input: Input = { kind: 'started', breadcrumbs, stateLossReason: 'The state was lost.' }
   return step(initialState(EMPTY_SNAPSHOT, HOSTLESS, at(0)), input, 0)
 }

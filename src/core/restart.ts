@@ -11,7 +11,7 @@ import { migrateProvenOutlets } from './recovery/verification.ts'
 import type { Draft } from './state/draft.ts'
 import { OPERATION_NAMES, type OutletProgress, outletKey, type PowerOperation } from './state/features/power.ts'
 import { getMeta, getRoundState } from './state/initial.ts'
-import type { FoundBreadcrumb, Input, State } from './state/types.ts'
+import type { Input, LoadedBreadcrumb, State } from './state/types.ts'
 import { addMs, elapsedMs } from './time.ts'
 
 type StartedInput = Extract<Input, { kind: 'started' }>
@@ -62,7 +62,7 @@ function recordMachineBoot(draft: Draft): void {
  * outlets that the watchdog turned off. In the meantime, those outlets may have been wrongly marked as turned off
  * manually, so `manuallyOffSince` is cleared first.
  */
-export function handleLateBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
+export function handleLateBreadcrumbs(draft: Draft, breadcrumbs: readonly LoadedBreadcrumb[]): void {
   const { startedAt, hasUnreadBreadcrumbs } = getRoundState(draft.state)
   for (const ref of breadcrumbs) {
     const record = draft.state.outlets[outletKey(ref)]
@@ -128,7 +128,7 @@ function resumeOperation(draft: Draft, operation: PowerOperation): void {
  * Advances the ID counter past the operation IDs in the breadcrumb files, which record turned-off outlets. The counter
  * starts over if the state is lost. A new operation could then reuse an old ID and delete that operation's file.
  */
-function reserveIds(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[], lastId: number): void {
+function reserveIds(draft: Draft, breadcrumbs: readonly LoadedBreadcrumb[], lastId: number): void {
   const { nextId } = getMeta(draft.state)
   let nextFreeId = Math.max(nextId, lastId + 1)
   for (const { operation } of breadcrumbs) {
@@ -142,7 +142,7 @@ function reserveIds(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[], lastI
  * Processes the breadcrumb files, which record turned-off outlets. Files of active operations are skipped and obsolete
  * files are removed. For each remaining file, the outlet is turned back on.
  */
-function processBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
+function processBreadcrumbs(draft: Draft, breadcrumbs: readonly LoadedBreadcrumb[]): void {
   const activeIds = new Set(Object.keys(draft.state.operations))
   const obsoleteIds = new Set<string>()
   for (const breadcrumb of breadcrumbs) {
@@ -159,7 +159,7 @@ function processBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[
  * Reports whether a breadcrumb file is obsolete. It is obsolete if its outlet is off on purpose, or if another
  * operation is switching the outlet.
  */
-function isBreadcrumbObsolete(state: State, { operation, device, outlet }: FoundBreadcrumb): boolean {
+function isBreadcrumbObsolete(state: State, { operation, device, outlet }: LoadedBreadcrumb): boolean {
   const key = outletKey({ device, outlet })
   const record = state.outlets[key]
   if (record?.offOnPurpose !== undefined || record?.manuallyOffSince !== undefined) return true
@@ -172,7 +172,7 @@ function isBreadcrumbObsolete(state: State, { operation, device, outlet }: Found
  * Turns on the outlet that a breadcrumb file records as off. This is needed when the power operation that turned it off
  * is missing from the state.
  */
-function restoreFromBreadcrumb(draft: Draft, breadcrumb: FoundBreadcrumb): void {
+function restoreFromBreadcrumb(draft: Draft, breadcrumb: LoadedBreadcrumb): void {
   const existingOperation = draft.state.operations[breadcrumb.operation]
   const ref = { device: breadcrumb.device, outlet: breadcrumb.outlet }
   const key = outletKey(ref)

@@ -65,7 +65,7 @@ export class BufferedStateStore {
    * fails. Uncommitted changes from earlier commands are saved too. Returns true if all of them will survive a restart.
    */
   saveToReserveFile({ changes }: Decision): boolean {
-    for (const change of changes.filter(isOrderRow)) this.#orderRowKeys.add(rowKey(change))
+    for (const change of changes.filter(isOperatorCommandRow)) this.#orderRowKeys.add(rowKey(change))
     const rows = [...this.#orderRowKeys].flatMap((key) => this.#unwrittenChanges.get(key) ?? [])
     return rows.length === 0 || this.#journal.commitToReserve?.(rows).ok === true
   }
@@ -109,15 +109,15 @@ function rowKey({ collection, key }: Change): string {
   return `${collection}/${key}`
 }
 
-const ORDER_COLLECTIONS: ReadonlySet<string> = new Set(['updateRuns', 'hosts', 'pins', 'meta'])
+const OPERATOR_COMMAND_COLLECTIONS: ReadonlySet<string> = new Set(['updateRuns', 'hosts', 'pins', 'meta'])
 
 /**
  * Reports whether a row may be saved to the reserve file, which holds operator commands while the database is not
  * writable. Requests to switch power are excluded, because they must not be restored after a restart without their
  * power operation.
  */
-function isOrderRow(change: Change): boolean {
-  if (change.collection !== 'requests') return ORDER_COLLECTIONS.has(change.collection)
+function isOperatorCommandRow(change: Change): boolean {
+  if (change.collection !== 'requests') return OPERATOR_COMMAND_COLLECTIONS.has(change.collection)
   return change.value === undefined || change.value.goal === 'hands-off'
 }
 

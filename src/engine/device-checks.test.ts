@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { healthySiteState } from '../../test/faces/situation.ts'
 import type { Input } from '../core/state/types.ts'
-import { DeviceChecks } from './device-checks.ts'
+import { PeriodicDeviceChecker } from './device-checks.ts'
 import type { DeviceQueues } from './device-queues.ts'
 import type { Engine } from './engine.ts'
 import { ManualClock } from './testing/manual-clock.ts'
@@ -29,7 +29,7 @@ async function lookedAt(decisionMs: number) {
     await clock.sleep(Number(name.slice(3)))
     return { ok: true, identity: { deviceId: name, model: 'M' }, readings: {}, coversAllOutlets: true }
   }
-  const checks = new DeviceChecks(engine as unknown as Engine, busy, { inspect } as unknown as DeviceQueues)
+  const checks = new PeriodicDeviceChecker(engine as unknown as Engine, busy, { inspect } as unknown as DeviceQueues)
   const running = checks.run()
   await clock.advance(20_000)
   checks.close()

@@ -3,7 +3,7 @@ import type { DevicePoll } from '../core/state/types.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { DeviceQueues } from './device-queues.ts'
 import type { Engine } from './engine.ts'
-import { outletsPoweringHosts } from './unlisted-outlets.ts'
+import { listHostOutletNames } from './unlisted-outlets.ts'
 
 /**
  * Limits CPU use. If processing a batch of check results took 10 ms, the loop then sleeps for 10 ms times this factor.
@@ -11,7 +11,7 @@ import { outletsPoweringHosts } from './unlisted-outlets.ts'
 const PAUSE_FACTOR = 20
 
 /** Checks each power device periodically, so that a broken one is noticed before it is needed. */
-export class DeviceChecks {
+export class PeriodicDeviceChecker {
   readonly #engine: Engine
   readonly #clock: Clock
   readonly #queues: DeviceQueues
@@ -54,7 +54,7 @@ export class DeviceChecks {
    */
   async #check(device: string): Promise<void> {
     if (this.#hasPendingPowerOn(device) || this.#inUse(device)) return
-    const result = await this.#queues.inspect(device, outletsPoweringHosts(this.#engine.state.policy, device))
+    const result = await this.#queues.inspect(device, listHostOutletNames(this.#engine.state.policy, device))
     if (this.#closing.signal.aborted || (!result.ok && result.code === 'aborted')) return
     if (result.ok) {
       const { identity, readings, coversAllOutlets } = result

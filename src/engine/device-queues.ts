@@ -3,15 +3,15 @@ import { type CodedFailure, failure, type Result } from '../core/result.ts'
 import type { Command, CommandResult, TimedOutletReading } from '../core/state/features/power.ts'
 import type { Instant } from '../core/time.ts'
 import type { Clock } from '../ports/clock.ts'
-import type { LeaderPermit } from '../ports/pair.ts'
+import type { LeadershipCheckResult } from '../ports/pair.ts'
 import {
   type DeviceError,
   type DeviceOutcome,
-  OFF_SEND_DEADLINE_MS,
+  OFF_COMMAND_SEND_DEADLINE_MS,
   type OutletReading,
   type PowerDevice,
 } from '../ports/power-device.ts'
-import { withUnlistedOutlets } from './unlisted-outlets.ts'
+import { fillMissingOutletReadings } from './unlisted-outlets.ts'
 
 /** The result of checking a whole device. */
 export type DeviceCheckResult = Result<
@@ -61,7 +61,11 @@ export class DeviceQueues {
    * Runs one command and returns its result. `permit` is called when the command reaches the front of the queue. Never
    * rejects.
    */
-  run(command: Command, isWanted: () => boolean, permit?: () => Promise<LeaderPermit>): Promise<CommandResult> {
+  run(
+    command: Command,
+    isWanted: () => boolean,
+    permit?: () => Promise<LeadershipCheckResult>,
+  ): Promise<CommandResult> {
     const device = this.#devices.get(command.ref.device)
     if (device === undefined) {
       const sentence = `The power device ${command.ref.device} is not configured.`
@@ -122,7 +126,7 @@ export class DeviceQueues {
     this.#powerOffsInFlight.add(powerOff)
     if (this.#closing.signal.aborted) powerOff.abortController.abort()
     // Convert to real time, because devices do not follow the simulator's accelerated clock.
-    const withinMs = Math.min(OFF_SEND_DEADLINE_MS, this.#timeLeftMs(command) / this.#clock.pace)
+    const withinMs = Math.min(OFF_COMMAND_SEND_DEADLINE_MS, this.#timeLeftMs(command) / this.#clock.pace)
     try {
       return this.#toCommandResult(
         await device.turnOff(command.ref.outlet, powerOff.abortController.signal, withinMs, command.armSeconds),
@@ -157,11 +161,11 @@ export class DeviceQueues {
     if (!identity.ok) return failedCheckResult(identity.error)
     const allOutlets = await device.readAll(signal)
     if (!allOutlets.ok) return failedCheckResult(allOutlets.error)
-    const outlets = await withUnlistedOutlets(device, allOutlets.value, requiredOutlets, signal)
+    const outlets = await fillMissingOutletReadings(device, allOutlets.value, requiredOutlets, signal)
     if (signal.aborted && outlets !== allOutlets.value) return failure('aborted', 'The check was cancelled.')
     const at = this.#clock.now()
     const readings: Record<string, TimedOutletReading> = {}
-    for (const outlet of outlets) readings[outlet.outlet] = toCoreReading(outlet, at)
+    for (const outlet of outlets) readings[outlet.outlet] = toTimedOutletReading(outlet, at)
     const { deviceId, model } = identity.value
     return { ok: true, identity: { deviceId, model }, readings, coversAllOutlets: device.listsAllOutlets === true }
   }
@@ -230,15 +234,19 @@ export class DeviceQueues {
     const outletReading = outlets.find((candidate) => candidate.outlet === outlet)
     const at = this.#clock.now()
     if (outletReading !== undefined)
-      return { outcome: 'ok', identity: { deviceId, model }, reading: toCoreReading(outletReading, at) }
+      return { outcome: 'ok', identity: { deviceId, model }, reading: toTimedOutletReading(outletReading, at) }
     const readResult = await device.read(outlet, signal)
     if (!readResult.ok) return deviceErrorToResult(readResult.error)
-    return { outcome: 'ok', identity: { deviceId, model }, reading: toCoreReading(readResult.value, this.#clock.now()) }
+    return {
+      outcome: 'ok',
+      identity: { deviceId, model },
+      reading: toTimedOutletReading(readResult.value, this.#clock.now()),
+    }
   }
 
   #toCommandResult(outcome: DeviceOutcome<OutletReading>): CommandResult {
     if (!outcome.ok) return deviceErrorToResult(outcome.error)
-    return { outcome: 'ok', reading: toCoreReading(outcome.value, this.#clock.now()) }
+    return { outcome: 'ok', reading: toTimedOutletReading(outcome.value, this.#clock.now()) }
   }
 }
 
@@ -246,7 +254,7 @@ function describeDriverError(device: string, error: unknown): string {
   return `The driver for ${device} failed: ${error instanceof Error ? error.message : String(error)}`
 }
 
-function toCoreReading({ state, watts, alias, faults }: OutletReading, at: Instant): TimedOutletReading {
+function toTimedOutletReading({ state, watts, alias, faults }: OutletReading, at: Instant): TimedOutletReading {
   return { state, at, watts, alias, faults }
 }
 

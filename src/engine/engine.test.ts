@@ -4,7 +4,7 @@ import { disarmRowFixture } from '../core/node-watchdog/testing/observations.ts'
 import type { Evidence } from '../core/state/features/evidence.ts'
 import type { Command } from '../core/state/features/power.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../core/state/initial.ts'
-import type { Change, Event, FoundBreadcrumb, OperatorRequest, ServiceChange } from '../core/state/types.ts'
+import type { Change, Event, LoadedBreadcrumb, OperatorRequest, ServiceChange } from '../core/state/types.ts'
 import { addMs } from '../core/time.ts'
 import { DeviceQueues } from './device-queues.ts'
 import { Engine } from './engine.ts'
@@ -64,7 +64,7 @@ const wordOf = ({ labels, status }: AlertUpdate) => `${labels.alertname} ${statu
 type Bench = ReturnType<typeof setUp>
 
 /** Starts the engine with a known device and a host that was seen alive. */
-async function watching(bench = setUp(), breadcrumbs: FoundBreadcrumb[] = []): Promise<Bench> {
+async function watching(bench = setUp(), breadcrumbs: LoadedBreadcrumb[] = []): Promise<Bench> {
   const { engine, queues } = bench
   engine.start(breadcrumbs)
   const look = await queues.inspect('strip')

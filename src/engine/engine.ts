@@ -11,8 +11,8 @@ import type { WakeOnLan } from '../core/state/policy.ts'
 import type {
   Effect,
   Event,
-  FoundBreadcrumb,
   Input,
+  LoadedBreadcrumb,
   OperatorRequest,
   ServiceChange,
   State,
@@ -92,7 +92,7 @@ export class Engine {
   }
 
   start(
-    breadcrumbs: readonly FoundBreadcrumb[],
+    breadcrumbs: readonly LoadedBreadcrumb[],
     stateLossReason?: string,
     unreadBreadcrumbs?: { readonly lastId: number },
   ): void {
@@ -196,7 +196,9 @@ export class Engine {
     // failure record, which is too large for that file.
     const isPostponement = input.kind === 'operator' && input.order.order === 'postpone'
     const isNotStored =
-      !outcome.ok && isPersistentOrder(input) && (isPostponement || !this.#stateKeeper.saveToReserveFile(decision))
+      !outcome.ok &&
+      isPersistentOperatorCommand(input) &&
+      (isPostponement || !this.#stateKeeper.saveToReserveFile(decision))
     this.#deps.queues.abortUnwantedPowerOffs()
     for (const event of decision.events) this.#deps.onEvents(event)
     for (const effect of decision.effects)
@@ -377,7 +379,7 @@ export class Engine {
  * Reports whether the input is an operator command with a lasting effect. Commands that switch power are excluded,
  * because they are executed or refused immediately.
  */
-function isPersistentOrder(input: Input): boolean {
+function isPersistentOperatorCommand(input: Input): boolean {
   return input.kind === 'update-order' || (input.kind === 'operator' && input.order.order !== 'switch')
 }
 

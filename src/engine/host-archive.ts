@@ -16,7 +16,7 @@ const SLOTS_PER_DAY = DAY_MS / SLOT_MS
  */
 const SAVE_EVERY_MS = 15 * 60_000
 /** A host that was not observed for longer than this may have restarted, so its uptime is reset. */
-const MAX_UNSEEN_MS = 30 * 60_000
+const MAX_OBSERVATION_GAP_MS = 30 * 60_000
 /**
  * The longest allowed gap between two probe rounds, in probe intervals. A longer gap is recorded as neither uptime nor
  * downtime.
@@ -64,7 +64,7 @@ export class HostArchive implements HostArchiveSource {
       if (verdict === 'unknown') continue
       const { today } = accumulator
       if (verdict === 'up') {
-        const wasUp = today.upSinceMs !== undefined && Math.abs(at.wallMs - today.lastSeenMs) <= MAX_UNSEEN_MS
+        const wasUp = today.upSinceMs !== undefined && Math.abs(at.wallMs - today.lastSeenMs) <= MAX_OBSERVATION_GAP_MS
         const upSinceMs = wasUp ? today.upSinceMs : at.wallMs
         accumulator.today = { ...today, upMs: today.upMs + countedMs, lastSeenMs: at.wallMs, upSinceMs }
         accumulator.wasPlanned = false

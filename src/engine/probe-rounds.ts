@@ -137,7 +137,7 @@ export class RoundProber implements HostProber {
       return sortByTargetOrder(targets, results)
     } catch (error) {
       const detail = `the probe failed: ${error instanceof Error ? error.message : String(error)}`
-      return targets.map(({ id }) => ({ ...brokenProbeResult(id), detail }))
+      return targets.map(({ id }) => ({ ...probeErrorResult(id), detail }))
     } finally {
       clearTimeout(timer)
       clearTimeout(graceTimer)
@@ -164,7 +164,7 @@ function groupByKind(preparedTargets: readonly PreparedTarget[]): ProbeKindGroup
 function sortByTargetOrder(targets: readonly ProbeTarget[], results: readonly ProbeResult[]): readonly ProbeResult[] {
   if (results.length === targets.length && targets.every(({ id }, index) => results[index]?.id === id)) return results
   const byId = new Map(results.map((result) => [result.id, result]))
-  return targets.map(({ id }) => byId.get(id) ?? brokenProbeResult(id))
+  return targets.map(({ id }) => byId.get(id) ?? probeErrorResult(id))
 }
 
 /** Adds a probe result to `stat`. The object is modified in place to avoid an allocation per probe. */
@@ -183,7 +183,7 @@ function updateCounters(
   else stat.errorCount += 1
 }
 
-function brokenProbeResult(id: string): ProbeResult {
+function probeErrorResult(id: string): ProbeResult {
   return { id, outcome: 'probe-broken', proves: 'none', durationMs: 0, detail: 'the probe did not finish in time' }
 }
 

@@ -13,9 +13,9 @@ export type RoundHealth = {
 /** After this many consecutive skipped rounds, the process exits so that its supervisor restarts it. */
 export const MAX_SKIPPED_ROUNDS = 3
 /** The fraction of the probe interval within which every target must be probed. */
-const DEADLINE_FRACTION = 0.9
+const ROUND_DEADLINE_RATIO = 0.9
 /** A probe round is considered late if its start is delayed by more than this fraction of the probe interval. */
-const LATE_FRACTION = 0.5
+const MAX_START_DELAY_RATIO = 0.5
 
 /** Starts a probe round at a fixed interval. Rounds never overlap. */
 export class RoundScheduler {
@@ -66,7 +66,7 @@ export class RoundScheduler {
       // If the whole process stalled, restart the schedule instead of counting skipped rounds. The core discards the
       // outdated probe results.
       if (this.#lagMs > intervalMs) dueMs = this.#clock.now().monoMs
-      if (this.#lagMs > intervalMs * LATE_FRACTION) {
+      if (this.#lagMs > intervalMs * MAX_START_DELAY_RATIO) {
         this.#lateRounds += 1
         this.#onLate(`A host check started ${Math.round(this.#lagMs)} ms late.`, false)
       }
@@ -96,7 +96,7 @@ export class RoundScheduler {
     this.#round += 1
     const round = this.#round
     this.#running = this.#prober
-      .runRound(round, intervalMs * DEADLINE_FRACTION, this.#closing.signal)
+      .runRound(round, intervalMs * ROUND_DEADLINE_RATIO, this.#closing.signal)
       .then((evidence) => {
         if (this.#closing.signal.aborted) return
         this.#engine.dispatch({ kind: 'round', round, evidence })

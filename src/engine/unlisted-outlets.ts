@@ -3,7 +3,7 @@ import { getPolicyIndex, listHostOutlets } from '../core/state/policy-index.ts'
 import type { OutletReading, PowerDevice } from '../ports/power-device.ts'
 
 /** Returns the outlets of a device that supply power to monitored hosts. */
-export function outletsPoweringHosts(policy: Policy, device: string): string[] {
+export function listHostOutletNames(policy: Policy, device: string): string[] {
   const hosts = getPolicyIndex(policy).hostsOnDevice(device)
   return hosts.flatMap((host) => listHostOutlets(host).flatMap((ref) => (ref.device === device ? [ref.outlet] : [])))
 }
@@ -12,7 +12,7 @@ export function outletsPoweringHosts(policy: Policy, device: string): string[] {
  * Fills in the gaps in a device's outlet list. Fence agents and custom commands may omit an outlet or its state. If the
  * outlet is in `requiredOutlets`, it is read individually. If that read fails, its state is reported as unknown.
  */
-export async function withUnlistedOutlets(
+export async function fillMissingOutletReadings(
   device: PowerDevice,
   listedReadings: readonly OutletReading[],
   requiredOutlets: readonly string[],

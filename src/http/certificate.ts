@@ -6,7 +6,7 @@ import { createSecureContext } from 'node:tls'
 import { type CodedFailure, failure, type Result } from '../core/result.ts'
 
 export type TlsFiles = { readonly certificateFile: string; readonly keyFile: string }
-export type CreateServer = (options: ServerOptions, listener: RequestListener) => Server
+export type ServerFactory = (options: ServerOptions, listener: RequestListener) => Server
 
 type KeyPair = { readonly cert: string; readonly key: string }
 type CertificateFailure = CodedFailure<'certificate-unusable'>
@@ -25,10 +25,10 @@ const HANDSHAKE_TIMEOUT_MS = 10_000
 export async function httpsServerFactory(
   files: TlsFiles,
   onNotice: NoticeCallback,
-): Promise<Result<{ create: CreateServer }, CertificateFailure>> {
+): Promise<Result<{ create: ServerFactory }, CertificateFailure>> {
   const read = await readKeyPair(files)
   if (!read.ok) return read
-  const create: CreateServer = (options, listener) => {
+  const create: ServerFactory = (options, listener) => {
     const server = createServer({ ...options, ...read.pair, handshakeTimeout: HANDSHAKE_TIMEOUT_MS }, listener)
     return server.once('listening', () => watchCertificate(server, files, read.pair, onNotice))
   }

@@ -2,7 +2,7 @@ import { finished, type Writable } from 'node:stream'
 import type { Hono } from 'hono'
 import type { z } from 'zod'
 import { streamQuery } from '../api/events.ts'
-import { withBothNames } from '../api/former-names.ts'
+import { withLegacyFieldAliases } from '../api/former-names.ts'
 import { ROUTES } from '../api/routes.ts'
 import type { Event } from '../core/state/types.ts'
 import type { Daemon, StoredEvent } from '../ports/daemon.ts'
@@ -52,7 +52,7 @@ async function writeEvents(tail: EventTail, query: Query, out: Writable): Promis
   out.write(': following\n\n')
   for await (const streamedEvent of tail) {
     if (!matchesQuery(streamedEvent, query)) continue
-    const event = withBothNames('stream', toEventView(streamedEvent))
+    const event = withLegacyFieldAliases('stream', toEventView(streamedEvent))
     await new Promise((resolve) => out.write(formatEventFrame(event, event.id), resolve))
   }
 }

@@ -6,7 +6,7 @@ import { createAdaptorServer } from '@hono/node-server'
 import type { Hono } from 'hono'
 import type { CodedFailure, Result } from '../core/result.ts'
 import { failure } from '../core/result.ts'
-import type { CreateServer, TlsFiles } from './certificate.ts'
+import type { ServerFactory, TlsFiles } from './certificate.ts'
 import { ConnectionLimiter, type ConnectionLimiterOptions, handleClientErrors } from './connections.ts'
 
 export type ListenFailureCode =
@@ -36,13 +36,13 @@ const IDLE_SWEEP_INTERVAL_MS = 20
 /** Handles a request and returns true, or returns false to pass it on to the app. */
 export type RawHandler = (incoming: IncomingMessage, outgoing: ServerResponse) => boolean
 
-const CONNECTIONS_BY_SERVER = new WeakMap<Server, ConnectionLimiter>()
+const LIMITER_BY_SERVER = new WeakMap<Server, ConnectionLimiter>()
 
 function createAppServer(
   app: Hono,
   rules: ConnectionLimiterOptions,
   rawHandler: RawHandler = () => false,
-  create: CreateServer = createServer,
+  create: ServerFactory = createServer,
 ): Server {
   const createWithRawHandler = (_: unknown, appListener: RequestListener): Server =>
     create({ connectionsCheckingInterval: TIMEOUT_CHECK_INTERVAL_MS }, (incoming, outgoing) => {
@@ -56,7 +56,7 @@ function createAppServer(
   server.requestTimeout = REQUEST_TIMEOUT_MS
   server.keepAliveTimeout = KEEP_ALIVE_MS
   const connections = new ConnectionLimiter(server, rules)
-  CONNECTIONS_BY_SERVER.set(server, connections)
+  LIMITER_BY_SERVER.set(server, connections)
   handleClientErrors(server, connections)
   return server
 }
@@ -83,7 +83,7 @@ export function closeServer(server: Server): Promise<void> {
   return new Promise((resolve) => {
     const forceCloseTimer = setTimeout(() => {
       server.closeAllConnections()
-      CONNECTIONS_BY_SERVER.get(server)?.closeAll()
+      LIMITER_BY_SERVER.get(server)?.closeAll()
     }, CLOSE_GRACE_MS)
     // Idle connections are closed repeatedly, because a keep-alive connection only becomes idle when its current
     // response has ended.

@@ -6,7 +6,7 @@ import { parse } from 'yaml'
 import { alertingWithProblems } from '../../test/faces/alert-situation.ts'
 import { call, startTestServer, type TestServer } from '../../test/faces/serving.ts'
 import { powerCyclingState } from '../../test/faces/situation.ts'
-import { FORMER_FIELDS } from '../api/former-names.ts'
+import { LEGACY_FIELD_NAMES } from '../api/former-names.ts'
 import { HOOK_ROUTES } from '../api/hooks.ts'
 import { buildOpenApiDocument } from '../api/openapi.ts'
 import { ROUTES } from '../api/routes.ts'
@@ -94,7 +94,7 @@ test('docs/openapi.yaml holds the document that is served', () => {
 
 test('docs/http-api.md has the former names that belong to a command and not to a route', () => {
   const rows = read('http-api.md').split('\n')
-  for (const [command, fields] of Object.entries(FORMER_FIELDS).filter(([source]) => !(source in ROUTES))) {
+  for (const [command, fields] of Object.entries(LEGACY_FIELD_NAMES).filter(([source]) => !(source in ROUTES))) {
     const row = rows.find((line) => line.startsWith(`| \`${command}\``))
     for (const name of Object.entries(fields).flat()) expect(row).toContain(`\`${name}\``)
   }

@@ -4,7 +4,7 @@ import { startTestServer, type TestServer } from '../../test/faces/serving.ts'
 import { powerCyclingState } from '../../test/faces/situation.ts'
 import { apiErrorSchema } from '../api/errors.ts'
 import { eventListSchema } from '../api/events.ts'
-import { withBothNames } from '../api/former-names.ts'
+import { withLegacyFieldAliases } from '../api/former-names.ts'
 import { outletsResponse } from '../api/power.ts'
 import { healthSchema, hostReportSchema, statusResponse } from '../api/status.ts'
 
@@ -31,7 +31,7 @@ describe('the read-only API', () => {
       const answer = await get(path)
       const body = await answer.json()
       expect(answer.status, path).toBe(200)
-      expect(withBothNames(route, schema.parse(body)), path).toEqual(body)
+      expect(withLegacyFieldAliases(route, schema.parse(body)), path).toEqual(body)
       expect(answer.headers.get('cache-control')).toBe('no-store')
     }
   })

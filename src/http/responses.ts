@@ -1,7 +1,7 @@
 import type { Context } from 'hono'
 import type { z } from 'zod'
 import { API_ERRORS, type ApiError, type ApiErrorCode } from '../api/errors.ts'
-import { withBothNames } from '../api/former-names.ts'
+import { withLegacyFieldAliases } from '../api/former-names.ts'
 import type { RouteName } from '../api/routes.ts'
 import type { Result } from '../core/result.ts'
 
@@ -12,7 +12,7 @@ export function routeResponse(
   value: object,
   status: 200 | 409 | 503 = 200,
 ): Response {
-  return context.json(withBothNames(route, value), status)
+  return context.json(withLegacyFieldAliases(route, value), status)
 }
 
 export function errorResponse(context: Context, code: ApiErrorCode, sentence: string): Response {

@@ -1,7 +1,7 @@
 import type {
   AlertEvent,
+  DeferredAlertEvent,
   Delivery,
-  HeldEvent,
   InboxItem,
   Incident,
   Notification,
@@ -73,12 +73,12 @@ export interface AlertRows {
   /**
    * Buffers an event for a receiver, unless an event with the same key is already buffered or queued for that receiver.
    */
-  holdEvent(event: WithoutId<HeldEvent>): void
+  holdEvent(event: WithoutId<DeferredAlertEvent>): void
   /**
    * Returns the buffered events of all alert groups that are due. A group is due as soon as one of its events is.
    * Groups are sorted by urgency and then by due time.
    */
-  dueHeldEvents(nowMs: number, limit: number): readonly HeldEvent[]
+  dueHeldEvents(nowMs: number, limit: number): readonly DeferredAlertEvent[]
   removeHeldEvents(ids: readonly number[]): void
   /**
    * Reports whether an alert event with this key is buffered for this receiver or has already been routed to the

@@ -43,7 +43,7 @@ export interface ReadingStore {
  * The data that the daemon has collected for the health checks. Alerts, API responses and metrics are all built from
  * this data, so they agree with each other.
  */
-export interface CheckData {
+export interface CheckDataProvider {
   getCheckInputs(cluster: string): ClusterInputs | undefined
   backupServers(): readonly SourceCheckResults[]
 }

@@ -7,7 +7,7 @@ import type { Event, OperatorRequest, State } from '../core/state/types.ts'
 import type { Instant } from '../core/time.ts'
 import type { WhatIfResult } from '../core/what-if/types.ts'
 import type { Alerting, ReportedHealth } from './alerting.ts'
-import type { CheckData } from './check-source.ts'
+import type { CheckDataProvider } from './check-source.ts'
 import type { ClusterWatch } from './cluster.ts'
 import type { GuestOrders } from './guest-orders.ts'
 import type { GuestWatchdogs } from './guest-watchdog.ts'
@@ -54,7 +54,7 @@ export interface Daemon {
   /** Returns the monitored Proxmox clusters. Undefined if none is configured. */
   clusters?(): readonly ClusterWatch[]
   /** Returns the data collected for the health checks, or undefined if no cluster is monitored. */
-  checkData?(): CheckData | undefined
+  checkData?(): CheckDataProvider | undefined
   /**
    * Returns the known reboots of a Proxmox node with their causes. `node` is a node name, `CLUSTER/NODE` or a host
    * name. `boot` selects a single reboot, where -1 is the newest. Fails with `no-such-node` if no cluster is

@@ -34,11 +34,15 @@ export type GuestWatchdogStatus = Diagnosis & {
 
 export type GuestWatchdogTest = { readonly state: 'running' | 'passed' | 'failed'; readonly sentence: string }
 
-export type GuestResets = { readonly cluster: string; readonly guest: string; readonly counts: GuestRecord['counts'] }
+export type GuestResetCounts = {
+  readonly cluster: string
+  readonly guest: string
+  readonly counts: GuestRecord['counts']
+}
 
 /** Manages the watchdog devices of VMs. No method throws. */
 export interface GuestWatchdogs {
-  resets(): readonly GuestResets[]
+  resets(): readonly GuestResetCounts[]
   /** Fetches the current status of the VM's watchdog. The call takes several seconds. */
   status(name: GuestSelector): Promise<GuestWatchdogResult<GuestWatchdogStatus>>
   enable(

@@ -45,7 +45,7 @@ export type RebootRecord = NodeKey & {
  * Keeps a bounded local copy of each node's recent journal lines, kernel messages and reboot causes. Added data is
  * readable at once and is written to disk by the next `flush`. No method throws or blocks.
  */
-export interface JournalTails {
+export interface JournalTailStore {
   /** Appends lines to the journal tail of one boot. `boot` is the boot ID, or a generated name if the ID is unknown. */
   add(node: NodeKey, boot: string, lines: readonly string[]): void
   tail(node: NodeKey, boot: string): readonly string[]

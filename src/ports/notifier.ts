@@ -70,7 +70,7 @@ export type ReadBackResult = Result<{ found: boolean }>
  * A server that stores firing alerts and expires them unless they are resent periodically. Concurrent calls are
  * executed in order.
  */
-export interface StatefulServer {
+export interface StatefulAlertServer {
   /** The server's host and port. */
   readonly name: string
   /** The time after which the server considers a firing alert resolved unless it is resent. */
@@ -100,7 +100,7 @@ export interface Notifier {
    * The servers of a service that stores firing alerts, such as Alertmanager. Alerts must be resent to each server
    * periodically. `send` succeeds once one server has accepted the message.
    */
-  readonly servers?: readonly StatefulServer[] | undefined
+  readonly servers?: readonly StatefulAlertServer[] | undefined
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome>
   /** Checks whether a message exists in the channel, if the channel's API allows that. */
   readBack?(ref: string, signal: AbortSignal): Promise<ReadBackResult>
@@ -108,7 +108,7 @@ export interface Notifier {
 }
 
 /** The settings parsed from a short URL such as `ntfy://host/topic`, or an error that does not include the URL. */
-export type ShortUrlResult<Settings> = Result<{ settings: Settings }>
+export type ShortUrlParseResult<Settings> = Result<{ settings: Settings }>
 
 /** A driver for one type of notification channel. */
 export interface ChannelDriver<Settings = unknown> {
@@ -126,7 +126,7 @@ export interface ChannelDriver<Settings = unknown> {
   readonly loopsBack?: boolean
   /** The schemes of the driver's short URLs, without the colon. The list is empty if there is no short form. */
   readonly schemes: readonly string[]
-  fromUrl?(url: URL): ShortUrlResult<Settings>
+  fromUrl?(url: URL): ShortUrlParseResult<Settings>
   /** Loads the implementation and creates the notifier, without sending anything or reading any secret. */
   create(name: string, settings: Settings): Promise<Notifier>
 }

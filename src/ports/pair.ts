@@ -37,7 +37,7 @@ export interface SharedStore {
   close(): void
 }
 
-export type LeaderPermit = Result<unknown, CodedFailure<'not-leader'>>
+export type LeadershipCheckResult = Result<unknown, CodedFailure<'not-leader'>>
 
 export const NO_LONGER_LEADER = failure('not-leader', 'This instance is no longer the leader.')
 
@@ -59,7 +59,7 @@ export interface LeaderGate {
   /**
    * Replicates all decisions made so far, and resolves once etcd has confirmed that this instance is still the leader.
    */
-  permit(): Promise<LeaderPermit>
+  permit(): Promise<LeadershipCheckResult>
 }
 
 /** The engine's interface to the leader election, which is used when several instances run. */
@@ -74,7 +74,7 @@ export interface Leadership extends LeaderGate {
    * Checks whether this instance may send a power command. Called when the command reaches the front of its device's
    * queue.
    */
-  permitCommand(command: Command): Promise<LeaderPermit>
+  permitCommand(command: Command): Promise<LeadershipCheckResult>
   /**
    * Shuts down the leader election and gives up the leadership without waiting for the etcd lease to expire.
    *

@@ -2,7 +2,7 @@ import type { z } from 'zod'
 import type { ReportedFault } from '../core/state/features/power.ts'
 import type { SettingsSchema } from './settings.ts'
 
-export { OFF_SEND_DEADLINE_MS, type ReportedFault } from '../core/state/features/power.ts'
+export { OFF_COMMAND_SEND_DEADLINE_MS, type ReportedFault } from '../core/state/features/power.ts'
 
 /** Stable error codes for failed device calls. They are also used as metric label values. */
 export const DEVICE_ERROR_CODES = [
@@ -96,8 +96,8 @@ export interface PowerDevice {
   /**
    * Switches an outlet off. If `signal` aborts, the driver cancels as much of the command as possible.
    *
-   * The driver must send its requests within `withinMs` of the call (default `OFF_SEND_DEADLINE_MS`). If it misses this
-   * deadline, the call fails, and `mayHaveTakenEffect` reports whether anything was sent.
+   * The driver must send its requests within `withinMs` of the call (default `OFF_COMMAND_SEND_DEADLINE_MS`). If it
+   * misses this deadline, the call fails, and `mayHaveTakenEffect` reports whether anything was sent.
    *
    * `onAfterSeconds` is the delay that was passed to `arm`. Some devices need it here, because they can set their timer
    * only as part of the power-off command.
@@ -209,7 +209,7 @@ export type DiscoveryNetwork = {
   readonly waitMs: number
 }
 
-export type FoundDevice = {
+export type DiscoveredPowerDevice = {
   readonly address: string
   readonly model: string
   readonly port?: number
@@ -257,5 +257,5 @@ export interface DeviceSetup<Settings = unknown> {
    */
   readonly hubSchema?: z.ZodType
   /** Searches a network for devices. Undefined if this type of device does not announce itself on the network. */
-  search?(network: DiscoveryNetwork): Promise<DeviceOutcome<readonly FoundDevice[]>>
+  search?(network: DiscoveryNetwork): Promise<DeviceOutcome<readonly DiscoveredPowerDevice[]>>
 }

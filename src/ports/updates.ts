@@ -1,6 +1,6 @@
 import type { DecisionStep } from '../core/decide.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
-import type { ProofOptions } from '../core/state/features/proofs.ts'
+import type { OutletTestOptions } from '../core/state/features/proofs.ts'
 import type { RunOptions, UpdateOrder } from '../core/state/features/updates.ts'
 import type { UpdateForecast } from '../core/updates/forecast/types.ts'
 import type { OutletTestPlan } from '../core/updates/proof/plan.ts'
@@ -20,9 +20,9 @@ export interface UpdatesControl {
    */
   plan(options: RunOptions): Promise<UpdatePlanResult>
   /** Returns the plan for an outlet test of one host, including anything that blocks the test. Has no side effects. */
-  planProof(options: ProofOptions): Promise<Result<{ plan: OutletTestPlan }, CodedFailure>>
+  planProof(options: OutletTestOptions): Promise<Result<{ plan: OutletTestPlan }, CodedFailure>>
   /** Rechecks the preconditions of a host's outlet test, and starts the test unless something blocks it. */
-  startOutletTest(options: ProofOptions, by: string): Promise<OrderResponse>
+  startOutletTest(options: OutletTestOptions, by: string): Promise<OrderResponse>
   /** Returns the time until the next update window, or 0 if a window is open or none is configured. */
   windowOpensInMs(): number
 }

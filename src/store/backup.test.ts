@@ -8,9 +8,9 @@ import { openOffline } from './offline.ts'
 import {
   createStoreTempDirectory,
   openOrFail,
-  putHost,
   removeDirectory,
   sampleEvent,
+  sampleHostChange,
   sampleHostRecord,
   timestampAt,
 } from './samples.ts'
@@ -41,7 +41,7 @@ describe('backup', () => {
     while (!done) {
       commits += 1
       const outcome = store.commit(
-        [putHost('pve1', commits % 32), putHost('pve2', commits % 32)],
+        [sampleHostChange('pve1', commits % 32), sampleHostChange('pve2', commits % 32)],
         [sampleEvent(`new ${commits}`)],
       )
       expect(outcome).toEqual({ ok: true })
@@ -98,7 +98,7 @@ describe('backup', () => {
     )
     const both = [store.backup(join(directory, 'a')), store.backup(join(directory, 'b'))]
     store.close()
-    expect(store.commit([putHost('pve1')], [])).toMatchObject({ ok: false, code: 'closed' })
+    expect(store.commit([sampleHostChange('pve1')], [])).toMatchObject({ ok: false, code: 'closed' })
     expect((await Promise.all(both)).map(({ ok }) => ok)).toEqual([true, true])
     expect(readdirSync(state)).toEqual(['state.sqlite'])
     openOrFail(state).close()
@@ -106,7 +106,7 @@ describe('backup', () => {
 
   test('a backup can replace the state file', async () => {
     const store = openOrFail(state)
-    store.commit([putHost('pve1', 2)], [sampleEvent('x')])
+    store.commit([sampleHostChange('pve1', 2)], [sampleEvent('x')])
     await store.backup(join(directory, 'state2.sqlite'))
     store.close()
     const restored = join(directory, 'restored')
@@ -121,7 +121,7 @@ describe('backup', () => {
 describe('a state that is not in use', () => {
   test('an offline state is read, exported and copied without being changed', async () => {
     const store = openOrFail(state)
-    store.commit([putHost('pve1', 2)], [sampleEvent('x')])
+    store.commit([sampleHostChange('pve1', 2)], [sampleEvent('x')])
     store.close()
     const before = readFileSync(join(state, 'state.sqlite'))
     const opening = offline()
@@ -132,7 +132,7 @@ describe('a state that is not in use', () => {
     opening.state.close()
     expect(readFileSync(join(state, 'state.sqlite')).equals(before)).toBe(true)
     const again = openOrFail(state)
-    expect(again.commit([putHost('pve3')], [])).toEqual({ ok: true })
+    expect(again.commit([sampleHostChange('pve3')], [])).toEqual({ ok: true })
     again.close()
   })
 
@@ -160,7 +160,7 @@ describe('a state that is not in use', () => {
 
   test('a read-only state file can be opened offline', () => {
     const store = openOrFail(state, { now: () => timestampAt(0) })
-    store.commit([putHost('pve1')], [])
+    store.commit([sampleHostChange('pve1')], [])
     store.close()
     chmodSync(store.file, 0o440)
     const opening = offline()

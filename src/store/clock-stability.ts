@@ -12,7 +12,7 @@ const CLOCK_TOLERANCE_MS = 60_000
  * Decides whether the wall clock is reliable enough to compute the age of a row. The clock is reliable once it has run
  * for ten minutes without a jump.
  */
-export class ClockStability {
+export class ClockStabilityTracker {
   #stableSince: Instant | undefined
 
   /**

@@ -1,7 +1,7 @@
 import type { HostDay, HostDayStore } from '../ports/host-archive.ts'
 import type { Writer } from './writer.ts'
 
-export class SqliteHostDays implements HostDayStore {
+export class SqliteHostDayStore implements HostDayStore {
   readonly #writer: Writer
 
   constructor(writer: Writer) {

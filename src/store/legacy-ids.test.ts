@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { commandIdentity } from '../io/process/command-secrets.ts'
+import { computeCommandId } from '../io/process/command-secrets.ts'
 import { alertUpdate } from './alerts/samples.ts'
 import { openBreadcrumbFolder } from './breadcrumbs.ts'
 import { replaceLegacyIds } from './legacy-ids.ts'
@@ -16,7 +16,7 @@ import {
 
 const WORDS = ['/usr/local/bin/outlet', '--password', 'hunter2 "x"', 'it\\s']
 const FORMER = `command ${JSON.stringify(WORDS)}`
-const NEW = commandIdentity(WORDS)
+const NEW = computeCommandId(WORDS)
 
 let directory: string
 beforeEach(() => {

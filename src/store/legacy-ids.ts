@@ -57,11 +57,11 @@ function scrubColumn(database: DatabaseSync, table: string, column: string): num
   for (const { text } of texts as { text: string }[]) {
     const scrubbed = replaceLegacyIds(text)
     // Skip values without a legacy ID. `replaceLegacyIds` may have changed such a value just by reformatting its JSON.
-    if (scrubbed === text || !mayContainArguments(text)) continue
+    if (scrubbed === text || !mayContainCommandArguments(text)) continue
     update.run(scrubbed, text)
     updatedCount += 1
   }
   return updatedCount
 }
 
-const mayContainArguments = (text: string): boolean => text.includes('command [') || /fence_[^"]*[@?]/.test(text)
+const mayContainCommandArguments = (text: string): boolean => text.includes('command [') || /fence_[^"]*[@?]/.test(text)

@@ -21,9 +21,9 @@ import { openStore } from './open.ts'
 import {
   createStoreTempDirectory,
   openOrFail,
-  putHost,
   removeDirectory,
   sampleEvent,
+  sampleHostChange,
   sampleHostRecord,
   timestampAt,
 } from './samples.ts'
@@ -48,7 +48,7 @@ function crashed(): void {
   )
   first.close()
   const store = openOrFail(directory)
-  store.commit([putHost('pve1', 3)], [sampleEvent('last')])
+  store.commit([sampleHostChange('pve1', 3)], [sampleEvent('last')])
   const saved = ['state.sqlite', 'state.sqlite-wal'].map((name) => [
     join(directory, name),
     join(directory, `${name}.kept`),
@@ -78,7 +78,7 @@ function expectRecovered(kept: Record<string, Buffer>): void {
     expect(readFileSync(join(directory, name)).equals(content), name).toBe(true)
   }
   expect(store.load().hosts).toEqual({})
-  expect(store.commit([putHost('pve9')], [sampleEvent('new')])).toEqual({ ok: true })
+  expect(store.commit([sampleHostChange('pve9')], [sampleEvent('new')])).toEqual({ ok: true })
   store.close()
   const again = open()
   if (!again.ok) throw new Error(again.sentence)
@@ -239,7 +239,7 @@ describe('opening is refused with a message and changes nothing', () => {
   test('a state that another store has open is refused', () => {
     const store = openOrFail(directory)
     refusedWith('in-use', 'another process is using it')
-    expect(store.commit([putHost('pve1')], [])).toEqual({ ok: true })
+    expect(store.commit([sampleHostChange('pve1')], [])).toEqual({ ok: true })
     store.close()
   })
 
@@ -346,7 +346,7 @@ describe('migrations', () => {
     const store = openOrFail(directory)
     expect(store.load().hosts).toEqual({ pve1: sampleHostRecord('pve1', 3) })
     expect(store.events({ limit: 1 })).toMatchObject({ events: [{ id: 7, sentence: 'before the alerts' }] })
-    expect(store.commit([putHost('pve2')], [sampleEvent('after')])).toEqual({ ok: true })
+    expect(store.commit([sampleHostChange('pve2')], [sampleEvent('after')])).toEqual({ ok: true })
     expect(await store.alerts.accept([alertUpdate()], 1)).toEqual({ ok: true })
     store.close()
     const again = openOrFail(directory)

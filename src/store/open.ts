@@ -3,7 +3,7 @@ import { dirname } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import { failure } from '../core/result.ts'
 import type { Instant } from '../core/time.ts'
-import type { UnreadableAlert } from './alerts/sql.ts'
+import type { QuarantinedAlertRow } from './alerts/sql.ts'
 import { readSnapshot, type UnreadableRow } from './entities.ts'
 import { type StoreResult, toStoreFailure } from './failure.ts'
 import { scrubLegacyIds } from './legacy-ids.ts'
@@ -26,14 +26,14 @@ export type StoreOptions = {
   /** The maximum number of rows to keep in each alert history table. The default is 200,000. */
   readonly maxAlerts?: number
   /** Called for every unreadable alert row after it has been moved to the `quarantine` table. */
-  readonly onUnreadableAlert?: (row: UnreadableAlert) => void
+  readonly onUnreadableAlert?: (row: QuarantinedAlertRow) => void
   readonly now: () => Instant
   /** Replaces the shipped migrations, for migration tests. */
   readonly migrations?: readonly Migration[]
 }
 
 /** Describes what `openStore` found, such as a missing or corrupt state file. */
-export type OpenReport = {
+export type StoreOpenReport = {
   /** True if a new state file was created, either on the first start or because the previous file was lost. */
   readonly created: boolean
   /**
@@ -48,7 +48,7 @@ export type OpenReport = {
   readonly unreadable: readonly UnreadableRow[]
 }
 
-export type OpenStoreResult = StoreResult<{ store: Store; found: OpenReport }>
+export type OpenStoreResult = StoreResult<{ store: Store; found: StoreOpenReport }>
 
 /**
  * Opens the state database, or creates it if it is missing. A damaged database does not prevent startup: it is renamed,
@@ -123,7 +123,7 @@ function createAndOpen(
   options: StoreOptions,
   file: string,
   migrations: readonly Migration[],
-  report: Omit<OpenReport, 'unreadable'>,
+  report: Omit<StoreOpenReport, 'unreadable'>,
 ): OpenStoreResult {
   const created = createDatabase(file, migrations)
   const openResult: OpenDatabaseResult = created.ok ? openDatabase(file, migrations) : created
@@ -137,7 +137,7 @@ function createAndOpen(
  * Scrubs legacy device IDs from the database, and ignores errors such as a full disk. The next start tries again, and
  * until then `readSnapshot` replaces the IDs in the rows that it loads.
  */
-function tryToScrubLegacyIds(database: DatabaseSync): void {
+function tryScrubLegacyIds(database: DatabaseSync): void {
   try {
     scrubLegacyIds(database, REQUIRED_TABLES)
   } catch {
@@ -149,11 +149,11 @@ function buildStore(
   database: DatabaseSync,
   options: StoreOptions,
   file: string,
-  report: Omit<OpenReport, 'unreadable'>,
+  report: Omit<StoreOpenReport, 'unreadable'>,
 ): OpenStoreResult {
   const { retentionMs = DEFAULT_RETENTION.retentionMs, maxEvents = DEFAULT_RETENTION.maxEvents } = options
   try {
-    tryToScrubLegacyIds(database)
+    tryScrubLegacyIds(database)
     const { unreadable } = readSnapshot(database)
     const { now, maxAlerts, onUnreadableAlert } = options
     const limits = { retentionMs, maxEvents, maxAlerts }
@@ -178,7 +178,7 @@ const AUXILIARY_SUFFIXES = ['-wal', '-shm', '-journal']
  * and moved later. A leftover database without its journal would be mistaken for a valid, older state.
  */
 function moveAside(file: string, wallMs: number): StoreResult<{ movedTo: string }> {
-  const movedTo = unusedCorruptFileName(file, wallMs)
+  const movedTo = findFreeQuarantinePath(file, wallMs)
   try {
     for (const suffix of ['', ...AUXILIARY_SUFFIXES]) {
       if (existsSync(file + suffix)) renameSync(file + suffix, movedTo + suffix)
@@ -190,7 +190,7 @@ function moveAside(file: string, wallMs: number): StoreResult<{ movedTo: string 
   }
 }
 
-function unusedCorruptFileName(file: string, wallMs: number): string {
+function findFreeQuarantinePath(file: string, wallMs: number): string {
   const stamp = new Date(wallMs).toISOString().replace(/[-:]|\.\d+/g, '')
   for (let count = 1; ; count += 1) {
     const name = `${file}.corrupt-${stamp}${count === 1 ? '' : `-${count}`}`

@@ -11,7 +11,7 @@ import { FakeBreadcrumbs, FakeProber, POLICY } from '../engine/testing/fakes.ts'
 import { ManualClock } from '../engine/testing/manual-clock.ts'
 import type { Journal } from '../ports/journal.ts'
 import { openStore } from './open.ts'
-import { JournalWithReserve } from './order-reserve.ts'
+import { DiskFullFallbackJournal } from './order-reserve.ts'
 import { createUnavailableStore } from './unavailable.ts'
 
 const HOST = POLICY.hosts[0]?.name ?? ''
@@ -37,7 +37,7 @@ function site() {
   let engine: Engine | undefined
   const restart = (on = database) => {
     engine?.close()
-    const journal = new JournalWithReserve(on, directory)
+    const journal = new DiskFullFallbackJournal(on, directory)
     engine = new Engine({
       clock,
       journal,

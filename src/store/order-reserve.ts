@@ -38,7 +38,7 @@ type Slot = { readonly sequence: number; readonly rows: readonly Change[] }
  * The file has two slots that are written alternately, so an interrupted write leaves the other slot intact. Each slot
  * holds gzipped JSON with a length prefix. The gzip checksum detects an incomplete write.
  */
-export class JournalWithReserve implements Journal {
+export class DiskFullFallbackJournal implements Journal {
   readonly #journal: Journal
   readonly #directory: string
   readonly #file: string

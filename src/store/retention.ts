@@ -1,6 +1,6 @@
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
 import type { Instant } from '../core/time.ts'
-import { ClockStability } from './clock-stability.ts'
+import { ClockStabilityTracker } from './clock-stability.ts'
 
 export type RetentionLimits = {
   /** Events older than this are removed. */
@@ -27,7 +27,7 @@ export class EventRetention {
   readonly #selectFirstUnexpired: StatementSync
   readonly #selectIdRange: StatementSync
   readonly #remove: StatementSync
-  readonly #clock = new ClockStability()
+  readonly #clock = new ClockStabilityTracker()
 
   constructor(database: DatabaseSync, limits: RetentionLimits) {
     this.#limits = limits

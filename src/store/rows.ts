@@ -8,7 +8,7 @@ import type { DurableCollectionName, DurableCollections } from '../core/state/ty
  * fields are preserved.
  */
 const timestampSchema = z.looseObject({ wallMs: z.number(), bootId: z.string(), monoMs: z.number() })
-const timedNoteSchema = z.looseObject({ at: timestampSchema, sentence: z.string() })
+const timestampedMessageSchema = z.looseObject({ at: timestampSchema, sentence: z.string() })
 const failureSchema = z.looseObject({ code: z.string(), sentence: z.string() })
 const outletRefSchema = z.looseObject({ device: z.string(), outlet: z.string() })
 const readingSchema = z.looseObject({ state: z.enum(['on', 'off', 'unknown']), at: timestampSchema })
@@ -29,7 +29,7 @@ const hostRowSchema = z.looseObject({
       onAt: timestampSchema.optional(),
     })
     .optional(),
-  lockout: timedNoteSchema.optional(),
+  lockout: timestampedMessageSchema.optional(),
   cycleTimes: z.array(timestampSchema).readonly(),
   bootGraceUntil: timestampSchema.optional(),
   backAt: timestampSchema.optional(),
@@ -40,7 +40,7 @@ const hostRowSchema = z.looseObject({
       sentAt: timestampSchema.optional(),
     })
     .optional(),
-  mappingSuspect: timedNoteSchema.optional(),
+  mappingSuspect: timestampedMessageSchema.optional(),
   mappingVerifiedAt: timestampSchema.optional(),
   provenOutlets: z.array(z.string()).readonly().optional(),
   proofs: z
@@ -132,7 +132,7 @@ const commandRowSchema = z.looseObject({
   armSeconds: z.number().optional(),
 })
 
-const pinRowSchema = z.looseObject({
+const pinnedDeviceRowSchema = z.looseObject({
   device: z.string(),
   deviceId: z.string(),
   model: z.string(),
@@ -261,14 +261,14 @@ const powerOutageRowSchema = z.looseObject({
       attempt: retryStateSchema,
     }),
   ),
-  timeline: z.array(timedNoteSchema).readonly(),
+  timeline: z.array(timestampedMessageSchema).readonly(),
 })
 
-const learnedTimeRowSchema = z.looseObject({ key: z.string(), tookMs: z.array(z.number()).readonly() })
+const measuredDurationsRowSchema = z.looseObject({ key: z.string(), tookMs: z.array(z.number()).readonly() })
 
 const stringListSchema = z.array(z.string()).readonly()
 
-const updatedHostSchema = z.looseObject({
+const hostUpdateSchema = z.looseObject({
   host: z.string(),
   cluster: z.string(),
   step: z.enum(HOST_STEPS),
@@ -293,10 +293,10 @@ const updateRunRowSchema = z.looseObject({
   id: z.string(),
   startedAt: timestampSchema,
   turn: z.number(),
-  hosts: z.array(updatedHostSchema).readonly(),
+  hosts: z.array(hostUpdateSchema).readonly(),
   lastAction: z.looseObject({ id: z.string(), attempts: z.number(), at: timestampSchema }).optional(),
-  paused: timedNoteSchema.optional(),
-  ended: timedNoteSchema.optional(),
+  paused: timestampedMessageSchema.optional(),
+  ended: timestampedMessageSchema.optional(),
 })
 
 const disarmRowSchema = z
@@ -348,12 +348,12 @@ export const ROW_SCHEMAS = {
   requests: requestRowSchema,
   operations: operationRowSchema,
   commands: commandRowSchema,
-  pins: pinRowSchema,
+  pins: pinnedDeviceRowSchema,
   outlets: outletRowSchema,
   alerts: alertRowSchema,
   upsUnits: upsUnitRowSchema,
   powerOutages: powerOutageRowSchema,
-  learnedTimes: learnedTimeRowSchema,
+  learnedTimes: measuredDurationsRowSchema,
   updateRuns: updateRunRowSchema,
   disarms: disarmRowSchema,
   guestRecords: guestRowSchema,
@@ -361,11 +361,11 @@ export const ROW_SCHEMAS = {
 } as const
 
 /** A compile-time check that the schemas accept every record that the core can produce. */
-type RejectedCollections = {
+type SchemaMismatchCollections = {
   [C in DurableCollectionName]: DurableCollections[C][string] extends z.input<(typeof ROW_SCHEMAS)[C]> ? never : C
 }[DurableCollectionName]
-const schemasAcceptAll: [RejectedCollections] extends [never] ? true : RejectedCollections = true
-void schemasAcceptAll
+const rowSchemasTypeCheck: [SchemaMismatchCollections] extends [never] ? true : SchemaMismatchCollections = true
+void rowSchemasTypeCheck
 
 /** Returns the reason why a row is invalid, or undefined if it is valid. */
 export function rowValidationError(collection: DurableCollectionName, value: unknown): string | undefined {

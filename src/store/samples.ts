@@ -33,7 +33,7 @@ export function sampleHostRecord(host: string, cycles = 0): HostRecord {
   return { host, cycleTimes: Array.from({ length: cycles }, (_, index) => timestampAt(index)) }
 }
 
-export function putHost(host: string, cycles = 0): Change {
+export function sampleHostChange(host: string, cycles = 0): Change {
   return { collection: 'hosts', key: host, value: sampleHostRecord(host, cycles) }
 }
 

@@ -10,9 +10,9 @@ import { openDatabase } from './open-database.ts'
 import {
   createStoreTempDirectory,
   openOrFail,
-  putHost,
   removeDirectory,
   sampleEvent,
+  sampleHostChange,
   sampleHostRecord,
   samplePowerOperation,
   samplePowerRequest,
@@ -55,8 +55,8 @@ describe('commit and load', () => {
   test('committed data survives a restart', () => {
     const store = openOrFail(directory)
     const changes: Change[] = [
-      putHost('pve1', 2),
-      putHost('pve2'),
+      sampleHostChange('pve1', 2),
+      sampleHostChange('pve2'),
       { collection: 'requests', key: 'c1', value: samplePowerRequest },
       { collection: 'operations', key: 'i1', value: samplePowerOperation },
       { collection: 'meta', key: 'meta', value: { key: 'meta', epoch: 3, nextId: 17 } },
@@ -78,7 +78,14 @@ describe('commit and load', () => {
 
   test('the last of several changes to one key in a commit wins', () => {
     const store = openOrFail(directory)
-    store.commit([putHost('pve1', 1), { collection: 'hosts', key: 'pve1', value: undefined }, putHost('pve1', 5)], [])
+    store.commit(
+      [
+        sampleHostChange('pve1', 1),
+        { collection: 'hosts', key: 'pve1', value: undefined },
+        sampleHostChange('pve1', 5),
+      ],
+      [],
+    )
     expect(store.load().hosts.pve1).toEqual(sampleHostRecord('pve1', 5))
     store.close()
   })
@@ -87,7 +94,7 @@ describe('commit and load', () => {
     const store = openOrFail(directory)
     const names = ['__proto__', 'constructor', '', 'ünïcode 🦫', "a'b;--", 'x/y']
     store.commit(
-      names.map((name) => putHost(name)),
+      names.map((name) => sampleHostChange(name)),
       [],
     )
     store.close()
@@ -98,7 +105,7 @@ describe('commit and load', () => {
 
   test('volatile changes and empty commits write nothing', () => {
     const store = openOrFail(directory)
-    store.commit([putHost('pve1')], [])
+    store.commit([sampleHostChange('pve1')], [])
     const before = statSync(`${file()}-wal`)
     const volatile: Change = { collection: 'liveDevices', key: 'strip', value: undefined }
     expect(store.commit([], [])).toEqual({ ok: true })
@@ -114,7 +121,7 @@ describe('a failing commit', () => {
     const store = openOrFail(directory)
     const broken = { ...samplePowerOperation, holdMs: Number.NaN }
     const outcome = store.commit(
-      [putHost('pve1'), { collection: 'operations', key: 'i1', value: broken }],
+      [sampleHostChange('pve1'), { collection: 'operations', key: 'i1', value: broken }],
       [sampleEvent('x')],
     )
     expect(outcome).toMatchObject({ ok: false, code: 'invalid' })
@@ -126,10 +133,13 @@ describe('a failing commit', () => {
   test('one invalid event fails the whole commit', () => {
     const store = openOrFail(directory)
     const bad = sampleEvent('bad', { at: { ...timestampAt(0), wallMs: Number.NaN } })
-    expect(store.commit([putHost('pve1')], [sampleEvent('good'), bad])).toMatchObject({ ok: false, code: 'invalid' })
+    expect(store.commit([sampleHostChange('pve1')], [sampleEvent('good'), bad])).toMatchObject({
+      ok: false,
+      code: 'invalid',
+    })
     expect(store.load()).toEqual(EMPTY)
     expect(eventsOf(store)).toEqual([])
-    expect(store.commit([putHost('pve1')], [])).toEqual({ ok: true })
+    expect(store.commit([sampleHostChange('pve1')], [])).toEqual({ ok: true })
     store.close()
   })
 
@@ -137,7 +147,7 @@ describe('a failing commit', () => {
     const store = openOrFail(directory)
     store.close()
     store.close()
-    expect(store.commit([putHost('pve1')], [])).toMatchObject({ ok: false, code: 'closed' })
+    expect(store.commit([sampleHostChange('pve1')], [])).toMatchObject({ ok: false, code: 'closed' })
     expect(store.prune()).toMatchObject({ ok: false, code: 'closed' })
     expect(store.events({ limit: 1 })).toMatchObject({ ok: false, code: 'closed' })
     expect(await store.backup(join(directory, 'b'))).toMatchObject({ ok: false, code: 'closed' })
@@ -146,9 +156,9 @@ describe('a failing commit', () => {
 
   test.each(['state.sqlite', 'state.sqlite-wal'])('the store notices that %s was removed while in use', (name) => {
     const store = openOrFail(directory)
-    expect(store.commit([putHost('pve1')], [])).toEqual({ ok: true })
+    expect(store.commit([sampleHostChange('pve1')], [])).toEqual({ ok: true })
     unlinkSync(join(directory, name))
-    const outcome = store.commit([putHost('pve2')], [])
+    const outcome = store.commit([sampleHostChange('pve2')], [])
     expect(outcome).toMatchObject({ ok: false, code: 'io' })
     expect(outcome).toHaveProperty('sentence', expect.stringContaining('was removed or replaced'))
     store.close()
@@ -157,9 +167,9 @@ describe('a failing commit', () => {
   test('a state replaced while in use is noticed, and works again when put back', () => {
     const store = openOrFail(directory)
     renameSync(file(), join(directory, 'elsewhere'))
-    expect(store.commit([putHost('pve1')], [])).toMatchObject({ ok: false, code: 'io' })
+    expect(store.commit([sampleHostChange('pve1')], [])).toMatchObject({ ok: false, code: 'io' })
     renameSync(join(directory, 'elsewhere'), file())
-    expect(store.commit([putHost('pve1')], [])).toEqual({ ok: true })
+    expect(store.commit([sampleHostChange('pve1')], [])).toEqual({ ok: true })
     store.close()
   })
 })
@@ -171,17 +181,20 @@ test('a commit fails entirely on a full disk, and the next one succeeds once the
   const { database } = opening
   const settings = { file: file(), retentionMs: 1, maxEvents: 10, now: () => timestampAt(0), unreadable: [] }
   const store = new SqliteStore(database, settings)
-  store.commit([putHost('pve1', 1)], [sampleEvent('before')])
+  store.commit([sampleHostChange('pve1', 1)], [sampleEvent('before')])
   const { page_count: pages } = database.prepare('pragma page_count').get() as { page_count: number }
   database.exec(`pragma max_page_count = ${pages}`)
   const large = Array.from({ length: 100 }, () => sampleEvent('x'.repeat(1_000)))
   for (let attempt = 0; attempt < 3; attempt += 1) {
-    expect(store.commit([putHost('pve1', 9), putHost('pve2')], large)).toMatchObject({ ok: false, code: 'full' })
+    expect(store.commit([sampleHostChange('pve1', 9), sampleHostChange('pve2')], large)).toMatchObject({
+      ok: false,
+      code: 'full',
+    })
     expect(store.load().hosts).toEqual({ pve1: sampleHostRecord('pve1', 1) })
     expect(eventsOf(store)).toEqual(['before'])
   }
   database.exec(`pragma max_page_count = ${pages + 1_000}`)
-  expect(store.commit([putHost('pve1', 2)], large)).toEqual({ ok: true })
+  expect(store.commit([sampleHostChange('pve1', 2)], large)).toEqual({ ok: true })
   expect(eventsOf(store)).toHaveLength(100)
   store.close()
   const again = openOrFail(directory)
@@ -193,7 +206,11 @@ describe('unreadable rows', () => {
   const damage = (sql: string) => {
     const store = openOrFail(directory)
     store.commit(
-      [putHost('pve1'), putHost('pve2'), { collection: 'operations', key: 'i1', value: samplePowerOperation }],
+      [
+        sampleHostChange('pve1'),
+        sampleHostChange('pve2'),
+        { collection: 'operations', key: 'i1', value: samplePowerOperation },
+      ],
       [],
     )
     store.close()
@@ -217,7 +234,7 @@ describe('unreadable rows', () => {
       hosts: { pve2: sampleHostRecord('pve2') },
       operations: { i1: samplePowerOperation },
     })
-    expect(opening.store.commit([putHost('pve1', 1)], [])).toEqual({ ok: true })
+    expect(opening.store.commit([sampleHostChange('pve1', 1)], [])).toEqual({ ok: true })
     opening.store.close()
     const database = new DatabaseSync(file())
     expect(database.prepare('select collection, key, found_wall_ms from quarantine').all()).toMatchObject([
@@ -232,7 +249,7 @@ describe('unreadable rows', () => {
   test('rows of a collection that this version does not know stay where they are', () => {
     damage(`insert into entity values ('drills', 'd1', 'anything')`)
     const store = openOrFail(directory)
-    store.commit([putHost('pve3')], [])
+    store.commit([sampleHostChange('pve3')], [])
     store.close()
     const database = new DatabaseSync(file())
     expect(database.prepare(`select value from entity where collection = 'drills'`).get()).toEqual({
@@ -244,7 +261,7 @@ describe('unreadable rows', () => {
 
 test('nothing but the state is left behind after a clean close', () => {
   const store = openOrFail(directory)
-  store.commit([putHost('pve1')], [sampleEvent('x')])
+  store.commit([sampleHostChange('pve1')], [sampleEvent('x')])
   store.close()
   expect(readdirSync(directory)).toEqual(['state.sqlite'])
   rmSync(file())

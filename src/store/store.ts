@@ -6,18 +6,18 @@ import type { Instant } from '../core/time.ts'
 import type { AlertStore } from '../ports/alert-store.ts'
 import type { HostDayStore } from '../ports/host-archive.ts'
 import type { CommitOutcome, Journal } from '../ports/journal.ts'
-import type { JournalTails } from '../ports/journal-tails.ts'
+import type { JournalTailStore } from '../ports/journal-tails.ts'
 import { SqliteAlertStore } from './alerts/alert-store.ts'
-import { encodeIncoming } from './alerts/inbox.ts'
+import { encodeInboxItems } from './alerts/inbox.ts'
 import { AlertRetention, DEFAULT_MAX_ALERTS } from './alerts/retention.ts'
-import type { UnreadableAlert } from './alerts/sql.ts'
+import type { QuarantinedAlertRow } from './alerts/sql.ts'
 import { type BackupOutcome, backUpDatabase } from './backup.ts'
 import { EntityWriter, encodeRows, type RowWrite, readSnapshot, type UnreadableRow } from './entities.ts'
 import { type EventQuery, EventWriter, readEvents, type StoredEvent } from './event-history.ts'
 import { type StoreFailure, type StoreResult, toStoreFailure } from './failure.ts'
-import { SqliteHostDays } from './host-days.ts'
+import { SqliteHostDayStore } from './host-days.ts'
 import { EventRetention } from './retention.ts'
-import { SqliteJournalTails } from './tails/journal-tails.ts'
+import { SqliteJournalTailStore } from './tails/journal-tails.ts'
 import { Writer } from './writer.ts'
 
 export type EventsOutcome = StoreResult<{ events: readonly StoredEvent[] }>
@@ -28,7 +28,7 @@ export type Store = Journal & {
   /** The alert tables in the same database. */
   readonly alerts: AlertStore
   /** The most recent lines of each node's system journal, which are stored in the same database. */
-  readonly tails: JournalTails
+  readonly tails: JournalTailStore
   readonly hostDays: HostDayStore
   /** Returns the matching events, newest first. */
   events(query: EventQuery): EventsOutcome
@@ -53,7 +53,7 @@ type SqliteStoreOptions = {
   readonly now: () => Instant
   readonly unreadable: readonly UnreadableRow[]
   readonly maxAlerts?: number
-  readonly onUnreadableAlert?: (row: UnreadableAlert) => void
+  readonly onUnreadableAlert?: (row: QuarantinedAlertRow) => void
 }
 
 /** The data of one commit. */
@@ -62,7 +62,7 @@ type CommitData = { readonly rows: readonly RowWrite[]; readonly events: readonl
 export class SqliteStore implements Store {
   readonly file: string
   readonly alerts: SqliteAlertStore
-  readonly tails: SqliteJournalTails
+  readonly tails: SqliteJournalTailStore
   readonly hostDays: HostDayStore
   readonly #database: DatabaseSync
   readonly #writer: Writer
@@ -88,8 +88,8 @@ export class SqliteStore implements Store {
     this.#events = new EventWriter(database)
     this.#retention = new EventRetention(database, options)
     this.#alertRetention = new AlertRetention(this.#writer, { retentionMs, maxAlerts })
-    this.tails = new SqliteJournalTails(this.#writer)
-    this.hostDays = new SqliteHostDays(this.#writer)
+    this.tails = new SqliteJournalTailStore(this.#writer)
+    this.hostDays = new SqliteHostDayStore(this.#writer)
     const wallMs = () => this.#now().wallMs
     this.alerts = new SqliteAlertStore(this.#writer, { wallMs, onUnreadable: onUnreadableAlert })
     // An empty commit moves the unreadable rows to the quarantine table. If the disk is full, the next commit tries
@@ -116,7 +116,7 @@ export class SqliteStore implements Store {
     if ('invalid' in encoded) return malformedRecordFailure(encoded.invalid)
     if (encoded.rows.length === 0 && events.length === 0 && incoming.length === 0) return { ok: true }
     if (incoming.length === 0) return this.#commit({ rows: encoded.rows, events })
-    const alerts = encodeIncoming(incoming)
+    const alerts = encodeInboxItems(incoming)
     if ('invalid' in alerts) return malformedRecordFailure(`alert ${alerts.invalid}`)
     return this.#commit({ rows: encoded.rows, events, incoming: alerts.json })
   }

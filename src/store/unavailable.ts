@@ -2,7 +2,7 @@ import { EMPTY_SNAPSHOT } from '../core/state/initial.ts'
 import type { AlertStore } from '../ports/alert-store.ts'
 import type { StoreFailure } from './failure.ts'
 import type { Store } from './store.ts'
-import { MemoryJournalTails } from './tails/memory-tails.ts'
+import { MemoryJournalTailStore } from './tails/memory-tails.ts'
 
 /**
  * Returns a placeholder store for use when the state database cannot be opened, for example on a full or failing disk.
@@ -13,7 +13,7 @@ export function createUnavailableStore(file: string, failure: StoreFailure): Sto
   return {
     file,
     alerts: createUnavailableAlertStore(failure),
-    tails: new MemoryJournalTails(failure),
+    tails: new MemoryJournalTailStore(failure),
     hostDays: { days: () => [], save: () => false },
     load: () => EMPTY_SNAPSHOT,
     commit: () => failure,

@@ -1,7 +1,13 @@
 import { writeSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { InboxRow } from '../../src/ports/alert-store.ts'
-import { alertUpdate, delivery, eventForIncident, incident, notification } from '../../src/store/alerts/samples.ts'
+import {
+  alertUpdate,
+  sampleDelivery,
+  sampleIncident,
+  sampleIncidentEvent,
+  sampleNotification,
+} from '../../src/store/alerts/samples.ts'
 import { openStore } from '../../src/store/open.ts'
 import { sampleEvent } from '../../src/store/samples.ts'
 
@@ -48,10 +54,10 @@ async function dispatcher(): Promise<void> {
       const found = rows.inbox(25)
       for (const row of found)
         for (const name of namesOf(row)) {
-          const { id } = rows.insertIncident(incident(name, { status: 'notice' }))
-          const events = [eventForIncident(id)]
-          const made = rows.insertNotification(notification(), events)
-          rows.insertDelivery(delivery({ notification: made.id }), events)
+          const { id } = rows.insertIncident(sampleIncident(name, { status: 'notice' }))
+          const events = [sampleIncidentEvent(id)]
+          const made = rows.insertNotification(sampleNotification(), events)
+          rows.insertDelivery(sampleDelivery({ notification: made.id }), events)
         }
       rows.removeInboxRows(found.map(({ id }) => id))
       const sent = rows.nextDelivery('discord', now().wallMs)

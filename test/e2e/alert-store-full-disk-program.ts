@@ -1,8 +1,14 @@
 import { closeSync, openSync, truncateSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import type { CommitOutcome } from '../../src/ports/journal.ts'
-import { alertUpdate, delivery, eventForIncident, incident, sampleNote } from '../../src/store/alerts/samples.ts'
-import { openOrFail, putHost, sampleEvent } from '../../src/store/samples.ts'
+import {
+  alertUpdate,
+  sampleDelivery,
+  sampleIncident,
+  sampleIncidentEvent,
+  sampleNote,
+} from '../../src/store/alerts/samples.ts'
+import { openOrFail, sampleEvent, sampleHostChange } from '../../src/store/samples.ts'
 
 /** Runs in its own mount namespace and fills a small disk while alerts come in. Prints the outcome of each alert. */
 const disk = process.argv[2] as string
@@ -48,11 +54,11 @@ let last = await group()
 for (let tries = 0; last > 0 && tries < 100; tries += 1) last = await group()
 const whileFull = {
   rerun: [await group(), await group()],
-  commit: store.commit([putHost('pve1')], [sampleEvent('x'.repeat(60_000))], [sampleNote]),
+  commit: store.commit([sampleHostChange('pve1')], [sampleEvent('x'.repeat(60_000))], [sampleNote]),
   transact: alerts.transact((rows) => {
     for (let index = 0; index < 50; index += 1) {
-      const { id } = rows.insertIncident(incident(`f${index}`, { annotations: { summary: 'x'.repeat(2_000) } }))
-      rows.insertDelivery(delivery(), [eventForIncident(id)])
+      const { id } = rows.insertIncident(sampleIncident(`f${index}`, { annotations: { summary: 'x'.repeat(2_000) } }))
+      rows.insertDelivery(sampleDelivery(), [sampleIncidentEvent(id)])
     }
   }),
   incidents: alerts.listIncidents({ limit: 100 }).length,
@@ -61,7 +67,7 @@ const whileFull = {
   hosts: Object.keys(store.load().hosts),
 }
 truncateSync(ballast, 0)
-const afterwards = { group: await group(), commit: store.commit([putHost('pve2')], [], [sampleNote]) }
+const afterwards = { group: await group(), commit: store.commit([sampleHostChange('pve2')], [], [sampleNote]) }
 store.close()
 
 const again = openOrFail(directory)

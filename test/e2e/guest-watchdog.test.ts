@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { PacedClock } from '../../src/app/system-clock.ts'
-import type { Exit } from '../../src/cli/exit-codes.ts'
+import type { ExitStatus } from '../../src/cli/exit-codes.ts'
 import { buildProgram } from '../../src/cli/program.ts'
 import { createProcessTerminal } from '../../src/cli/terminal.ts'
 import { createMetrics } from '../../src/http/metrics/metrics.ts'
@@ -15,12 +15,12 @@ import { openSite } from './site/lab-site.ts'
 const PACE = 8
 
 async function command(stateDirectory: string, line: string) {
-  const ended = { exit: 'ok' as Exit, text: '' }
+  const ended = { exit: 'ok' as ExitStatus, text: '' }
   const write = (text: string) => {
     ended.text += `${text}\n`
   }
   const terminal = { ...createProcessTerminal({ NO_COLOR: '1' }), out: write, raw: write, err: write, canPrompt: false }
-  const setExitStatus = (exit: Exit) => Object.assign(ended, { exit })
+  const setExitStatus = (exit: ExitStatus) => Object.assign(ended, { exit })
   const program = buildProgram({ terminal, env: {}, globals: () => ({ stateDirectory }), setExitStatus })
   await program.parseAsync(line.split(' '), { from: 'user' })
   return ended
@@ -58,7 +58,7 @@ test('an unfed watchdog is found, set up and tested, a hung VM is recovered, and
   const running = await InProcess.start(site, new PacedClock(PACE))
   context.onTestFinished(() => running.stop())
   const run = (line: string) => command(stateDirectory, line)
-  const shows = (exit: Exit, pattern: RegExp) => ({ exit, text: expect.stringMatching(pattern) })
+  const shows = (exit: ExitStatus, pattern: RegExp) => ({ exit, text: expect.stringMatching(pattern) })
   const metrics = createMetrics(running.daemon)
   const resets = (vmid: number) =>
     `proxmox_watchdog_guest_resets_total{cluster="main",guest="qemu/${vmid}",cause="watchdog"}`

@@ -13,7 +13,7 @@ import {
   startLab,
   type Transport,
 } from '../../src/lab/servers/index.ts'
-import { FREE_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
+import { EPHEMERAL_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
 import type { DeviceOutcome, OutletReading, PowerDevice } from '../../src/ports/power-device.ts'
 import { smallLab } from './site/lab-site.ts'
 import { slowness } from './site/slowness.ts'
@@ -59,7 +59,7 @@ async function bench(
   options: Partial<LabOptions> = {},
   settings: object = {},
 ): Promise<Bench> {
-  const lab = await startLab({ spec: smallLab(), network: await reserveSubnet(), ports: FREE_PORTS, ...options })
+  const lab = await startLab({ spec: smallLab(), network: await reserveSubnet(), ports: EPHEMERAL_PORTS, ...options })
   const strip = lab.strip('strip')
   const slow = await recentSlowness()
   const device = await kasaDriver.create(

@@ -7,7 +7,7 @@ import { createDisarmStore, DisarmService } from '../../src/engine/node-watchdog
 import { createTestRunner } from '../../src/engine/testing/runner.ts'
 import { MemoryServiceJournal } from '../../src/engine/testing/service-journal.ts'
 import { LAB_API_TOKEN, startLab } from '../../src/lab/servers/index.ts'
-import { FREE_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
+import { EPHEMERAL_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
 import { type ClusterSpec, homeLabWithCluster } from '../../src/lab/world/index.ts'
 
 const NETWORK = await reserveSubnet()
@@ -20,7 +20,7 @@ afterEach(async () => {
 async function site(over: Partial<ClusterSpec> = {}) {
   const spec = homeLabWithCluster()
   const clusters = [{ ...spec.clusters![0]!, ...over }]
-  const lab = await startLab({ spec: { ...spec, clusters }, network: NETWORK, ports: FREE_PORTS, timeScale: 20 })
+  const lab = await startLab({ spec: { ...spec, clusters }, network: NETWORK, ports: EPHEMERAL_PORTS, timeScale: 20 })
   cleanup.push(() => lab.stop())
   const clock = new SystemClock()
   const nodes = lab.state().hosts.filter(({ name }) => name.startsWith('pve'))

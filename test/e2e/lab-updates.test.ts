@@ -12,7 +12,7 @@ import { UpdateLoop } from '../../src/engine/updates/update-loop.ts'
 import { LAB_API_TOKEN, startLab } from '../../src/lab/servers/index.ts'
 import { ALL_PRIVILEGES } from '../../src/lab/servers/pve/options.ts'
 import { SimulatedNodes } from '../../src/lab/servers/simulated-nodes.ts'
-import { FREE_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
+import { EPHEMERAL_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
 import type { Cluster } from '../../src/lab/world/index.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { GUESTS, type SiteOptions, updateSite } from '../sim/updates/site.ts'
@@ -40,7 +40,7 @@ async function open(options: SiteOptions, privileges: readonly string[] = ALL_PR
   })
   const { id, secret } = LAB_API_TOKEN
   const proxmox = { tokens: { [id]: { secret, grants: { '/': privileges } } } }
-  const lab = await startLab({ spec, network: NETWORK, ports: FREE_PORTS, realMs: () => nowMs, proxmox })
+  const lab = await startLab({ spec, network: NETWORK, ports: EPHEMERAL_PORTS, realMs: () => nowMs, proxmox })
   const cluster = lab.world.clusters[0] as Cluster
   const endpoints = lab
     .state()

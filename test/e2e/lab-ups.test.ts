@@ -4,12 +4,12 @@ import { watchNut } from '../../src/clients/nut/watch.ts'
 import { InMemorySecret } from '../../src/config/secret.ts'
 import type { UpsReading } from '../../src/core/state/features/ups-observation.ts'
 import { LAB_UPSD_USER, startLab } from '../../src/lab/servers/index.ts'
-import { FREE_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
+import { EPHEMERAL_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
 import { homeLabWithUps } from '../../src/lab/world/index.ts'
 import { until } from './site/until.ts'
 
 test('the NUT client can read the UPS of the lab', async (context) => {
-  const lab = await startLab({ spec: homeLabWithUps(), network: await reserveSubnet(), ports: FREE_PORTS })
+  const lab = await startLab({ spec: homeLabWithUps(), network: await reserveSubnet(), ports: EPHEMERAL_PORTS })
   context.onTestFinished(() => lab.stop())
   const upsd = lab.state().upsd as NonNullable<ReturnType<typeof lab.state>['upsd']>
   const password = new InMemorySecret(LAB_UPSD_USER.password)

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { LAB_API_TOKEN, LAB_CERTIFICATE, startLab } from '../../src/lab/servers/index.ts'
-import { FREE_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
+import { EPHEMERAL_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
 import { homeLabWithCluster } from '../../src/lab/world/index.ts'
 import { parseMail } from '../peers/mail.ts'
 import { MailServer } from '../peers/smtp.ts'
@@ -15,7 +15,7 @@ test('an isolated node triggers an e-mail about lost quorum', async (context) =>
     spec: homeLabWithCluster(),
     network: await reserveSubnet(),
     timeScale: 10,
-    ports: FREE_PORTS,
+    ports: EPHEMERAL_PORTS,
   })
   onTestFinished(() => lab.stop())
   const server = await MailServer.open('none')

@@ -8,9 +8,9 @@ import type { RebootReport } from '../../src/engine/reboots/deps.ts'
 import { RebootWatch } from '../../src/engine/reboots/reboot-watch.ts'
 import { LAB_CERTIFICATE } from '../../src/lab/servers/certificate.ts'
 import { LAB_API_TOKEN, type Lab, startLab } from '../../src/lab/servers/index.ts'
-import { FREE_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
+import { EPHEMERAL_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
 import { homeLabWithCluster } from '../../src/lab/world/index.ts'
-import { MemoryJournalTails } from '../../src/store/tails/memory-tails.ts'
+import { MemoryJournalTailStore } from '../../src/store/tails/memory-tails.ts'
 import { paceFor } from './site/slowness.ts'
 
 /** A journal counts as stale after one lab minute without a read. This pace leaves a busy machine 3 s for that. */
@@ -27,7 +27,7 @@ async function start() {
   const lab = await startLab({
     spec: homeLabWithCluster(),
     network: await reserveSubnet(),
-    ports: FREE_PORTS,
+    ports: EPHEMERAL_PORTS,
     timeScale: pace,
   })
   cleanup.push(() => lab.stop())
@@ -54,7 +54,7 @@ async function start() {
   const reboots = new RebootWatch({
     clock,
     clusters: [{ watch, canReadJournals: true, findHostName: (node) => node }],
-    tails: new MemoryJournalTails(),
+    tails: new MemoryJournalTailStore(),
     rebootCallbacks: {
       onReboot: (one) => rebooted.push(one),
       onFenceWarning: ({ node }, _, holds, sentence) => messages.push(`${node} ${holds} ${sentence}`),

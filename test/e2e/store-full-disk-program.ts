@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { openBreadcrumbFolder } from '../../src/store/breadcrumbs.ts'
 import { acquireLock } from '../../src/store/lock.ts'
 import { openStore } from '../../src/store/open.ts'
-import { openOrFail, putHost, sampleBreadcrumb, sampleEvent, timestampAt } from '../../src/store/samples.ts'
+import { openOrFail, sampleBreadcrumb, sampleEvent, sampleHostChange, timestampAt } from '../../src/store/samples.ts'
 
 /** Runs in its own mount namespace and fills a small disk. Prints the results of the store's operations. */
 const disk = process.argv[2] as string
@@ -27,7 +27,7 @@ const big = (name: string) => sampleEvent(name.padEnd(60_000, '.'))
 
 const store = openOrFail(directory)
 const marks = openBreadcrumbFolder(directory)
-const before = [store.commit([putHost('pve1', 1)], [sampleEvent('before')]), marks.put(sampleBreadcrumb())]
+const before = [store.commit([sampleHostChange('pve1', 1)], [sampleEvent('before')]), marks.put(sampleBreadcrumb())]
 store.close()
 fill()
 
@@ -37,8 +37,8 @@ const full = opening.store
 const whileFull = {
   opens: opening.found,
   hosts: Object.keys(full.load().hosts),
-  commit: full.commit([putHost('pve1', 9), putHost('pve2')], [big('never')]),
-  rerun: full.commit([putHost('pve2')], [big('never')]),
+  commit: full.commit([sampleHostChange('pve1', 9), sampleHostChange('pve2')], [big('never')]),
+  rerun: full.commit([sampleHostChange('pve2')], [big('never')]),
   put: marks.put(sampleBreadcrumb({ operation: 'i2' })),
   replace: marks.put(sampleBreadcrumb({ reason: 'replaced'.repeat(1_000) })),
   breadcrumbs: marks.list(),
@@ -54,7 +54,7 @@ const newState = openStore({ directory: join(disk, 'state', 'breadcrumbs'), now:
 
 free()
 const afterwards = {
-  commit: full.commit([putHost('pve1', 2), putHost('pve3')], [big('after')]),
+  commit: full.commit([sampleHostChange('pve1', 2), sampleHostChange('pve3')], [big('after')]),
   put: marks.put(sampleBreadcrumb({ operation: 'i3' })),
 }
 full.close()

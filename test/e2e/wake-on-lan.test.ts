@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { openNetworkCard } from '../../src/lab/servers/switches/network-card.ts'
+import { listenForWakeOnLan } from '../../src/lab/servers/switches/network-card.ts'
 import { run } from '../faces/command-line.ts'
 import { openSite } from './site/lab-site.ts'
 
@@ -7,7 +7,7 @@ const mac = 'bc:24:11:00:00:01'
 
 test('`outlets on` wakes a host that has no power device, once a reload has added its MAC address', async (context) => {
   const site = await openSite(context)
-  const card = await openNetworkCard(site.lab.world, 'pve1', mac, site.address)
+  const card = await listenForWakeOnLan(site.lab.world, 'pve1', mac, site.address)
   context.onTestFinished(() => void card.close())
   const daemon = await site.startWatching()
   const wakeOnLan = { mac, broadcast: site.address, port: card.address().port }

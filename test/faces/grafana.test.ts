@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { parse, stringify } from 'yaml'
 import { NO_DATA_TEXT } from '../../scripts/grafana/checks.ts'
-import { generatedDashboards } from '../../scripts/grafana/files.ts'
+import { generateDashboardFiles } from '../../scripts/grafana/files.ts'
 import { LAB_UPSD_USER } from '../../src/lab/servers/index.ts'
 import { homeLabWithUps } from '../../src/lab/world/index.ts'
 import type { DaemonProcess } from '../e2e/site/daemon-process.ts'
@@ -15,7 +15,7 @@ import { type Prometheus, startPrometheus } from '../peers/prometheus.ts'
 const missing = missingPeers('prometheus')
 if (missing !== undefined) console.warn(`skipped: the dashboards with a real Prometheus: ${missing}`)
 
-const dashboards = Object.values(generatedDashboards()).map((text) => JSON.parse(text))
+const dashboards = Object.values(generateDashboardFiles()).map((text) => JSON.parse(text))
 const [CLUSTER, WAIT] = ['main', 100]
 
 /** This matches docs/prometheus-setup.md, because the dashboards depend on the job names and on `instance`. */

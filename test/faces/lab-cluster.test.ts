@@ -3,7 +3,7 @@ import { clusterListSchema, guestListSchema, historySchema } from '../../src/api
 import { SystemClock } from '../../src/app/system-clock.ts'
 import { watchCluster } from '../../src/clients/proxmox/watch.ts'
 import { LAB_API_TOKEN, type Lab, startLab } from '../../src/lab/servers/index.ts'
-import { FREE_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
+import { EPHEMERAL_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
 import { homeLabWithCluster } from '../../src/lab/world/index.ts'
 import type { ClusterWatch } from '../../src/ports/cluster.ts'
 import { FakeDaemon } from './fake-daemon.ts'
@@ -17,7 +17,12 @@ let served: TestServer
 
 /** The real client polls the lab's API over TLS, and the tests check what the HTTP API then serves. */
 beforeAll(async () => {
-  lab = await startLab({ spec: homeLabWithCluster(), network: await reserveSubnet(), ports: FREE_PORTS, timeScale: 1 })
+  lab = await startLab({
+    spec: homeLabWithCluster(),
+    network: await reserveSubnet(),
+    ports: EPHEMERAL_PORTS,
+    timeScale: 1,
+  })
   const clock = new SystemClock()
   const nodes = lab.state().hosts.filter(({ name }) => name.startsWith('pve'))
   const settings = {

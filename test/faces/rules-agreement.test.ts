@@ -25,7 +25,7 @@ import { applyChanges } from '../../src/core/state/apply.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
 import type { Input } from '../../src/core/state/types.ts'
 import { addMs, type Instant } from '../../src/core/time.ts'
-import { ObservedAlerts } from '../../src/engine/cluster/observed-alerts.ts'
+import { AlertConditionReporter } from '../../src/engine/cluster/observed-alerts.ts'
 import { POLICY } from '../../src/engine/testing/fakes.ts'
 import { collectChecks } from '../../src/http/metrics/collect-checks.ts'
 import { renderPve } from '../../src/http/pve/render.ts'
@@ -35,8 +35,8 @@ import { missingPeers, peer } from '../peers/find-peer.ts'
 import { SITUATIONS } from '../released/alert-situations.ts'
 import { FakeCluster } from './fake-cluster.ts'
 
-// Each situation is played to the checks and the core's alerts. What the daemon would serve to Prometheus meanwhile goes
-// to promtool, which must find the same alerts firing at the same times.
+// Each situation is played to the checks and the core's alerts. What the daemon would serve to Prometheus meanwhile
+// goes to promtool, which must find the same alerts firing at the same times.
 
 const RULES = generateClusterRules()[CLUSTER_RULES_PATH] ?? ''
 const MINUTE = 60_000
@@ -117,7 +117,11 @@ function play(scene: CheckScenario, stepMs: number, steps: number) {
   const dispatch = (input: Input) => {
     state = applyChanges(state, decide(state, input, now).changes)
   }
-  const observed = new ObservedAlerts({ dispatch, alerts: () => state.alerts, clock: { now: () => now } as never })
+  const observed = new AlertConditionReporter({
+    dispatch,
+    alerts: () => state.alerts,
+    clock: { now: () => now } as never,
+  })
   const series = new Map<string, string[]>()
   const firing: Labels[][] = []
   for (let step = 0; step < steps + RECOVERY_STEPS; step += 1, now = addMs(now, stepMs)) {

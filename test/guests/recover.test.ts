@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { findGlobalHold } from '../../src/core/guests/recover.ts'
+import { findGlobalResetBlocker } from '../../src/core/guests/recover.ts'
 import { failure } from '../../src/core/result.ts'
 import { Draft } from '../../src/core/state/draft.ts'
 import type { PowerRequest } from '../../src/core/state/features/power.ts'
@@ -308,25 +308,25 @@ test('no guest is reset during a power failure, or if it is recovered as a host'
   const state = healthySiteState()
   const policy = { ...state.policy, ups: { units: [] } }
   const failing = { ...state, policy, powerOutages: { 1: { phase: 'returning', dryRun: false } } } as unknown as State
-  expect(findGlobalHold(state, { host: 'pve1' }, NOON)).toBeUndefined()
-  expect(findGlobalHold(failing, { host: 'pve1' }, NOON)?.code).toBe('power-failure')
-  expect(findGlobalHold(state, { host: 'pve1', guestHost: 'pve2' }, NOON)?.code).toBe('has-power-device')
+  expect(findGlobalResetBlocker(state, { host: 'pve1' }, NOON)).toBeUndefined()
+  expect(findGlobalResetBlocker(failing, { host: 'pve1' }, NOON)?.code).toBe('power-failure')
+  expect(findGlobalResetBlocker(state, { host: 'pve1', guestHost: 'pve2' }, NOON)?.code).toBe('has-power-device')
 })
 
 test.for(['pve1', 'web'])('a pause of %s holds back a guest that is itself a host', (target) => {
   const request = { id: 'r', target, purpose: 'operator', goal: 'hands-off', blocks: ['recovery'] }
   const state = healthySiteState({ requests: { r: request as unknown as PowerRequest } })
-  expect(findGlobalHold(state, { host: 'pve1', guestHost: 'web' }, NOON)?.code).toBe('paused')
+  expect(findGlobalResetBlocker(state, { host: 'pve1', guestHost: 'web' }, NOON)?.code).toBe('paused')
 })
 
 test('no guest is reset from the first second on battery, or in a forced dry run', () => {
   const state = healthySiteState()
   const policy = { ...state.policy, ups: { units: [{ name: 'rack' }] } }
   const upsUnits = { rack: { supply: 'battery', lastReplyAt: NOON } }
-  expect(findGlobalHold({ ...state, policy, upsUnits } as unknown as State, { host: 'pve1' }, NOON)?.code).toBe(
+  expect(findGlobalResetBlocker({ ...state, policy, upsUnits } as unknown as State, { host: 'pve1' }, NOON)?.code).toBe(
     'power-failure',
   )
   const draft = new Draft(state, NOON)
   draft.updateMeta({ forcedDryRun: 'The state was lost.' })
-  expect(findGlobalHold(draft.state, { host: 'pve1' }, NOON)?.code).toBe('dry-run')
+  expect(findGlobalResetBlocker(draft.state, { host: 'pve1' }, NOON)?.code).toBe('dry-run')
 })

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { expect, onTestFinished } from 'vitest'
 import { watchCluster } from '../../src/clients/proxmox/watch.ts'
 import { buildClusterModel } from '../../src/core/cluster/model.ts'
-import { findGlobalHold } from '../../src/core/guests/recover.ts'
+import { findGlobalResetBlocker } from '../../src/core/guests/recover.ts'
 import type { GuestRecoveryPolicy } from '../../src/core/state/features/guests.ts'
 import type { Input } from '../../src/core/state/types.ts'
 import { GuestCommands } from '../../src/engine/guests/commands.ts'
@@ -12,7 +12,7 @@ import { createTestRunner } from '../../src/engine/testing/runner.ts'
 import { MemoryServiceJournal } from '../../src/engine/testing/service-journal.ts'
 import { LAB_API_TOKEN, startLab } from '../../src/lab/servers/index.ts'
 import { ALL_PRIVILEGES } from '../../src/lab/servers/pve/options.ts'
-import { FREE_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
+import { EPHEMERAL_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
 import { getGuestSystem } from '../../src/lab/world/cluster/guest-system.ts'
 import type { GuestSpec } from '../../src/lab/world/cluster/spec.ts'
 import { homeLab, type ProxmoxVersion } from '../../src/lab/world/index.ts'
@@ -84,7 +84,7 @@ export async function openGuestSite(spec: SiteSpec = {}) {
     alerts: () => core.state.alerts,
     log: () => {},
     recovery: () => spec.recovery,
-    findGlobalHold: ({ node }) => findGlobalHold(core.state, { host: node }, core.now),
+    findGlobalHold: ({ node }) => findGlobalResetBlocker(core.state, { host: node }, core.now),
     probe: async ({ id }) =>
       getGuestSystem(guest(id)).frozen ? { responded: [], unresponsive: [id] } : { responded: [id], unresponsive: [] },
     ownAddresses: () => [],
@@ -156,7 +156,7 @@ async function startCluster(spec: SiteSpec, core: Rig) {
       clusters: [cluster],
     },
     network: NETWORK,
-    ports: FREE_PORTS,
+    ports: EPHEMERAL_PORTS,
     realMs: () => core.now.monoMs,
     proxmox: { wallStartMs: () => core.now.wallMs, tokens: { [id]: { secret, grants: { '/': privileges } } } },
   })

@@ -24,11 +24,11 @@ import { NtfyEmulator } from '../../src/lab/servers/channels/ntfy.ts'
 import { PushoverEmulator } from '../../src/lab/servers/channels/pushover.ts'
 import { parseHtml } from '../../src/lab/servers/channels/telegram-html.ts'
 import {
-  delivery,
-  eventForIncident,
-  incident,
-  notification,
   openInMemoryAlertStore,
+  sampleDelivery,
+  sampleIncident,
+  sampleIncidentEvent,
+  sampleNotification,
   transactOrThrow,
 } from '../../src/store/alerts/samples.ts'
 import { parseMail } from '../peers/mail.ts'
@@ -163,11 +163,11 @@ test('a command gets 32 KiB of text in its environment, and everything on standa
 test('a replay takes 10,000 dead letters and says so, and the next takes the rest', () => {
   const { alerts: store } = openInMemoryAlertStore()
   transactOrThrow(store, (rows) => {
-    const about = rows.insertIncident(incident('down')).id
+    const about = rows.insertIncident(sampleIncident('down')).id
     for (let count = 0; count < 10_001; count += 1) {
-      const { id } = rows.insertNotification(notification(), [])
-      rows.insertDelivery(delivery({ notification: id, channel: 'chat', state: 'dead' }), [
-        eventForIncident(about, { key: `${id}` }),
+      const { id } = rows.insertNotification(sampleNotification(), [])
+      rows.insertDelivery(sampleDelivery({ notification: id, channel: 'chat', state: 'dead' }), [
+        sampleIncidentEvent(about, { key: `${id}` }),
       ])
     }
   })

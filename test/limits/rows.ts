@@ -153,7 +153,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'unknown fields of an alert': {
-    constants: ['src/http/hooks/conversion.ts MAX_EXTRA_LENGTH'],
+    constants: ['src/http/hooks/conversion.ts MAX_EXTRA_FIELDS_LENGTH'],
     tests: [
       'test/limits/http.test.ts > unknown fields that are too long are replaced by a note, and the alert is kept',
     ],
@@ -230,7 +230,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'concurrent calls to the identity provider': {
-    constants: ['src/accounts/openid.ts MAX_OPENID_CALLS'],
+    constants: ['src/accounts/openid.ts MAX_CONCURRENT_OPENID_CALLS'],
     tests: [
       'test/peers/openid.test.ts > if the provider hangs, few calls are left pending and users are sent to the password login, which works',
     ],
@@ -489,7 +489,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
   },
   'guest agents visited in one poll': {
-    constants: ['src/engine/guests/monitor.ts MAX_AGENT_CHECKS'],
+    constants: ['src/engine/guests/monitor.ts MAX_AGENT_QUERIES_PER_NODE'],
     tests: [
       'test/guests/cost.test.ts > with 500 guests a poll queries 8 agents on each node, and a hung VM does not wait for its turn',
     ],

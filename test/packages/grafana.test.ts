@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { generatedDashboards } from '../../scripts/grafana/files.ts'
+import { generateDashboardFiles } from '../../scripts/grafana/files.ts'
 
 const read = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8')
 const FOLDER = 'deploy/grafana/dashboards'
@@ -15,7 +15,7 @@ const BUILT_IN = /^(?:__\w+|\d)$/
 const COLUMNS = 24
 
 test('the dashboards are as `npm run generate` writes them', () => {
-  expect(Object.fromEntries(committed.map((path) => [path, read(path)]))).toEqual(generatedDashboards())
+  expect(Object.fromEntries(committed.map((path) => [path, read(path)]))).toEqual(generateDashboardFiles())
 })
 
 test('each dashboard has a unique and stable address', () => {

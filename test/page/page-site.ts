@@ -13,7 +13,7 @@ import { PacedClock } from '../../src/app/system-clock.ts'
 import type { EventCode } from '../../src/core/codes.ts'
 import type { Event } from '../../src/core/state/types.ts'
 import { LAB_API_TOKEN, LAB_CREDENTIALS, LAB_UPSD_USER, type Lab, startLab } from '../../src/lab/servers/index.ts'
-import { FREE_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
+import { EPHEMERAL_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
 import { homeLabWithUps, type WorldSpec } from '../../src/lab/world/index.ts'
 import { paceFor } from '../e2e/site/slowness.ts'
 import { until } from '../e2e/site/until.ts'
@@ -67,7 +67,7 @@ export class PageSite {
     const network = await reserveSubnet()
     const clock = new PacedClock(Math.ceil(await paceFor(pace)))
     const proxmox = { wallStartMs: () => clock.now().wallMs, wallScale: 1 }
-    const lab = await startLab({ spec, timeScale: clock.pace, network, ports: FREE_PORTS, proxmox })
+    const lab = await startLab({ spec, timeScale: clock.pace, network, ports: EPHEMERAL_PORTS, proxmox })
     const site = new PageSite(lab, await LabChannel.open(`${network}.250`), clock, `${network}.2`)
     try {
       await configure?.(site.configuration, site)

@@ -19,7 +19,7 @@ import { FakeBreadcrumbs, FakeJournal, FakeProber, POLICY } from '../../src/engi
 import { ManualClock } from '../../src/engine/testing/manual-clock.ts'
 import { createTestRunner } from '../../src/engine/testing/runner.ts'
 import { UpdateLoop } from '../../src/engine/updates/update-loop.ts'
-import { type LeaderPermit, NO_LONGER_LEADER } from '../../src/ports/pair.ts'
+import { type LeadershipCheckResult, NO_LONGER_LEADER } from '../../src/ports/pair.ts'
 import { UpdatingDaemon } from '../faces/updating-daemon.ts'
 
 // This file covers every way to act except through a power device, which test/sim/pair covers.
@@ -34,7 +34,7 @@ test.each([
 ])('the effect $kind waits for etcd’s confirmation, and is dropped if etcd refuses', async (effect) => {
   const clock = new ManualClock()
   const run = vi.fn()
-  const asking: ((permit: LeaderPermit) => void)[] = []
+  const asking: ((permit: LeadershipCheckResult) => void)[] = []
   const engine = new Engine({
     clock,
     journal: new FakeJournal([]),

@@ -7,7 +7,7 @@ import { toLocalInstant, updateClockMapping } from '../../src/core/pair/shared-c
 import { Draft } from '../../src/core/state/draft.ts'
 import { outletKey, type PowerOperation } from '../../src/core/state/features/power.ts'
 import { getRoundState } from '../../src/core/state/initial.ts'
-import type { PairInput, State } from '../../src/core/state/types.ts'
+import type { MultiInstanceInput, State } from '../../src/core/state/types.ts'
 import { addMs } from '../../src/core/time.ts'
 import { NOON } from '../faces/clock.ts'
 import { healthySiteState, hostNow, powerCyclingState } from '../faces/situation.ts'
@@ -57,7 +57,7 @@ const TAKEOVER = {
   takeover: { name: 'b', from: 'a', leaseMs: 15_000, breadcrumbs: [] },
 } as const
 
-const decided = (state: State, input: Partial<PairInput>, now = NOON) =>
+const decided = (state: State, input: Partial<MultiInstanceInput>, now = NOON) =>
   decideWithMultipleInstances(state, { kind: 'pair', pair: FOLLOWER, ...input }, now).state
 
 test('an instance that was suspended drops its verdicts, whether etcd or its own clock reveals the gap', () => {

@@ -5,7 +5,7 @@ import { startDaemon } from '../../src/app/start.ts'
 import { SystemClock } from '../../src/app/system-clock.ts'
 import { Client } from '../../src/cli/client.ts'
 import { LAB_API_TOKEN, LAB_CERTIFICATE, startLab } from '../../src/lab/servers/index.ts'
-import { FREE_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
+import { EPHEMERAL_PORTS, reserveSubnet } from '../../src/lab/testing/network.ts'
 import type { GuestSpec } from '../../src/lab/world/cluster/spec.ts'
 import { homeLab } from '../../src/lab/world/index.ts'
 import { AlertSite } from '../e2e/site/alert-site.ts'
@@ -30,7 +30,7 @@ export async function openPatchingSite(guests: readonly Omit<GuestSpec, 'node'>[
   const lab = await startLab({
     spec: { ...homeLab(), clusters: [cluster] },
     network: await reserveSubnet(),
-    ports: FREE_PORTS,
+    ports: EPHEMERAL_PORTS,
   })
   const site = await AlertSite.open()
   const node = lab.state().hosts.find(({ name }) => name === 'pve1')

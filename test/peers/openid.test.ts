@@ -4,7 +4,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { MAX_OPENID_CALLS } from '../../src/accounts/openid.ts'
+import { MAX_CONCURRENT_OPENID_CALLS } from '../../src/accounts/openid.ts'
 import { OPENID_CALLBACK_PATH, OPENID_START_PATH } from '../../src/api/session.ts'
 import { addUser } from '../../src/app/access/manage-accounts.ts'
 import { Secret } from '../../src/config/secret.ts'
@@ -118,11 +118,11 @@ it('if the provider hangs, few calls are left pending and users are sent to the 
   test.onTestFinished(() => hung.close().closeAllConnections())
   await once(hung, 'listening')
   configure({ issuer: `http://127.0.0.1:${(hung.address() as AddressInfo).port}` })
-  const waiting = Array.from({ length: MAX_OPENID_CALLS + 2 }, () => follow(OPENID_START_PATH))
+  const waiting = Array.from({ length: MAX_CONCURRENT_OPENID_CALLS + 2 }, () => follow(OPENID_START_PATH))
   await addUser(served.directory, { name: 'anna', password: PASSWORD, role: 'operator' })
   expect((await new Caller(served.url).logIn('anna')).status).toBe(200)
   expect(new Set(await Promise.all(waiting))).toEqual(new Set([`${served.url}/#/login`]))
-  expect(asked).toBe(MAX_OPENID_CALLS)
+  expect(asked).toBe(MAX_CONCURRENT_OPENID_CALLS)
   expect((await browser.session()).problem).toContain('Log in with a password')
   configure()
   expect(await follow(OPENID_START_PATH)).toContain(provider.issuer)

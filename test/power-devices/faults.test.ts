@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { setup } from '../../src/drivers/power/shelly/setup.ts'
-import { withUnlistedOutlets } from '../../src/engine/unlisted-outlets.ts'
+import { fillMissingOutletReadings } from '../../src/engine/unlisted-outlets.ts'
 import { listDeviceViews } from '../../src/http/views/power.ts'
 import { HomeAssistantServer } from '../../src/lab/servers/switches/home-assistant.ts'
 import { ShellyGen1Server, ShellyGen2Server } from '../../src/lab/servers/switches/shelly.ts'
@@ -44,7 +44,7 @@ test('an unknown state is a fault from the second check on', async (context) => 
 test('an outlet that a device omits from its list is read individually', async (context) => {
   const { rig } = await rigWith(context, TasmotaServer)
   const device = Object.assign(rig.device, { listsAllOutlets: false })
-  const readings = await withUnlistedOutlets(device, [], ['1', '7'], context.signal)
+  const readings = await fillMissingOutletReadings(device, [], ['1', '7'], context.signal)
   expect(readings.map(({ state }) => state)).toEqual(['on', 'unknown'])
 })
 

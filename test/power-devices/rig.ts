@@ -22,7 +22,7 @@ import {
   type Strip,
   type World,
 } from '../../src/lab/world/index.ts'
-import { OFF_SEND_DEADLINE_MS, type PowerDevice } from '../../src/ports/power-device.ts'
+import { OFF_COMMAND_SEND_DEADLINE_MS, type PowerDevice } from '../../src/ports/power-device.ts'
 import { probe } from '../sim/prober.ts'
 import { type Emulator, LOGIN, type Subject, served } from './subjects.ts'
 
@@ -85,7 +85,7 @@ export class Rig {
     // Virtual time stands still during a command, so the queue's real five seconds must not run out on a busy machine.
     const turnOff = this.device.turnOff.bind(this.device)
     this.device.turnOff = (outlet, signal, withinMs, onAfterSeconds) =>
-      turnOff(outlet, signal, withinMs === OFF_SEND_DEADLINE_MS ? 60_000 : withinMs, onAfterSeconds)
+      turnOff(outlet, signal, withinMs === OFF_COMMAND_SEND_DEADLINE_MS ? 60_000 : withinMs, onAfterSeconds)
     this.state = initialState(EMPTY_SNAPSHOT, toPolicy(configuration), this.now())
     this.#queues = new DeviceQueues(devices, { now: () => this.now(), pace: 1, sleep: () => new Promise(() => {}) })
   }

@@ -3,7 +3,7 @@ import { expect, type TestContext, test } from 'vitest'
 import { sendWakeOnLan } from '../../src/clients/wake-on-lan/magic-packet.ts'
 import { toDurableSnapshot } from '../../src/core/state/apply.ts'
 import { initialState } from '../../src/core/state/initial.ts'
-import { openNetworkCard } from '../../src/lab/servers/switches/network-card.ts'
+import { listenForWakeOnLan } from '../../src/lab/servers/switches/network-card.ts'
 import { ShellyGen2Server } from '../../src/lab/servers/switches/shelly.ts'
 import { ADDRESS, createSite, type Rig, rigWith } from './rig.ts'
 
@@ -13,7 +13,7 @@ const HALF_AN_HOUR_MS = 1_800_000
 /** pve1 stays off when its power returns. */
 async function open(context: TestContext, { mac = MAC, host = {} } = {}) {
   const site = createSite({ powerRestorePolicy: 'stay-off' })
-  const card = await openNetworkCard(site.world, 'pve1', MAC, ADDRESS)
+  const card = await listenForWakeOnLan(site.world, 'pve1', MAC, ADDRESS)
   context.onTestFinished(() => void card.close())
   const wakeOnLan = { mac, broadcast: ADDRESS, port: card.address().port }
   const { rig } = await rigWith(context, ShellyGen2Server, {}, { site, host: { wakeOnLan, ...host } })

@@ -6,12 +6,12 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { parseStateSnapshot } from '../../src/api/state-snapshot.ts'
 import { type Log, logEvent } from '../../src/app/log.ts'
 import { diffAgainstEtcdRows, nextBatch, sharedRows } from '../../src/core/pair/rows.ts'
-import { toExportedSituation } from '../../src/core/plan/snapshot.ts'
+import { toExportedSnapshot } from '../../src/core/plan/snapshot.ts'
 import { EMPTY_SNAPSHOT, initialState } from '../../src/core/state/initial.ts'
 import type { Change } from '../../src/core/state/types.ts'
 import { POLICY } from '../../src/engine/testing/fakes.ts'
 import { openBreadcrumbFolder } from '../../src/store/breadcrumbs.ts'
-import { JournalWithReserve } from '../../src/store/order-reserve.ts'
+import { DiskFullFallbackJournal } from '../../src/store/order-reserve.ts'
 import { rowValidationError } from '../../src/store/rows.ts'
 import {
   createStoreTempDirectory,
@@ -87,14 +87,14 @@ test('the reserve has the released names', () => {
   const directory = createDirectory()
   const store = openOrFail(directory)
   onTestFinished(() => store.close())
-  expect(new JournalWithReserve(store, directory).commitToReserve(CHANGES)).toEqual({ ok: true })
+  expect(new DiskFullFallbackJournal(store, directory).commitToReserve(CHANGES)).toEqual({ ok: true })
   const file = readFileSync(join(directory, 'orders.reserve'))
   const slot = file.subarray(file.length / 2)
   expect(JSON.parse(gunzipSync(slot.subarray(4, 4 + slot.readUInt32BE())).toString()).rows).toEqual([
     { collection: 'claims', key: 'c1', value: samplePowerRequest },
     { collection: 'intents', key: 'i1', value: STORED_OPERATION },
   ])
-  expect(new JournalWithReserve(store, directory).load()).toEqual({ ...EMPTY_SNAPSHOT, ...ROWS })
+  expect(new DiskFullFallbackJournal(store, directory).load()).toEqual({ ...EMPTY_SNAPSHOT, ...ROWS })
 })
 
 test('etcd has the released names', () => {
@@ -127,7 +127,7 @@ test('a breadcrumb has the released names', () => {
 })
 
 test('a state export has the released names', () => {
-  const exported = JSON.parse(JSON.stringify(toExportedSituation({ ...EMPTY_STATE, ...ROWS }, NOW)))
+  const exported = JSON.parse(JSON.stringify(toExportedSnapshot({ ...EMPTY_STATE, ...ROWS }, NOW)))
   expect([exported.state.claims, exported.state.intents]).toEqual([
     { c1: samplePowerRequest },
     { i1: STORED_OPERATION },

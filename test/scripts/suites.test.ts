@@ -3,7 +3,12 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { CONTRACT_TEST_FILE, DEEP_TEST_FILES, listTestFiles, needsPeers } from '../../scripts/test/suites.ts'
+import {
+  CONTRACT_TEST_FILE,
+  DEEP_TEST_FILES,
+  listTestFiles,
+  needsThirdPartyPrograms,
+} from '../../scripts/test/suites.ts'
 
 const root = join(import.meta.dirname, '../..')
 
@@ -14,9 +19,9 @@ test('every test file is in the quick or the system suite, and only the driver c
 })
 
 test('a file needs test peers if it, or test code that it imports, looks for one', () => {
-  expect(needsPeers('src/drivers/probes/icmp.test.ts')).toBe(true)
-  expect(needsPeers('test/faces/rules.test.ts')).toBe(true)
-  expect(needsPeers('test/e2e/hung-host.test.ts')).toBe(false)
+  expect(needsThirdPartyPrograms('src/drivers/probes/icmp.test.ts')).toBe(true)
+  expect(needsThirdPartyPrograms('test/faces/rules.test.ts')).toBe(true)
+  expect(needsThirdPartyPrograms('test/e2e/hung-host.test.ts')).toBe(false)
 })
 
 test.for(Object.entries(DEEP_TEST_FILES))('%s reads the variables that the deep suite sets', ([file, variables]) => {

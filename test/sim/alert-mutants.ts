@@ -13,7 +13,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     name: 'a cycle is not announced',
     edits: edit(
       `${OWN}discover.ts`,
-      'if (isNew && isRealPowerCycle(operation) && hasCommittedPowerOff(operation))',
+      'if (isNew && isFullPowerCycle(operation) && hasCommittedPowerOff(operation))',
       'if (isNew && operation === undefined)',
     ),
     first: 'alerts: an outage',

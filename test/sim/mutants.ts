@@ -100,7 +100,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'the host is not probed while a slow OFF runs',
-    edits: edit(OFF, '  else keepProbingDuringOff(draft, current)\n', ''),
+    edits: edit(OFF, '  else keepProbingDuringPowerOff(draft, current)\n', ''),
     first: 'a host that comes back while its slow OFF runs',
   },
   {
@@ -205,7 +205,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'cycles are serialized only per strip',
-    edits: edit('guards/power.ts', 'if (hasFinishedCutting(operation) && !sharesDevice', 'if (!sharesDevice'),
+    edits: edit('guards/power.ts', 'if (isPowerOffPhaseComplete(operation) && !sharesDevice', 'if (!sharesDevice'),
     first: 'two hosts on two strips',
   },
   {
@@ -309,7 +309,7 @@ const KEPT: readonly Mutant[] = [
   },
   {
     name: 'an order that ended with a clock in 1970 lasts for ever',
-    edits: edit('power/requests.ts', ' && !hasOutlivedDuration(draft, request, end)', ''),
+    edits: edit('power/requests.ts', ' && !hasUptimeExceededRequestDuration(draft, request, end)', ''),
     first: 'an operator’s OFF for two hours lasts',
   },
   {

@@ -9,7 +9,7 @@ import type { HostPolicy } from '../../src/core/state/policy.ts'
 import type { Decision, Input, State } from '../../src/core/state/types.ts'
 import type { Instant } from '../../src/core/time.ts'
 import { findOutlet } from '../../src/lab/world/index.ts'
-import { OFF_SEND_DEADLINE_MS } from '../../src/ports/power-device.ts'
+import { OFF_COMMAND_SEND_DEADLINE_MS } from '../../src/ports/power-device.ts'
 import { AlertSafety } from './alert-safety.ts'
 import { clusterForbids } from './cluster/cluster-safety.ts'
 import { Ledger } from './ledger.ts'
@@ -180,7 +180,7 @@ export class Safety implements Watch {
     if (operation.kind === 'cycle' && operation.mustBeOnBy === undefined)
       this.fail('an OFF left without a durable mustBeOnBy')
     const lookMs = now.monoMs - this.ledger.of(operation.target).lastLookAtMs
-    if (operation.purpose !== 'operator' && lookMs > OFF_SEND_DEADLINE_MS + PROBE_MS)
+    if (operation.purpose !== 'operator' && lookMs > OFF_COMMAND_SEND_DEADLINE_MS + PROBE_MS)
       this.fail(`an OFF left ${lookMs / 1000} s after the last look at ${operation.target}`)
     if (tracked === undefined) return
     if (!tracked.offSentMs.has(outletKey(command.ref))) tracked.offSentMs.set(outletKey(command.ref), now.monoMs)

@@ -4,8 +4,8 @@ import type { Policy } from '../../src/core/state/policy.ts'
 import type {
   Change,
   Effect,
-  FoundBreadcrumb,
   Input,
+  LoadedBreadcrumb,
   OperatorRequest,
   Snapshot,
   State,
@@ -49,7 +49,7 @@ export class Simulation extends Onlooker {
   readonly meter = new BusyMeter()
   policy: Policy
   durable: Snapshot = EMPTY_SNAPSHOT
-  crumbs: FoundBreadcrumb[] = []
+  crumbs: LoadedBreadcrumb[] = []
   diskFull = false
   /** Whether extra probes between rounds return no result. */
   dropProbes = false

@@ -5,14 +5,14 @@ import { formatOutletName, formatWatts } from './power.ts'
 
 /** The power action that a user is asked to confirm. */
 
-type SwitchGoal = 'on' | 'off' | 'cycle' | 'verify'
+type PowerActionKind = 'on' | 'off' | 'cycle' | 'verify'
 type SwitchDurations = { readonly untilMs?: number | 'release'; readonly holdMs?: number }
 
 /** Describes the outlets that will be switched and the host that they power. */
-export function describeSwitchedOutlets(
+export function describeAffectedOutlets(
   allOutlets: readonly Outlet[],
   host: Host | undefined,
-  goal: SwitchGoal,
+  goal: PowerActionKind,
 ): string[] {
   const outlets = allOutlets.filter(({ level }) => (level ?? 0) === 0 || allOutlets.length === 1)
   const lines = outlets.map(
@@ -21,11 +21,11 @@ export function describeSwitchedOutlets(
   )
   if (host === undefined) return lines
   if (outlets.length === 0) return [`${host.name} (${host.address}) is ${host.verdict} and has no outlet configured.`]
-  return [...lines, ...describePoweredHost(host, goal)]
+  return [...lines, ...describeAffectedHost(host, goal)]
 }
 
 /** Describes a host that a power action will affect. Adds a warning if the action cuts power to a responding host. */
-export function describePoweredHost({ name, address, verdict }: Host, goal: SwitchGoal): string[] {
+export function describeAffectedHost({ name, address, verdict }: Host, goal: PowerActionKind): string[] {
   const hostLine = `Affected host: ${name} (${address}), currently ${verdict}.`
   if (goal === 'on' || verdict !== 'up') return [hostLine]
   return [hostLine, `${name} is still responding. Cutting its power will stop everything that is running on it.`]
@@ -41,7 +41,7 @@ function outletLabelSuffix({ label, alias }: Outlet): string {
  * has no time limit.
  */
 export function describeSwitchAction(
-  goal: SwitchGoal,
+  goal: PowerActionKind,
   { untilMs, holdMs }: SwitchDurations,
   releaseHint: string,
 ): string {

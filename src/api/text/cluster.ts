@@ -55,7 +55,7 @@ export function isHaUnused({ armed, services }: HaStatusResponse): boolean {
  * Describes the HA state of a cluster. Set `problemsListed` if the caller also shows the cluster's list of problems.
  * Failed services are then omitted to avoid showing them twice. Older watchdog versions do not send a list of problems.
  */
-export function describeHa(
+export function describeHaStatus(
   { armed, master, services }: HaStatusResponse,
   problemsListed: boolean,
   colorize: Colorizer,

@@ -9,9 +9,9 @@ export const PROBE_RESULT_LABELS = { life: 'ok', silence: 'no reply', 'probe-bro
  * These safety guards always block a power cycle while the host is responding. They are hidden for a healthy host,
  * because they add no information.
  */
-const HEALTHY_HOST_GUARDS = new Set(['host-alive', 'peers-see-it', 'evidence-missing'])
+const GUARDS_HIDDEN_WHEN_HEALTHY = new Set(['host-alive', 'peers-see-it', 'evidence-missing'])
 
-export function describeFailedRounds({ failures, failureThreshold, lastLife }: HostReport['host']): string[] {
+export function describeFailedProbeRounds({ failures, failureThreshold, lastLife }: HostReport['host']): string[] {
   if (failures === 0 && lastLife !== undefined) return []
   const lastSeenText =
     lastLife === undefined ? 'no sign of life seen yet' : `last sign of life ${formatDurationText(lastLife.agoMs)} ago`
@@ -27,7 +27,7 @@ export function describeHostPower({ host }: HostReport, separator = '  '): strin
     const parts = [formatOutletName(outlet), outlet.state, formatWatts(outlet.watts), level, formatOutletNotes(outlet)]
     return parts.filter((part) => part !== '').join(separator)
   })
-  lines.push(...describeCycles(host))
+  lines.push(...describePowerCycleCounts(host))
   if (host.lockout !== undefined)
     lines.push(`locked out for ${formatDurationText(host.lockout.since.agoMs)}: ${host.lockout.sentence}`)
   if (host.bootGraceUntil !== undefined)
@@ -43,7 +43,7 @@ export function describeHostPower({ host }: HostReport, separator = '  '): strin
   return lines
 }
 
-function describeCycles({ outage, maxCycles, cyclesInDay }: HostReport['host']): string[] {
+function describePowerCycleCounts({ outage, maxCycles, cyclesInDay }: HostReport['host']): string[] {
   const dailyCountSuffix = cyclesInDay === 0 ? '' : `, ${cyclesInDay} in 24 hours`
   if (outage !== undefined) {
     const since = `started ${formatDurationText(outage.started.agoMs)} ago`
@@ -57,11 +57,11 @@ export function isHostHealthy({ verdict, failures }: HostReport['host']): boolea
 }
 
 /**
- * Returns the safety guards that currently block a power cycle. For a healthy host, `HEALTHY_HOST_GUARDS` are omitted
- * unless `includeAll` is set.
+ * Returns the safety guards that currently block a power cycle. For a healthy host, `GUARDS_HIDDEN_WHEN_HEALTHY` are
+ * omitted unless `includeAll` is set.
  */
 export function listBlockingGuards({ host, guards }: HostReport, includeAll = false): HostReport['guards'] {
   return guards.filter(
-    ({ code, holds }) => holds && (includeAll || !isHostHealthy(host) || !HEALTHY_HOST_GUARDS.has(code)),
+    ({ code, holds }) => holds && (includeAll || !isHostHealthy(host) || !GUARDS_HIDDEN_WHEN_HEALTHY.has(code)),
   )
 }

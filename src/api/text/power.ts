@@ -22,12 +22,12 @@ export function formatOutletNotes(outlet: Outlet): string {
     outlet.offOnPurpose === undefined ? '' : `off at the request of ${outlet.offOnPurpose.by}`,
     outlet.offByPersonSince === undefined
       ? ''
-      : `turned off ${describeOffCause(outlet)} ${formatDurationText(outlet.offByPersonSince.agoMs)} ago`,
+      : `turned off ${describePowerOffCause(outlet)} ${formatDurationText(outlet.offByPersonSince.agoMs)} ago`,
   ]
   return notes.filter((note) => note !== '').join('; ')
 }
 
-function describeOffCause({ tripped }: Outlet): string {
+function describePowerOffCause({ tripped }: Outlet): string {
   return tripped === undefined ? 'by hand' : `by the power device (${tripped})`
 }
 

@@ -1,9 +1,9 @@
 import { CONFIRMING_EVIDENCE } from '../../core/reboots/advice.ts'
 import { REBOOT_CAUSES, type RebootCause } from '../../core/reboots/types.ts'
-import type { Reboot, RebootVerdictReport } from '../reboots.ts'
+import type { Reboot, RebootDiagnosisReport } from '../reboots.ts'
 import { formatDurationText } from './format.ts'
 
-export const LOG_SOURCE_LABELS: Readonly<Record<RebootVerdictReport['lines'][number]['source'], string>> = {
+export const LOG_SOURCE_LABELS: Readonly<Record<RebootDiagnosisReport['lines'][number]['source'], string>> = {
   previous: 'the previous boot',
   current: 'the next boot',
   copy: 'the watchdog’s copy',
@@ -16,13 +16,13 @@ export const LOG_SOURCE_LABELS: Readonly<Record<RebootVerdictReport['lines'][num
  * Formats how certain the diagnosed cause of a reboot is, as a suffix such as `, probable`. The suffix is empty if the
  * cause is unknown.
  */
-export function formatConfidenceSuffix({ cause, confidence }: RebootVerdictReport): string {
+export function formatConfidenceSuffix({ cause, confidence }: RebootDiagnosisReport): string {
   return cause === 'abrupt-undetermined' || cause === 'cannot-tell' ? '' : `, ${confidence}`
 }
 
 /** Describes how long the node was down, if both the start and the end of the downtime are known. */
 export function formatDowntimeSuffix(
-  verdict: RebootVerdictReport & Partial<Pick<Reboot, 'began' | 'lastLife'>>,
+  verdict: RebootDiagnosisReport & Partial<Pick<Reboot, 'began' | 'lastLife'>>,
 ): string {
   const { began, lastLife } = verdict
   return began === undefined || lastLife === undefined
@@ -36,6 +36,6 @@ function formatConfirmationHint(cause: RebootCause): string {
 }
 
 /** Lists other possible causes of a reboot that would leave the same evidence, and explains how to tell them apart. */
-export function describeAlternativeCauses(verdict: RebootVerdictReport): string[] {
+export function describeAlternativeCauses(verdict: RebootDiagnosisReport): string[] {
   return verdict.couldBe.map((cause) => `${cause}: ${REBOOT_CAUSES[cause]}${formatConfirmationHint(cause)}`)
 }

@@ -85,12 +85,12 @@ export function describeHostUpdateState(
 export function formatHostUpdateDetails({ packages = 0, rebootReasons, guests }: HostUpdateResponse): string {
   const movedGuestCount = guests.filter(({ step }) => step === 'away' || step === 'left').length
   return [
-    ...describeHostUpdateWork(packages, rebootReasons),
+    ...describePackagesAndReboot(packages, rebootReasons),
     ...(movedGuestCount > 0 ? [`${formatCount(movedGuestCount, 'guest')} away`] : []),
   ].join(', ')
 }
 
-function describeHostUpdateWork(packages: number, rebootReasons: readonly string[]): string[] {
+function describePackagesAndReboot(packages: number, rebootReasons: readonly string[]): string[] {
   return [
     ...(packages > 0 ? [formatCount(packages, 'package')] : []),
     ...(rebootReasons.length > 0 ? [`reboot (${formatList(rebootReasons)})`] : []),
@@ -101,7 +101,7 @@ export function describeChangesToUndo({ leftovers }: UpdateRunResponse): string[
   return leftovers.length === 0 ? [] : [`Changes still to be reverted: ${leftovers.join('; ')}.`]
 }
 
-export function describeUpdateStart(hosts: string): string {
+export function formatUpdateStartWarning(hosts: string): string {
   return `${hosts} will be updated, one host at a time. Guests may be migrated or shut down, and hosts rebooted.`
 }
 
@@ -146,7 +146,7 @@ export function describePlannedHost({
 }: PlannedHost): string {
   const name = `${host}${runsWatchdog ? ' (runs the watchdog)' : canary ? ' (updated first)' : ''}`
   if (packages === undefined) return `${name}: could not be checked`
-  const work = describeHostUpdateWork(packages.length, rebootReasons)
+  const work = describePackagesAndReboot(packages.length, rebootReasons)
   if (work.length === 0) return `${name}: up to date`
   return `${name}: ${work.join(', ')}${rebootReasons.length === 0 ? ', no reboot' : ''}${takesMs > 0 ? `, about ${formatEstimate(takesMs)}` : ''}`
 }

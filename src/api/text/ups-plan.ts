@@ -20,10 +20,10 @@ export function describeShutdownStage(stage: StagePolicy): string {
     ...(chargeBelowPercent === undefined ? [] : [`below ${chargeBelowPercent} % charge`]),
     ...(runtimeBelowMs === undefined ? [] : [`with less than ${formatDurationText(runtimeBelowMs)} left`]),
   ]
-  return `Stage ${name}, ${conditions.join(' or ') || 'as late as the battery allows'}: ${describeStageShutdowns(stage)}.`
+  return `Stage ${name}, ${conditions.join(' or ') || 'as late as the battery allows'}: ${describeShutdownTargets(stage)}.`
 }
 
-export function describeStageShutdowns({ shedTags, hosts }: StagePolicy): string {
+export function describeShutdownTargets({ shedTags, hosts }: StagePolicy): string {
   const guests = shedTags.length === 0 ? [] : [`guests tagged ${formatList(shedTags)}`]
   const targets = [...guests, ...(hosts.length > MAX_LISTED_HOSTS ? [`${hosts.length} hosts`] : hosts)]
   return `${formatList(targets) || 'nothing'} ${guests.length === 0 && hosts.length <= 1 ? 'shuts' : 'shut'} down`

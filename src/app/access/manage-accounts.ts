@@ -15,16 +15,16 @@ export const MAX_PASSWORD_LENGTH = 1024
 const ACCOUNT_NAME_PATTERN = /^[A-Za-z0-9][\w.@-]{0,47}$/
 const STORE_LOCK_TIMEOUT_MS = 5_000
 
-type NameAndRole = { readonly name: string; readonly role: Role }
+type AccountIdentity = { readonly name: string; readonly role: Role }
 
-export async function addUser(directory: string, { password, ...user }: NameAndRole & { password: string }) {
+export async function addUser(directory: string, { password, ...user }: AccountIdentity & { password: string }) {
   return checkPassword(password) ?? addAccount(directory, { ...user, kind: 'user', hash: await hashPassword(password) })
 }
 
 /** Creates a token and returns it. Only its hash is stored. */
 export function addToken(
   directory: string,
-  account: NameAndRole & Pick<Account, 'expiresMs'>,
+  account: AccountIdentity & Pick<Account, 'expiresMs'>,
 ): StoreResult<{ token: string }> {
   const token = TOKEN_PREFIX + randomSecret()
   const added = addAccount(directory, { ...account, kind: 'token', hash: digest(token) })
@@ -37,12 +37,12 @@ export async function setPassword(directory: string, name: string, password: str
   if (validationError !== undefined) return validationError
   const hash = await hashPassword(password)
   const changed = withAccountStore(directory, (store) => store.setPassword(name, hash))
-  return changed.ok && !changed.value ? noSuchAccount('user', name) : changed
+  return changed.ok && !changed.value ? accountNotFoundError('user', name) : changed
 }
 
 export function removeAccount(directory: string, kind: AccountKind, name: string): StoreResult {
   const removed = withAccountStore(directory, (store) => store.remove(kind, name))
-  return removed.ok && !removed.value ? noSuchAccount(kind, name) : removed
+  return removed.ok && !removed.value ? accountNotFoundError(kind, name) : removed
 }
 
 export function listAccounts(directory: string, kind: AccountKind) {
@@ -61,7 +61,7 @@ function addAccount(directory: string, account: Omit<Account, 'createdMs'>): Sto
   )
 }
 
-function noSuchAccount(kind: AccountKind, name: string) {
+function accountNotFoundError(kind: AccountKind, name: string) {
   return failure('missing', `There is no ${kind} called ${name}. Run \`${kind}s list\` to see all ${kind}s.`)
 }
 

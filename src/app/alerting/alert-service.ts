@@ -16,7 +16,7 @@ import { lookUpDriver, REGISTRIES } from '../registry.ts'
 import { type Channels, createChannels } from './create-channels.ts'
 import { collectHealthFacts } from './health-facts.ts'
 import { localTimeZone, minuteOfDay } from './local-time.ts'
-import { deadLettersClearedInput, observationToInput } from './observations.ts'
+import { buildDeadLettersResolvedInput, toStateMachineInput } from './observations.ts'
 import { createWebhookAuth } from './webhook-auth.ts'
 
 export type AlertServiceDeps = {
@@ -164,7 +164,7 @@ export class AlertService {
 
   #handleObservation(observation: AlertingObservation): void {
     const { dispatch, log } = this.#deps
-    const input = observationToInput(observation)
+    const input = toStateMachineInput(observation)
     if (input === undefined) log('error', observation.sentence)
     else dispatch(input)
     if (observation.code === 'dead-letter') this.#channelsWithDeadLetters.add(observation.channel ?? '')
@@ -178,7 +178,8 @@ export class AlertService {
   #checkDeadLetters(): void {
     for (const { channel, dead } of this.path.status().channels) {
       if (dead > 0) this.#channelsWithDeadLetters.add(channel)
-      else if (this.#channelsWithDeadLetters.delete(channel)) this.#deps.dispatch(deadLettersClearedInput(channel))
+      else if (this.#channelsWithDeadLetters.delete(channel))
+        this.#deps.dispatch(buildDeadLettersResolvedInput(channel))
     }
   }
 }

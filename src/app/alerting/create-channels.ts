@@ -12,7 +12,7 @@ export type Channels = { readonly notifiers: readonly Notifier[]; readonly polic
  * The rate limit for a channel whose URL cannot be read yet. The service behind it is unknown, so the limit is low
  * enough for any service.
  */
-const CONSERVATIVE_RATE: RateLimit = { burst: 1, refillMs: 5_000 }
+const FALLBACK_RATE_LIMIT: RateLimit = { burst: 1, refillMs: 5_000 }
 
 /**
  * Creates the configured notification channels without sending anything. `pace` is the speed of the watchdog's clock
@@ -40,7 +40,7 @@ async function createConfiguredChannel(channel: ChannelConfiguration): Promise<C
 
 async function createUrlChannel(channel: ChannelConfiguration, url: Secret): Promise<CreatedChannel> {
   const driver = findUrlDriver(url)
-  const defaults = driver.ok ? driver.driver : { type: URL_CHANNEL_TYPE, rate: CONSERVATIVE_RATE }
+  const defaults = driver.ok ? driver.driver : { type: URL_CHANNEL_TYPE, rate: FALLBACK_RATE_LIMIT }
   return { notifier: await UrlNotifier.create(channel.name, url), policy: buildChannelPolicy(channel, defaults) }
 }
 

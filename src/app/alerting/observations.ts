@@ -20,14 +20,14 @@ const ALERT_CHANGES: Readonly<Partial<Record<AlertingObservation['code'], AlertC
  * Converts an alert delivery event to an input for the core state machine. Returns undefined if the event is only
  * logged.
  */
-export function observationToInput({ code, sentence, channel }: AlertingObservation): Input | undefined {
+export function toStateMachineInput({ code, sentence, channel }: AlertingObservation): Input | undefined {
   const change = ALERT_CHANGES[code]
   if (change === undefined) return undefined
   return { kind: 'observed', ...change, subject: channel ?? '', sentence }
 }
 
 /** Returns the state machine input that resolves the WatchdogDeadLetters alert for a channel. */
-export function deadLettersClearedInput(channel: string): Input {
+export function buildDeadLettersResolvedInput(channel: string): Input {
   const sentence = `${channel} has no undelivered messages left.`
   return { kind: 'observed', name: 'WatchdogDeadLetters', subject: channel, holds: false, sentence }
 }

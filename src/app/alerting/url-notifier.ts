@@ -1,4 +1,4 @@
-import { type Revealable, SecretMissing } from '../../config/secret.ts'
+import { MissingSecretError, type Revealable } from '../../config/secret.ts'
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 import { sendFailure } from '../../drivers/channels/outcome.ts'
 import type { ChannelDriver, Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
@@ -12,7 +12,7 @@ export function findUrlDriver(secret: Revealable): Result<{ driver: ChannelDrive
   try {
     text = secret.reveal().trim()
   } catch (error) {
-    if (!(error instanceof SecretMissing)) throw error
+    if (!(error instanceof MissingSecretError)) throw error
     return failure('secret-missing', error.message)
   }
   if (!URL.canParse(text)) return failure('rejected', 'the channel URL is not a valid URL')

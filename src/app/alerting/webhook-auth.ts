@@ -1,6 +1,6 @@
 import { hash, timingSafeEqual } from 'node:crypto'
 import type { AlertingConfiguration, HooksConfiguration } from '../../config/alerting.ts'
-import { type Revealable, SecretMissing } from '../../config/secret.ts'
+import { MissingSecretError, type Revealable } from '../../config/secret.ts'
 import type { WebhookAuth } from '../../ports/alerting.ts'
 
 const DEFAULT_MAX_BODY_BYTES = 4 * 1024 * 1024
@@ -57,7 +57,7 @@ function matchesSecret(actual: string | undefined, secret: Revealable): boolean 
     const expected = secret.reveal()
     return expected !== '' && constantTimeEqual(actual, expected)
   } catch (error) {
-    if (error instanceof SecretMissing) return false
+    if (error instanceof MissingSecretError) return false
     throw error
   }
 }

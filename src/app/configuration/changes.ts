@@ -3,7 +3,7 @@ import type { Configuration } from '../../config/configuration.ts'
 import { collectSecrets } from '../../config/secret.ts'
 import { formatList } from '../../core/format.ts'
 import type { ReloadResult } from '../../ports/daemon.ts'
-import { environmentFileVersion } from './systemd-service.ts'
+import { getEnvironmentFileMtime } from './systemd-service.ts'
 
 type Digests = Readonly<Record<string, string>>
 
@@ -60,7 +60,7 @@ function hashStartupOnlySettings({ file, stateDirectory, history, log, pair, htt
     history,
     log,
     pair,
-    'the environment file': environmentFileVersion(file),
+    'the environment file': getEnvironmentFileMtime(file),
   })
 }
 

@@ -11,7 +11,7 @@ import type { Result } from '../../core/result.ts'
 /** The result of reading the configuration in the background. */
 export type ReloadedConfiguration = Result<{ configuration: Configuration }>
 
-type ReaderReply = { readonly addedEnv: Readonly<Record<string, string>> } & Result<{
+type ChildProcessReply = { readonly addedEnv: Readonly<Record<string, string>> } & Result<{
   configuration: Configuration
   secrets: readonly Path[]
 }>
@@ -56,7 +56,7 @@ export function readInChildProcess(
   const onAbort = () => fail('the watchdog is stopping.')
   signal.addEventListener('abort', onAbort, { once: true })
   if (signal.aborted) onAbort()
-  child.on('message', (reply: ReaderReply) => {
+  child.on('message', (reply: ChildProcessReply) => {
     Object.assign(env, reply.addedEnv)
     resolve(decodeReply(reply))
   })
@@ -79,7 +79,7 @@ export function encodeReply(
   loaded: LoadResult,
   initialEnvNames: ReadonlySet<string>,
   env: NodeJS.ProcessEnv,
-): ReaderReply {
+): ChildProcessReply {
   const added = Object.entries(env).filter((entry): entry is [string, string] => !initialEnvNames.has(entry[0]))
   const addedEnv = Object.fromEntries(added)
   if (!loaded.ok) return { ok: false, sentence: summarizeProblems(loaded.problems), addedEnv }
@@ -87,7 +87,7 @@ export function encodeReply(
   return { ok: true, configuration, secrets: findSecretPaths(configuration, []), addedEnv }
 }
 
-export function decodeReply(reply: ReaderReply): ReloadedConfiguration {
+export function decodeReply(reply: ChildProcessReply): ReloadedConfiguration {
   if (!reply.ok) return { ok: false, sentence: reply.sentence }
   return { ok: true, configuration: restoreSecrets(reply.configuration, reply.secrets) }
 }

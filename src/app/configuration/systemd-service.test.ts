@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { describeIgnoredContent, parseEnvironmentFile } from './systemd-service.ts'
+import { describeContentIgnoredBySystemd, parseEnvironmentFile } from './systemd-service.ts'
 
 it('the environment file of the service is parsed as systemd parses it', () => {
   const text = `# a comment
@@ -30,6 +30,6 @@ it.each([
   ['a mark before a comment', Buffer.from('\uFEFF# a\nA=1\n'), undefined],
   ['a code page in a comment', Buffer.from('# \xfc\nA=1\n', 'latin1'), undefined],
 ])('the parts of an environment file that systemd ignores are detected: %s', (_, bytes, words) => {
-  if (words === undefined) expect(describeIgnoredContent(bytes)).toBeUndefined()
-  else expect(describeIgnoredContent(bytes)).toContain(words)
+  if (words === undefined) expect(describeContentIgnoredBySystemd(bytes)).toBeUndefined()
+  else expect(describeContentIgnoredBySystemd(bytes)).toContain(words)
 })

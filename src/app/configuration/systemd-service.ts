@@ -29,7 +29,7 @@ export function addServiceEnvironment(file: string, env: NodeJS.ProcessEnv): voi
  * configuration. Changes are detected by modification time, because the service may lack permission to read the
  * contents.
  */
-export function environmentFileVersion(file: string | undefined): number | undefined {
+export function getEnvironmentFileMtime(file: string | undefined): number | undefined {
   if (file === undefined || resolve(file) !== SERVICE_CONFIG_FILE) return undefined
   return statSync(SERVICE_ENVIRONMENT_FILE, { throwIfNoEntry: false })?.mtimeMs
 }
@@ -37,7 +37,7 @@ export function environmentFileVersion(file: string | undefined): number | undef
 /** Describes any part of the service's environment file that systemd would silently ignore. */
 export function checkEnvironmentFile(): { readonly file: string; readonly message: string } | undefined {
   try {
-    const message = describeIgnoredContent(readFileSync(SERVICE_ENVIRONMENT_FILE))
+    const message = describeContentIgnoredBySystemd(readFileSync(SERVICE_ENVIRONMENT_FILE))
     return message === undefined ? undefined : { file: SERVICE_ENVIRONMENT_FILE, message }
   } catch {
     return undefined
@@ -48,7 +48,7 @@ export function checkEnvironmentFile(): { readonly file: string; readonly messag
  * Describes what systemd would ignore in an environment file. According to systemd's src/basic/env-file.c, a single NUL
  * byte or invalid UTF-8 character causes the whole file to be ignored.
  */
-export function describeIgnoredContent(bytes: Uint8Array): string | undefined {
+export function describeContentIgnoredBySystemd(bytes: Uint8Array): string | undefined {
   if (bytes.includes(0)) return 'the whole file because it is encoded in UTF-16'
   if (!isUtf8(bytes)) {
     const readLines = Buffer.from(bytes)

@@ -19,24 +19,24 @@ type ImageServiceDeps = {
 }
 type ImageCheckSettings = NonNullable<Configuration['images']>
 /** The stored result of an image check. `settings` holds the settings that the check used, serialized as JSON. */
-type StoredCheck = ImageCheck & { readonly settings: string; readonly memory: ImageCheckHistory }
+type StoredImageCheck = ImageCheck & { readonly settings: string; readonly memory: ImageCheckHistory }
 
 /**
  * How often to test whether an image check is due. The service polls instead of sleeping until the due time, because
  * the wall clock can jump.
  */
-const DUE_CHECK_INTERVAL_MS = 10 * 60_000
+const SCHEDULE_POLL_INTERVAL_MS = 10 * 60_000
 
 /** Checks the configured images periodically, keeps the schedule across restarts, and reports each finding once. */
 export class ImageService {
   readonly #deps: ImageServiceDeps
-  #lastCheck: StoredCheck | undefined
+  #lastCheck: StoredImageCheck | undefined
   #checkLoop: { readonly settings: string; readonly stop: AbortController; readonly done: Promise<void> } | undefined
 
   constructor(deps: ImageServiceDeps) {
     this.#deps = deps
     const result = deps.store.transact((rows) => rows.listRecords('images'))
-    this.#lastCheck = result.ok ? (result.value[0]?.[1] as StoredCheck | undefined) : undefined
+    this.#lastCheck = result.ok ? (result.value[0]?.[1] as StoredImageCheck | undefined) : undefined
   }
 
   get lastCheck(): ImageCheck | undefined {
@@ -60,7 +60,7 @@ export class ImageService {
       const ageMs = Math.abs(clock.now().wallMs - (this.#lastCheck?.checkedMs ?? 0))
       const isDue = this.#lastCheck?.settings !== JSON.stringify(settings) || ageMs >= settings.everyMs
       if (isDue && gate?.getRefusalReason() === undefined) await this.#check(settings, signal)
-      await clock.sleep(DUE_CHECK_INTERVAL_MS, signal)
+      await clock.sleep(SCHEDULE_POLL_INTERVAL_MS, signal)
     }
   }
 

@@ -4,8 +4,8 @@ import { basename, join } from 'node:path'
 import type { CheckRequest } from '../../clients/images/check.ts'
 import { cloneRepository } from '../../clients/images/clone.ts'
 import type { Configuration } from '../../config/configuration.ts'
-import { type Revealable, SecretMissing } from '../../config/secret.ts'
-import type { ImageReport, LocatedProblem } from '../../core/images/types.ts'
+import { MissingSecretError, type Revealable } from '../../config/secret.ts'
+import type { ImageReport, ProblemWithLocation } from '../../core/images/types.ts'
 import { runInSubprocess } from '../../io/process/run-in-child.ts'
 
 export type ImageSettings = Omit<NonNullable<Configuration['images']>, 'everyMs'>
@@ -23,7 +23,7 @@ export async function runImageCheck(
   options: Pick<CheckRequest, 'updates' | 'pausedUntilMs'> & Partial<Pick<CheckRequest, 'registries'>>,
   signal: AbortSignal,
 ): Promise<ImageReport> {
-  const unread: LocatedProblem[] = []
+  const unread: ProblemWithLocation[] = []
   const sources = settings.paths.map((path) => ({ path, name: path }))
   const clones: string[] = []
   for (const { url, branch, ...credentials } of settings.repositories) {
@@ -65,12 +65,12 @@ type Credentials = { readonly username?: string; readonly password?: Revealable 
 function resolveLogin(
   { username, password }: Credentials,
   place: string,
-  unread: LocatedProblem[],
+  unread: ProblemWithLocation[],
 ): { login?: string } {
   try {
     return password === undefined ? {} : { login: `${username}:${password.reveal()}` }
   } catch (error) {
-    if (!(error instanceof SecretMissing)) throw error
+    if (!(error instanceof MissingSecretError)) throw error
     unread.push({ place, why: `The configured password is missing: ${error.message}.` })
     return {}
   }

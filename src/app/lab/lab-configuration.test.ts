@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { formatProblems } from '../../config/problem.ts'
 import { LAB_CREDENTIALS, startLab } from '../../lab/servers/index.ts'
 import { STRIP_KINDS } from '../../lab/servers/switches/kinds.ts'
-import { FREE_PORTS, reserveSubnet } from '../../lab/testing/network.ts'
+import { EPHEMERAL_PORTS, reserveSubnet } from '../../lab/testing/network.ts'
 import { homeLab } from '../../lab/world/index.ts'
 import { loadConfiguration } from '../configuration/load.ts'
 import { lookUpDriver, REGISTRIES } from '../registry.ts'
@@ -17,7 +17,12 @@ test.for([...STRIP_KINDS])(
   async ([, kind], context) => {
     const directory = mkdtempSync(join(tmpdir(), 'watchdog-strip-'))
     context.onTestFinished(() => rmSync(directory, { recursive: true }))
-    const lab = await startLab({ ...kind.options, spec: homeLab(), network: await reserveSubnet(), ports: FREE_PORTS })
+    const lab = await startLab({
+      ...kind.options,
+      spec: homeLab(),
+      network: await reserveSubnet(),
+      ports: EPHEMERAL_PORTS,
+    })
     context.onTestFinished(() => lab.stop())
     const paths = labPaths(directory)
     writeFileSync(paths.password, LAB_CREDENTIALS.password)

@@ -105,8 +105,10 @@ export function checkLabSocket({ directory }: LabPaths, socket: string): LabSock
     const stats = lstatOrUndefined(path)
     if (stats === undefined) return { exists: false }
     const isLast = index === segments.length
-    const reason = isParentWritable ? `any user can write to ${dirname(directory)}` : findUntrustedReason(stats, isLast)
-    if (reason !== undefined) return { exists: true, untrustedReason: formatUntrustedWarning(directory, path, reason) }
+    const reason = isParentWritable
+      ? `any user can write to ${dirname(directory)}`
+      : findUnsafePathReason(stats, isLast)
+    if (reason !== undefined) return { exists: true, untrustedReason: formatUnsafePathWarning(directory, path, reason) }
   }
   return { exists: true }
 }
@@ -125,7 +127,7 @@ function lstatOrUndefined(path: string): Stats | undefined {
   }
 }
 
-function findUntrustedReason(stats: Stats, isSocket: boolean): string | undefined {
+function findUnsafePathReason(stats: Stats, isSocket: boolean): string | undefined {
   if (stats.isSymbolicLink()) return 'it is a symbolic link'
   if (stats.uid !== currentUid()) return `it belongs to another user (${stats.uid})`
   if (isSocket) return stats.isSocket() ? undefined : 'it is not a socket'
@@ -133,16 +135,16 @@ function findUntrustedReason(stats: Stats, isSocket: boolean): string | undefine
   return (stats.mode & GROUP_OR_OTHER_WRITE) === 0 ? undefined : 'others can write to it'
 }
 
-function formatUntrustedWarning(directory: string, path: string, reason: string): string {
+function formatUnsafePathWarning(directory: string, path: string, reason: string): string {
   const where = path === directory ? directory : `${path} in the lab's folder`
   return `${where} cannot be trusted: ${reason}. It will be ignored.`
 }
 
 /** Returns an error message if the lab directory is a symbolic link or belongs to another user. */
-export function findDirectoryConflict({ directory }: LabPaths): string | undefined {
+export function checkDirectoryOwnership({ directory }: LabPaths): string | undefined {
   const stats = lstatOrUndefined(directory)
   if (stats === undefined || (!stats.isSymbolicLink() && stats.uid === currentUid())) return undefined
-  return `${directory} cannot be used: ${findUntrustedReason(stats, false)}.`
+  return `${directory} cannot be used: ${findUnsafePathReason(stats, false)}.`
 }
 
 /**
@@ -152,7 +154,7 @@ export function findDirectoryConflict({ directory }: LabPaths): string | undefin
 export function prepareLabDirectory(paths: LabPaths, password: string): string | undefined {
   const stats = lstatOrUndefined(paths.directory)
   if (stats !== undefined) {
-    const reason = stats.isSymbolicLink() || stats.uid !== currentUid() ? findUntrustedReason(stats, false) : undefined
+    const reason = stats.isSymbolicLink() || stats.uid !== currentUid() ? findUnsafePathReason(stats, false) : undefined
     if (reason !== undefined)
       return `${paths.directory} cannot be trusted: ${reason}. Remove it, or set XDG_RUNTIME_DIR.`
     removeLabDirectory(paths)

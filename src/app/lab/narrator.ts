@@ -45,7 +45,7 @@ const SUCCESS_EVENTS = new Set([
  * Reports whether the event is an expected refusal of a power cycle. A refusal is expected while the host is booting or
  * is already being power-cycled.
  */
-function isExpectedRefusal({ code, guards }: Event): boolean {
+function isExpectedCycleRefusal({ code, guards }: Event): boolean {
   return code === 'refused' && guards?.some((guard) => guard === 'boot-grace' || guard === 'cycle-in-flight') === true
 }
 
@@ -91,7 +91,7 @@ export class Narrator {
   }
 
   narrate(event: Event): void {
-    if (HIDDEN_EVENTS.has(event.code) || isExpectedRefusal(event)) return
+    if (HIDDEN_EVENTS.has(event.code) || isExpectedCycleRefusal(event)) return
     if (event.code === 'host-up' && event.host !== undefined && this.#pendingHosts.delete(event.host)) {
       if (this.#pendingHosts.size > 0) return
       return this.#printLine(

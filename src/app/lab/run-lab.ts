@@ -28,7 +28,7 @@ import { LabChannel } from './lab-channel.ts'
 import { getLabOutletRef, renderLabConfiguration } from './lab-configuration.ts'
 import { serveLabControl } from './lab-control.ts'
 import {
-  findDirectoryConflict,
+  checkDirectoryOwnership,
   type LabPaths,
   labDirectory,
   labPaths,
@@ -91,7 +91,7 @@ export async function runLab(options: LabRunOptions): Promise<LabRunResult> {
     removeDirectory = () => removeLabDirectory(paths)
     process.once('exit', removeDirectory)
     try {
-      const channel = await LabChannel.open(`${getLabSubnet(number)}.${CHANNEL_OCTET}`)
+      const channel = await LabChannel.open(`${getLabSubnet(number)}.${CHANNEL_IP_LAST_OCTET}`)
       try {
         return await runWatchdogInLab(
           { lab, channel, clock, number, password: randomSecret(9) },
@@ -125,7 +125,7 @@ async function openLab({ env, write, strip, pbs }: LabRunOptions, clock: PacedCl
   let lastError = ''
   for (let number = 1; number <= MAX_LABS; number++) {
     const paths = labPaths(labDirectory(env, number))
-    const problem = findDirectoryConflict(paths)
+    const problem = checkDirectoryOwnership(paths)
     if (problem !== undefined) {
       write(`${problem} The lab will use another folder.\n`)
       continue
@@ -153,7 +153,7 @@ async function openLab({ env, write, strip, pbs }: LabRunOptions, clock: PacedCl
 const getLabSubnet = (number: number) => `127.77.${number - 1}`
 
 /** The last octet of the IP address of the lab's notification channel. No simulated host or power strip uses it. */
-const CHANNEL_OCTET = 250
+const CHANNEL_IP_LAST_OCTET = 250
 /** The HTTP port of the first lab. Each further lab uses the next port. */
 const BASE_HTTP_PORT = 8000
 const STATUS_PAGE_USER = 'lab'

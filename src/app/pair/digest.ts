@@ -7,7 +7,7 @@ import { isRecord } from '../../core/json.ts'
  * Configuration lists up to this length are compared between instances entry by entry. Longer lists are compared as a
  * whole.
  */
-const MAX_ENTRIES_COMPARED_SEPARATELY = 100
+const MAX_ITEM_DIGESTS = 100
 /** Matches the keys, at any depth, that are allowed to differ between instances. */
 const MACHINE_SPECIFIC_KEYS = /^(?:runsHere|sender)$|File$/
 
@@ -35,7 +35,7 @@ export function computeConfigDigests(configuration: Configuration): Record<strin
 const toConfigKey = (field: string) => field.replace(/Ms$/, '')
 
 function splitSection(section: string, value: unknown): [string, unknown][] {
-  if (Array.isArray(value) && value.length <= MAX_ENTRIES_COMPARED_SEPARATELY) {
+  if (Array.isArray(value) && value.length <= MAX_ITEM_DIGESTS) {
     return value.map((entry, index) => [`${section}.${entry.name ?? entry.cluster ?? index}`, entry])
   }
   // The `ups` section is compared as a whole, because its parsed fields differ from the keys in the configuration file.

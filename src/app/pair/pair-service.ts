@@ -15,7 +15,7 @@ import type { HostHistorySource } from '../../ports/daemon.ts'
 import { rowValidationError } from '../../store/rows.ts'
 import type { Store } from '../../store/store.ts'
 import { computeConfigDigests } from './digest.ts'
-import { createSharedSilenceRows } from './shared-silences.ts'
+import { createSilenceReplicator } from './shared-silences.ts'
 
 export type PairServiceDeps = Pick<PairDeps, 'clock' | 'breadcrumbs' | 'queues' | 'state' | 'dispatch'> & {
   readonly version: string
@@ -28,7 +28,7 @@ export type PairServiceDeps = Pick<PairDeps, 'clock' | 'breadcrumbs' | 'queues' 
 }
 
 /** The number of probe rounds over which packet loss is measured. */
-const LOSS_WINDOW_ROUNDS = 20
+const PACKET_LOSS_WINDOW_SIZE = 20
 const INCIDENT_PAGE_SIZE = 500
 
 /** Connects leader election to etcd, the local store and alert delivery when several instances run. */
@@ -48,7 +48,7 @@ export class PairService {
       settings: { ...settings, name: settings.name ?? hostname(), leaseMs: settings.leaseMs * clock.pace },
       store: new EtcdStore(settings),
       validateRow: rowValidationError,
-      extraRows: createSharedSilenceRows(store.alerts, clock, () => deps.alerts().handleSilencesChanged()),
+      extraRows: createSilenceReplicator(store.alerts, clock, () => deps.alerts().handleSilencesChanged()),
       position: {
         load: () => this.#loadPosition(),
         save: (position) => store.alerts.transact((rows) => rows.putRecord('pair', 'position', position)),
@@ -103,7 +103,7 @@ export class PairService {
 
   #measureReachability(host: string): ReturnType<PairDeps['measureReachability']> {
     const { histories } = this.#deps
-    const replies = histories.replies(host, LOSS_WINDOW_ROUNDS).filter((reply) => reply !== 'unknown')
+    const replies = histories.replies(host, PACKET_LOSS_WINDOW_SIZE).filter((reply) => reply !== 'unknown')
     const lostCount = replies.filter((reply) => reply === 'none').length
     return {
       answerMs: histories.samples(host).at(-1)?.responseTimeMs,

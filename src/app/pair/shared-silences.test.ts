@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest'
 import { decodeRow, encodeRow } from '../../core/pair/shared-clock.ts'
 import { SkewableClock } from '../../engine/testing/alert-harness.ts'
 import { MemoryAlertStore } from '../../engine/testing/alert-store.ts'
-import { createSharedSilenceRows } from './shared-silences.ts'
+import { createSilenceReplicator } from './shared-silences.ts'
 
 function instance(wallClockOffsetMs: number) {
   const clock = Object.assign(new SkewableClock(), { wallClockOffsetMs })
@@ -22,7 +22,7 @@ function instance(wallClockOffsetMs: number) {
     changed,
     now,
     silence,
-    side: createSharedSilenceRows(store, clock, changed),
+    side: createSilenceReplicator(store, clock, changed),
     anchor: { pairMs: 0, at: now, isGuess: false },
   }
 }

@@ -4,7 +4,7 @@ import { isRecord } from '../../core/json.ts'
 import { type RowsByEtcdKey, rowKey } from '../../core/pair/rows.ts'
 import { isInstant } from '../../core/pair/shared-clock.ts'
 import type { Instant } from '../../core/time.ts'
-import type { ExtraReplicatedRows } from '../../engine/pair/deps.ts'
+import type { ReplicatedSilenceStore } from '../../engine/pair/deps.ts'
 import type { AlertRows, AlertStore } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'
 
@@ -21,11 +21,11 @@ type SharedSilence = Pick<Silence, 'matchers' | 'by' | 'comment'> & { readonly e
  * Replicates the silences in the alert store between instances. `onSilencesChanged` is called whenever replication
  * changes the local silences.
  */
-export function createSharedSilenceRows(
+export function createSilenceReplicator(
   store: Pick<AlertStore, 'transact'>,
   clock: Clock,
   onSilencesChanged: () => void,
-): ExtraReplicatedRows {
+): ReplicatedSilenceStore {
   return {
     ownsPath: (path) => path.startsWith(SILENCE_KEY_PREFIX),
     read() {

@@ -4,8 +4,8 @@ import { statfsSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Configuration } from '../../config/configuration.ts'
-import { unauthenticatedApiLocation } from '../../config/risks/plaintext.ts'
-import { SecretMissing } from '../../config/secret.ts'
+import { findUnauthenticatedApiAddress } from '../../config/risks/plaintext.ts'
+import { MissingSecretError } from '../../config/secret.ts'
 import type { AlertingDependency, AlertingPath } from '../../core/audit/types.ts'
 import { isProgramInPath } from '../../io/process/in-path.ts'
 import type { AlertingStatus } from '../../ports/alerting.ts'
@@ -115,19 +115,19 @@ function collectHosts(value: unknown, depth: number): string[] {
   if (typeof value !== 'object' || value === null || depth > MAX_DEPTH) return []
   return Object.entries(value).flatMap(([key, fieldValue]) => {
     const items = Array.isArray(fieldValue) ? fieldValue : [fieldValue]
-    const hosts = ADDRESS_FIELDS.has(key) ? items.flatMap((text) => parseHost(revealText(text))) : []
+    const hosts = ADDRESS_FIELDS.has(key) ? items.flatMap((text) => parseHost(readStringOrSecret(text))) : []
     return [...hosts, ...items.flatMap((text) => collectHosts(text, depth + 1))]
   })
 }
 
-function revealText(value: unknown): string {
+function readStringOrSecret(value: unknown): string {
   if (typeof value === 'string') return value
   if (typeof value !== 'object' || value === null || !('reveal' in value) || typeof value.reveal !== 'function')
     return ''
   try {
     return String(value.reveal())
   } catch (error) {
-    if (!(error instanceof SecretMissing)) throw error
+    if (!(error instanceof MissingSecretError)) throw error
     return ''
   }
 }
@@ -144,6 +144,6 @@ function bracketIpv6(text: string): string {
 }
 
 function getApiExposure(http: Configuration['http']): AlertingPath['openApi'] {
-  const address = unauthenticatedApiLocation(http)
+  const address = findUnauthenticatedApiAddress(http)
   return address === undefined ? undefined : { address, withPage: http.read === 'everybody' }
 }

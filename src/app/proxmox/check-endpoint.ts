@@ -77,7 +77,7 @@ export async function checkEndpoint(
   const versionResponse = await api.call({ method: 'GET', path: '/version' }, CHECK_CALL_OPTIONS)
   if (!versionResponse.ok) return toFailure(versionResponse)
   const version = readVersion(versionResponse.value.data)
-  if (version === undefined) return toFailure(malformedResponse('/version'))
+  if (version === undefined) return toFailure(malformedResponseError('/version'))
   const { clockS, clockOursS } = versionResponse.value
   const clockOffsetS = clockS === undefined ? undefined : Math.round(clockS - clockOursS)
   const versionFields = {
@@ -92,13 +92,13 @@ export async function checkEndpoint(
   const details = { status, permissions }
   if (status === undefined)
     return {
-      ...toFailure(statusResponse.ok ? malformedResponse('/cluster/status') : statusResponse, versionFields),
+      ...toFailure(statusResponse.ok ? malformedResponseError('/cluster/status') : statusResponse, versionFields),
       ...details,
     }
   if (permissions === undefined)
     return {
       ...toFailure(
-        permissionsResponse.ok ? malformedResponse('/access/permissions') : permissionsResponse,
+        permissionsResponse.ok ? malformedResponseError('/access/permissions') : permissionsResponse,
         versionFields,
       ),
       ...details,
@@ -107,7 +107,7 @@ export async function checkEndpoint(
     check: {
       ...base,
       ...versionFields,
-      ...statusFields(status),
+      ...pickClusterStatusFields(status),
       ok: true,
       trouble: endpointWarnings(base.trust, fingerprint, clockOffsetS, status),
     },
@@ -115,7 +115,7 @@ export async function checkEndpoint(
   }
 }
 
-function statusFields(status: ClusterStatus): Partial<EndpointCheck> {
+function pickClusterStatusFields(status: ClusterStatus): Partial<EndpointCheck> {
   const node = status.members.find(({ local }) => local)?.name
   return {
     quorate: status.quorate,
@@ -143,7 +143,7 @@ function endpointWarnings(
   ]
 }
 
-function malformedResponse(path: string) {
+function malformedResponseError(path: string) {
   return { code: 'malformed-answer' as const, sentence: `The response to GET ${path} has an unexpected format.` }
 }
 

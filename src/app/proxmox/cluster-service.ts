@@ -16,9 +16,9 @@ import { getClusterFeeds } from '../../core/state/initial.ts'
 import type { Event, State } from '../../core/state/types.ts'
 import type { Instant } from '../../core/time.ts'
 import { ClusterMonitor } from '../../engine/cluster/cluster-monitor.ts'
-import type { RebootReporting } from '../../engine/reboots/deps.ts'
+import type { RebootCallbacks } from '../../engine/reboots/deps.ts'
 import { RebootWatch } from '../../engine/reboots/reboot-watch.ts'
-import type { CheckData } from '../../ports/check-source.ts'
+import type { CheckDataProvider } from '../../ports/check-source.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { GuestOrders } from '../../ports/guest-orders.ts'
 import type { GuestWatchdogs } from '../../ports/guest-watchdog.ts'
@@ -50,7 +50,7 @@ export class ClusterService {
    * the alerts that were firing before the watchdog restarted.
    */
   #monitor: ClusterMonitor | undefined
-  readonly #journalFindings: NodeJournalFindings
+  readonly #journalFindings: NodeJournalEvents
   readonly #hostMatcher: HostNodeMatcher
   readonly #guests: GuestService
   readonly #netconsole: NetconsoleService
@@ -67,7 +67,7 @@ export class ClusterService {
     this.#checkSettings = toCheckSettings(configuration.thresholds)
     this.#clusters = configuredClusters(configuration)
     this.#clients = deps.clients
-    this.#journalFindings = new NodeJournalFindings(clock)
+    this.#journalFindings = new NodeJournalEvents(clock)
     this.#hostMatcher = new HostNodeMatcher(clock, () => this.#configuration)
     this.#guests = new GuestService({
       ...deps,
@@ -131,7 +131,7 @@ export class ClusterService {
     return this.#reboots?.reboots(node, boot) ?? Promise.resolve({ ok: false, code: 'unavailable', sentence })
   }
 
-  checkData(): CheckData | undefined {
+  checkData(): CheckDataProvider | undefined {
     return this.#monitor
   }
 
@@ -242,7 +242,7 @@ export class ClusterService {
     }
   }
 
-  #rebootCallbacks(): RebootReporting {
+  #rebootCallbacks(): RebootCallbacks {
     return {
       onReboot: ({ cluster, node, host, verdict, severity, atMs }) => {
         this.#journalFindings.recordReboot({ cluster, node }, verdict, atMs)
@@ -282,16 +282,16 @@ function hostsOutOfService(state: State): readonly string[] {
   return state.policy.hosts.filter((host) => isManagedElsewhere(state, host)).map(({ name }) => name)
 }
 
-type Fence = NonNullable<ExternalFacts['imminentFences']>[string]
+type ImminentFencing = NonNullable<ExternalFacts['imminentFences']>[string]
 type Reboot = NonNullable<ExternalFacts['reboots']>[string]
 
 /**
  * Collects the fencing events, reboots and clean shutdowns found in node journals, and provides them to the cluster
  * monitor.
  */
-class NodeJournalFindings {
+class NodeJournalEvents {
   readonly #clock: Clock
-  readonly #fences = new Map<string, Record<string, Fence>>()
+  readonly #fences = new Map<string, Record<string, ImminentFencing>>()
   readonly #reboots = new Map<string, Record<string, Reboot>>()
   readonly #cleanStopsByCluster = new Map<string, Record<string, CleanStop>>()
 

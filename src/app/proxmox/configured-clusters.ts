@@ -22,7 +22,7 @@ export function configuredClusters(configuration: Configuration): readonly Confi
   return configuration.proxmox.map((entry) => ({
     settings: toClusterSettings(entry),
     features: [
-      ...enabledFeatures(entry, isShutDownByApi(entry, configuration)),
+      ...enabledFeatures(entry, usesApiShutdown(entry, configuration)),
       ...hostUpdateFeatures(entry, configuration),
     ],
     ...(entry.ssh === undefined ? {} : { ssh: buildSshSettings(entry, entry.ssh, configuration) }),
@@ -41,7 +41,7 @@ function toClusterSettings({
 }
 
 /** Reports whether any host of the cluster is shut down through the API during a power failure. */
-function isShutDownByApi({ cluster }: ProxmoxConfiguration, { hosts, ups }: Configuration): boolean {
+function usesApiShutdown({ cluster }: ProxmoxConfiguration, { hosts, ups }: Configuration): boolean {
   const names = hosts.filter((host) => host.cluster === cluster).map(({ name }) => name)
   return ups?.policy.hosts.some(({ host, shutdownBy }) => names.includes(host) && shutdownBy.includes('api')) === true
 }

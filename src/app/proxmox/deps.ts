@@ -5,7 +5,7 @@ import type { AlertingStatus } from '../../ports/alerting.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { StoredEvent } from '../../ports/daemon.ts'
 import type { ServiceJournal } from '../../ports/journal.ts'
-import type { JournalTails } from '../../ports/journal-tails.ts'
+import type { JournalTailStore } from '../../ports/journal-tails.ts'
 import type { LeaderGate } from '../../ports/pair.ts'
 import type { PatchRuns } from '../../ports/patching.ts'
 import type { ClusterClients } from './clients.ts'
@@ -13,7 +13,7 @@ import type { ClusterClients } from './clients.ts'
 export type ClusterServiceDeps = {
   readonly clock: Clock
   readonly configuration: Configuration
-  readonly tails: JournalTails
+  readonly tails: JournalTailStore
   readonly clients: ClusterClients
   /** Checks whether this instance is the leader. Undefined if this is the only instance. */
   readonly gate?: LeaderGate

@@ -6,7 +6,7 @@ import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts
 import { asRow } from '../../core/lenient-parse.ts'
 import { predictAllFailovers } from '../../core/placement/failover.ts'
 import type { FailoverFacts } from '../../core/placement/failover-context.ts'
-import { readGuestNeeds } from '../../core/placement/guest-needs.ts'
+import { parseGuestRequirements } from '../../core/placement/guest-needs.ts'
 import type { CheckSource } from '../../ports/check-source.ts'
 
 type Readings = ReadonlyMap<string, ReadingRecord>
@@ -18,7 +18,7 @@ type Readings = ReadonlyMap<string, ReadingRecord>
 const MAX_REFRESHED_GUESTS = 50
 const TIMEOUT_MS = 20_000
 
-export function buildPolledFailoverFacts(model: ClusterModel, readings: Readings | undefined): FailoverFacts {
+export function buildFailoverFactsFromCache(model: ClusterModel, readings: Readings | undefined): FailoverFacts {
   return buildFailoverFacts(createClusterContext(model, { readings }))
 }
 
@@ -31,10 +31,10 @@ export async function readFailoverFacts(
   polledModel: ClusterModel,
   { polledReadings, node }: { readonly polledReadings?: Readings; readonly node?: string },
 ): Promise<FailoverFacts> {
-  const polledFacts = buildPolledFailoverFacts(polledModel, polledReadings)
+  const polledFacts = buildFailoverFactsFromCache(polledModel, polledReadings)
   if (source === undefined || !polledModel.trusted) return polledFacts
   const signal = AbortSignal.timeout(TIMEOUT_MS)
-  const model = await refreshStartRequirements(source, polledFacts, node, signal)
+  const model = await refreshHaGuestConfigs(source, polledFacts, node, signal)
   const readings = new Map(polledReadings)
   const onlineNodes = model.nodes.filter((nodeModel) => nodeModel.online === true).map(({ name }) => name)
   for (const reading of FAILOVER_READINGS) {
@@ -48,7 +48,7 @@ export async function readFailoverFacts(
       if (outcome.ok) readings.set(key, { last: { value: outcome.value, at: model.at } })
     }
   }
-  return buildPolledFailoverFacts(model, readings)
+  return buildFailoverFactsFromCache(model, readings)
 }
 
 async function fetchReading(
@@ -66,7 +66,7 @@ async function fetchReading(
 }
 
 /** Rereads the configurations of HA guests. Guests that might not restart after a failover are read first. */
-async function refreshStartRequirements(
+async function refreshHaGuestConfigs(
   source: CheckSource,
   facts: FailoverFacts,
   nodeFilter: string | undefined,
@@ -86,7 +86,7 @@ async function refreshStartRequirements(
     const request = { path: `/nodes/{node}/${type}/{vmid}/config`, params: { node, vmid } }
     const response = await source.get(request, { section: 'guests', node, signal })
     const config = response.ok ? asRow(response.value) : undefined
-    if (config !== undefined) refreshedGuests.set(guest, { ...guest, startNeeds: readGuestNeeds(config) })
+    if (config !== undefined) refreshedGuests.set(guest, { ...guest, startNeeds: parseGuestRequirements(config) })
   }
   return { ...model, guests: model.guests.map((guest) => refreshedGuests.get(guest) ?? guest) }
 }

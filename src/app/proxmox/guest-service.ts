@@ -3,7 +3,7 @@ import type { HoldTarget } from '../../core/actions/hold-rules.ts'
 import { DEFAULT_POLL_MS } from '../../core/cluster/freshness.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { GuestModel } from '../../core/cluster/model-types.ts'
-import { findGlobalHold } from '../../core/guests/recover.ts'
+import { findGlobalResetBlocker } from '../../core/guests/recover.ts'
 import { isPossiblyBeingPatched } from '../../core/patching/inventory.ts'
 import { icmp } from '../../drivers/probes/icmp.ts'
 import { GuestCommands } from '../../engine/guests/commands.ts'
@@ -121,7 +121,7 @@ export class GuestService {
       alerts: () => state().alerts,
       recovery: () => configuration().proxmox.find((entry) => entry.cluster === cluster && entry.recover)?.recovery,
       probe: (guest, knownAddresses) => this.#probes.probe(guest, knownAddresses, signal),
-      findGlobalHold: (guest) => findGlobalHold(state(), toHoldTarget(guest), clock.now()),
+      findGlobalHold: (guest) => findGlobalResetBlocker(state(), toHoldTarget(guest), clock.now()),
       runAction(purpose, guest, change) {
         const request = { ...change, node: guest.node, vmid: guest.vmid }
         return clients.actions.perform({ purpose, cluster, request, target: toHoldTarget(guest) }, signal)

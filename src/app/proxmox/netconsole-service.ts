@@ -1,11 +1,11 @@
 import { type NetconsoleSink, openNetconsole } from '../../clients/netconsole/sink.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { JournalTails } from '../../ports/journal-tails.ts'
+import type { JournalTailStore } from '../../ports/journal-tails.ts'
 
 export type NetconsoleServiceDeps = {
   readonly clock: Clock
-  readonly tails: JournalTails
+  readonly tails: JournalTailStore
   readonly log: (level: 'info' | 'warn' | 'error', sentence: string) => void
 }
 

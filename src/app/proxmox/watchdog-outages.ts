@@ -1,4 +1,4 @@
-import { explainWatchdogOutage } from '../../core/cluster/watchdog-outages.ts'
+import { explainDowntimeCausedByWatchdog } from '../../core/cluster/watchdog-outages.ts'
 import type { Event } from '../../core/state/types.ts'
 
 /**
@@ -9,8 +9,8 @@ const LOOKBACK_MS = 14 * 86_400_000
 const MAX_CACHE_ENTRIES = 1_000
 
 /**
- * Creates a cached version of `explainWatchdogOutage`, which reports whether the watchdog caused a host's downtime.
- * Checks repeat the same lookup every few seconds, and past events do not change.
+ * Creates a cached version of `explainDowntimeCausedByWatchdog`, which reports whether the watchdog caused a host's
+ * downtime. Checks repeat the same lookup every few seconds, and past events do not change.
  */
 export function createWatchdogOutageLookup(eventsSince: (wallMs: number) => readonly Event[]) {
   const cache = new Map<string, string | undefined>()
@@ -18,7 +18,7 @@ export function createWatchdogOutageLookup(eventsSince: (wallMs: number) => read
     const key = `${host} ${wallMs}`
     if (cache.has(key)) return cache.get(key)
     if (cache.size >= MAX_CACHE_ENTRIES) cache.clear()
-    cache.set(key, explainWatchdogOutage(eventsSince(wallMs - LOOKBACK_MS), host, wallMs))
+    cache.set(key, explainDowntimeCausedByWatchdog(eventsSince(wallMs - LOOKBACK_MS), host, wallMs))
     return cache.get(key)
   }
 }

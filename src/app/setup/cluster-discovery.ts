@@ -177,7 +177,7 @@ export async function findNodeEndpoint(
 }
 
 /** Finds the guest that has one of this machine's MAC addresses. Guests with this machine's name are tried first. */
-export async function findOwnGuest(
+export async function findLocalGuest(
   call: ApiCaller,
   hostName: string,
   macs = Object.values(networkInterfaces()).flatMap(

@@ -17,7 +17,9 @@ import { type Path, valueAt } from '../../config/path.ts'
 import { isRecord } from '../../core/json.ts'
 
 /** The common indentation styles. A file is printed in the style that leaves most of its lines unchanged. */
-const LAYOUTS = [2, 4].flatMap((indent) => [true, false].map((indentSeq) => ({ indent, indentSeq, lineWidth: 0 })))
+const YAML_INDENT_STYLES = [2, 4].flatMap((indent) =>
+  [true, false].map((indentSeq) => ({ indent, indentSeq, lineWidth: 0 })),
+)
 /** A new value is written on one line if its JSON is at most this long. */
 const MAX_INLINE_LENGTH = 104
 
@@ -39,7 +41,7 @@ export class ConfigurationDraft {
     this.#original = text
     this.#document = parse(text)
     const originalLines = new Set(text.split(/\r?\n/).map(stripInnerWhitespace))
-    const candidates = LAYOUTS.map((layout) => {
+    const candidates = YAML_INDENT_STYLES.map((layout) => {
       const printed = this.#document.toString(layout)
       return {
         layout,

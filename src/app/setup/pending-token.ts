@@ -41,12 +41,16 @@ export function savePendingToken(installation: Installation, token: PendingToken
 /** Removes the pending token file once the written configuration uses the token. */
 export function removePendingToken(installation: Installation, { proxmox }: Configuration): void {
   const pending = readPendingToken(installation)
-  if (!proxmox.some(({ auth }) => auth.kind === 'token' && auth.id === pending?.id && hasSecret(auth.secret, pending)))
+  if (
+    !proxmox.some(
+      ({ auth }) => auth.kind === 'token' && auth.id === pending?.id && matchesPendingToken(auth.secret, pending),
+    )
+  )
     return
   rmSync(join(installation.secretsDirectory, FILE_NAME), { force: true })
 }
 
-function hasSecret(secret: Revealable, pending: PendingToken): boolean {
+function matchesPendingToken(secret: Revealable, pending: PendingToken): boolean {
   try {
     return secret.reveal() === pending.secret
   } catch {

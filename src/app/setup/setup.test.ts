@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { parseSecondFactors } from '../../clients/proxmox/admin-session.ts'
 import { parseArpTable } from './arp-table.ts'
 import { parseAddress } from './certificates.ts'
-import { type ApiCaller, discoverCluster, findOwnGuest } from './cluster-discovery.ts'
+import { type ApiCaller, discoverCluster, findLocalGuest } from './cluster-discovery.ts'
 import { ConfigurationDraft, diffLines } from './draft.ts'
 import { parseToken } from './proxmox-access.ts'
 
@@ -158,7 +158,10 @@ describe('reading a cluster', () => {
       '/nodes/{node}/lxc/{vmid}/config 100': { net0: 'name=eth0,hwaddr=BC:24:11:00:00:01' },
       '/nodes/{node}/lxc/{vmid}/config 101': { net1: 'name=eth0,hwaddr=BC:24:11:00:00:02' },
     })
-    expect(await findOwnGuest(call, 'watchdog', ['bc:24:11:00:00:02'])).toEqual({ node: 'pve2', guest: 'tools (101)' })
-    expect(await findOwnGuest(call, 'watchdog', ['bc:24:11:00:00:03'])).toBeUndefined()
+    expect(await findLocalGuest(call, 'watchdog', ['bc:24:11:00:00:02'])).toEqual({
+      node: 'pve2',
+      guest: 'tools (101)',
+    })
+    expect(await findLocalGuest(call, 'watchdog', ['bc:24:11:00:00:03'])).toBeUndefined()
   })
 })

@@ -121,7 +121,7 @@ export class UpsService {
     const { clock, state, watches } = this.#deps
     while (!signal.aborted) {
       if (activePowerOutage(state()) !== undefined) {
-        await Promise.all(watches().map((watch) => watch.refresh(sectionsToPollInOutage(state(), watch.cluster))))
+        await Promise.all(watches().map((watch) => watch.refresh(selectOutagePollSections(state(), watch.cluster))))
       }
       for (const watch of watches()) await this.#reportCluster(watch, signal)
       await clock.sleep(CLUSTER_REPORT_INTERVAL_MS, signal)
@@ -199,7 +199,7 @@ export class UpsService {
  * sees a `noout` flag that an operator has just set. Otherwise the plan would assume that it had set the flag itself,
  * and would clear it later. Once the plan has shut a node down, Ceph is skipped because it may respond slowly.
  */
-function sectionsToPollInOutage(state: State, cluster: string): readonly Section[] {
+function selectOutagePollSections(state: State, cluster: string): readonly Section[] {
   const site = state.powerSites[cluster]
   const hosts = Object.values(activePowerOutage(state)?.hosts ?? {})
   const readsCeph = site?.ceph === true && site.trusted && hosts.every(({ shutdownAt }) => shutdownAt === undefined)

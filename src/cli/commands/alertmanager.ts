@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { type Cli, fail } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
 type Options = {
   readonly relayA?: string
@@ -33,7 +33,7 @@ export function alertmanagerCommand(cli: Cli): Command {
   return alertmanager
 }
 
-async function runAlertmanagerCheck(cli: Cli, file: string, options: Options): Promise<Exit> {
+async function runAlertmanagerCheck(cli: Cli, file: string, options: Options): Promise<ExitStatus> {
   const relays = [options.relayA, options.relayB].filter((relay) => relay !== undefined)
   const invalidRelay = relays.find((relay) => !/^https?:\/\//i.test(relay) || !URL.canParse(relay))
   if (invalidRelay !== undefined) {

@@ -3,7 +3,7 @@ import type { AuditFinding } from '../../api/audit.ts'
 import type { Result } from '../../core/result.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { CliFailure } from '../client.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
 type Options = { readonly all?: boolean; readonly json?: boolean; readonly offline?: boolean }
 type AuditResult = Result<{ findings: readonly AuditFinding[] }, CliFailure>
@@ -25,7 +25,7 @@ export function auditCommand(cli: Cli): Command {
     .action(async (options: Options) => cli.setExitStatus(await runAudit(cli, options)))
 }
 
-async function runAudit(cli: Cli, options: Options): Promise<Exit> {
+async function runAudit(cli: Cli, options: Options): Promise<ExitStatus> {
   const result = await fetchAuditFindings(cli, options.offline === true)
   if (!result.ok) return fail(cli, result)
   const { findings } = result

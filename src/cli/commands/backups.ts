@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { type Cli, fail } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
 type Options = { readonly json?: boolean }
 
@@ -12,7 +12,7 @@ export function backupsCommand(cli: Cli): Command {
     .action(async (options: Options) => cli.setExitStatus(await showBackups(cli, options)))
 }
 
-async function showBackups(cli: Cli, { json }: Options): Promise<Exit> {
+async function showBackups(cli: Cli, { json }: Options): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)

@@ -2,7 +2,7 @@ import { Command } from 'commander'
 import type { ClustersResponse } from '../../api/cluster.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client, Reply } from '../client.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 import type { Canvas } from '../text/canvas.ts'
 
 type Options = { readonly watch?: boolean; readonly json?: boolean }
@@ -19,7 +19,7 @@ export function clusterCommand(cli: Cli): Command {
     )
 }
 
-async function showClusters(cli: Cli, name: string | undefined, options: Options): Promise<Exit> {
+async function showClusters(cli: Cli, name: string | undefined, options: Options): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)

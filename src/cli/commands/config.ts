@@ -1,7 +1,7 @@
 import { Command } from 'commander'
 import { formatCount } from '../../core/format.ts'
 import { type Cli, fail } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 import { reloadCommand } from './reload.ts'
 
 type CheckOptions = { readonly strict?: boolean; readonly devices?: boolean }
@@ -45,7 +45,7 @@ async function loadConfigFile(cli: Cli, file: string | undefined) {
   return loadConfiguration({ env: cli.env, file: configFile })
 }
 
-async function checkConfig(cli: Cli, file: string | undefined, options: CheckOptions): Promise<Exit> {
+async function checkConfig(cli: Cli, file: string | undefined, options: CheckOptions): Promise<ExitStatus> {
   const { terminal } = cli
   const loaded = await loadConfigFile(cli, file)
   if (!loaded.ok) {
@@ -72,7 +72,7 @@ async function checkConfig(cli: Cli, file: string | undefined, options: CheckOpt
   return options.strict === true && allRisks.length + warnings.length > 0 ? 'configuration' : 'ok'
 }
 
-async function showConfig(cli: Cli, file: string | undefined): Promise<Exit> {
+async function showConfig(cli: Cli, file: string | undefined): Promise<ExitStatus> {
   const loaded = await loadConfigFile(cli, file)
   if (!loaded.ok) {
     const { formatProblems } = await import('../../config/problem.ts')

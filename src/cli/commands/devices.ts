@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { type Cli, fail } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 import { sendOrder } from '../orders.ts'
 
 export function devicesCommand(cli: Cli): Command {
@@ -16,7 +16,7 @@ export function devicesCommand(cli: Cli): Command {
   return devices
 }
 
-async function acceptDevice(cli: Cli, device: string, options: { readonly yes?: boolean }): Promise<Exit> {
+async function acceptDevice(cli: Cli, device: string, options: { readonly yes?: boolean }): Promise<ExitStatus> {
   const { confirm } = await import('../confirm.ts')
   const confirmation = await confirm(
     cli,

@@ -2,7 +2,7 @@ import { Command } from 'commander'
 import { collectRepeatedOption, createIntegerParser, parseDurationOption } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { DeviceOptions } from '../discover-device.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
 type Options = DeviceOptions & { readonly wait: string; readonly json?: boolean }
 
@@ -43,7 +43,7 @@ export function discoverCommand(cli: Cli): Command {
   )
 }
 
-async function showDevice(cli: Cli, address: string, options: Options): Promise<Exit> {
+async function showDevice(cli: Cli, address: string, options: Options): Promise<ExitStatus> {
   const { discoverDevice } = await import('../discover-device.ts')
   const found = await discoverDevice(cli, address, options)
   if (!found.ok) return fail(cli, found)
@@ -83,7 +83,7 @@ async function showDevice(cli: Cli, address: string, options: Options): Promise<
   return 'ok'
 }
 
-async function searchNetwork(cli: Cli, options: Options): Promise<Exit> {
+async function searchNetwork(cli: Cli, options: Options): Promise<ExitStatus> {
   const waitDuration = await parseDurationOption('--wait', options.wait)
   if (!waitDuration.ok) return fail(cli, waitDuration)
   const { discoverNetwork, listLocalNetworks } = await import('../discover-network.ts')

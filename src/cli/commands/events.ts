@@ -3,7 +3,7 @@ import type { Event } from '../../api/events.ts'
 import { createIntegerParser } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client } from '../client.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
 type Options = {
   readonly host?: string
@@ -36,7 +36,7 @@ export function eventsCommand(cli: Cli): Command {
     .action(async (options: Options) => cli.setExitStatus(await showEvents(cli, options)))
 }
 
-async function showEvents(cli: Cli, options: Options): Promise<Exit> {
+async function showEvents(cli: Cli, options: Options): Promise<ExitStatus> {
   const since = await parseSinceOption(options.since)
   if (!since.ok) return fail(cli, since)
   const { resolveClient } = await import('../client.ts')
@@ -71,7 +71,7 @@ async function followEvents(
   { host, code }: Options,
   lastEventId: number | undefined,
   printEvent: (event: Event) => void,
-): Promise<Exit> {
+): Promise<ExitStatus> {
   const { readEvents } = await import('../event-reader.ts')
   const { interruptSignal, pause } = await import('../interruption.ts')
   const signal = interruptSignal()

@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { type Cli, fail } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
 type Options = { readonly all?: boolean; readonly json?: boolean }
 
@@ -13,7 +13,7 @@ export function explainCommand(cli: Cli): Command {
     .action(async (host: string, options: Options) => cli.setExitStatus(await explainHost(cli, host, options)))
 }
 
-async function explainHost(cli: Cli, host: string, options: Options): Promise<Exit> {
+async function explainHost(cli: Cli, host: string, options: Options): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)

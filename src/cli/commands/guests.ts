@@ -2,7 +2,7 @@ import { Command } from 'commander'
 import type { Guest, GuestCountSummary, GuestsResponse } from '../../api/cluster.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client, CliFailure, Reply } from '../client.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 import { guestWatchdogCommand } from './guest-watchdog.ts'
 
 type Options = {
@@ -31,7 +31,7 @@ export function guestsCommand(cli: Cli): Command {
     .action(async (options: Options) => cli.setExitStatus(await listGuests(cli, options)))
 }
 
-async function listGuests(cli: Cli, options: Options): Promise<Exit> {
+async function listGuests(cli: Cli, options: Options): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)

@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { type Cli, fail } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
 export function healthCommand(cli: Cli): Command {
   return new Command('health')
@@ -15,7 +15,7 @@ export function healthCommand(cli: Cli): Command {
 
 type Options = { readonly json?: boolean; readonly answers?: boolean }
 
-async function showHealth(cli: Cli, options: Options): Promise<Exit> {
+async function showHealth(cli: Cli, options: Options): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)

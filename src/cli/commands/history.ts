@@ -4,7 +4,7 @@ import { parseTimeWindow } from '../../core/history/window.ts'
 import { wrap } from '../../core/layout.ts'
 import { localCalendar } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
 type Options = {
   readonly at?: string
@@ -56,7 +56,7 @@ const METRIC_DESCRIPTIONS: Readonly<Record<(typeof HISTORY_METRICS)[number], str
   load: 'load average; nodes only',
 }
 
-function listMetrics({ terminal }: Cli, { json }: Options): Exit {
+function listMetrics({ terminal }: Cli, { json }: Options): ExitStatus {
   const rows = Object.entries(METRIC_DESCRIPTIONS)
   if (json === true) terminal.out(JSON.stringify(Object.fromEntries(rows), null, 2))
   else {
@@ -75,7 +75,7 @@ async function showMetricHistory(
   metric: string,
   target: string | undefined,
   options: Options,
-): Promise<Exit> {
+): Promise<ExitStatus> {
   const parsedWindow = parseTimeWindow(options, Date.now(), localCalendar)
   if (!parsedWindow.ok) return fail(cli, { exit: 'usage', sentence: parsedWindow.sentence })
   const { fromMs, toMs, atMs } = parsedWindow.window

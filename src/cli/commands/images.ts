@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { Command, InvalidArgumentError } from 'commander'
 import { collectRepeatedOption } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
 type Options = {
   readonly updates?: boolean
@@ -12,7 +12,7 @@ type Options = {
   readonly json?: boolean
 }
 
-function collectHost(host: string, previous?: readonly string[]): string[] {
+function collectHostOption(host: string, previous?: readonly string[]): string[] {
   if (/[/@]/.test(host) || !URL.canParse(`http://${host}`))
     throw new InvalidArgumentError('Expected HOST or HOST:PORT.')
   return collectRepeatedOption(host, previous)
@@ -31,7 +31,7 @@ export function imagesCommand(cli: Cli): Command {
     )
     .option('--updates', 'also look for newer versions and digests')
     .option('--ignore <pattern>', 'skip these images or files; * matches any text (repeatable)', collectRepeatedOption)
-    .option('--plain-http <registry>', 'connect to this registry without TLS (repeatable)', collectHost)
+    .option('--plain-http <registry>', 'connect to this registry without TLS (repeatable)', collectHostOption)
     .option('--all', 'also list the images that exist, and the references that were skipped')
     .option('--json', 'print JSON')
     .addHelpText(
@@ -42,7 +42,7 @@ export function imagesCommand(cli: Cli): Command {
   return images
 }
 
-async function runImageCheck(cli: Cli, paths: readonly string[], options: Options): Promise<Exit> {
+async function runImageCheck(cli: Cli, paths: readonly string[], options: Options): Promise<ExitStatus> {
   const missingPath = paths.find((path) => !existsSync(path))
   if (missingPath !== undefined) return fail(cli, { exit: 'usage', sentence: `${missingPath} does not exist.` })
   const configured = await loadImageSettings(cli)

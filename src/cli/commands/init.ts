@@ -3,7 +3,7 @@ import type { InitialOutlet } from '../../config/initial.ts'
 import { collectRepeatedOption } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { DeviceOptions } from '../discover-device.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 import { addDeviceOptions } from './discover.ts'
 
 type Options = DeviceOptions & {
@@ -39,7 +39,7 @@ export function initCommand(cli: Cli): Command {
   )
 }
 
-async function writeInitialConfiguration(cli: Cli, address: string, options: Options): Promise<Exit> {
+async function writeInitialConfiguration(cli: Cli, address: string, options: Options): Promise<ExitStatus> {
   const { existsSync } = await import('node:fs')
   const { writeNewFile } = await import('../write-new-file.ts')
   // Check the output file before prompting for a password.

@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander'
 import { type Cli, fail } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
 /** The timeout is long because every node is queried, including nodes that are not responding. */
 const TIMEOUT_MS = 120_000
@@ -14,7 +14,7 @@ export function inventoryCommand(cli: Cli): Command {
 }
 
 /** Prints the inventory for ansible-core's `script` plugin. `_meta` saves Ansible from making one call per host. */
-async function printInventory(cli: Cli, hostName: string | undefined): Promise<Exit> {
+async function printInventory(cli: Cli, hostName: string | undefined): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
   // Use a simulated cluster only if `--lab` is given. Otherwise Ansible could connect to real machines that share a
   // name with a simulated guest.

@@ -1,7 +1,7 @@
 import { Argument, Command } from 'commander'
 import { createIntegerParser } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
 type LabRunOptions = {
   readonly strip?: string
@@ -296,7 +296,7 @@ function hangRebootCommand(cli: Cli): Command {
     .action(async (host: string) => cli.setExitStatus(await sendToLab(cli, { kind: 'break-boot', host, bootCount: 1 })))
 }
 
-export async function startLabRun(cli: Cli, options: LabRunOptions): Promise<Exit> {
+export async function startLabRun(cli: Cli, options: LabRunOptions): Promise<ExitStatus> {
   const pace = options.pace === undefined ? undefined : Number(options.pace)
   if (pace !== undefined && !(pace >= 1 && pace <= MAX_PACE)) {
     return fail(cli, { exit: 'usage', sentence: `--pace must be a number from 1 to ${MAX_PACE}, not ${options.pace}.` })
@@ -330,7 +330,7 @@ export async function startLabRun(cli: Cli, options: LabRunOptions): Promise<Exi
 async function sendToLab(
   cli: Cli,
   action: Parameters<typeof import('../../app/lab/lab-control.ts').sendLabCommand>[1],
-): Promise<Exit> {
+): Promise<ExitStatus> {
   const { sendLabCommand } = await import('../../app/lab/lab-control.ts')
   const { selectLab } = await import('../select-lab.ts')
   const found = await selectLab(cli, ({ socket }) => socket)

@@ -1,7 +1,7 @@
 import { Command } from 'commander'
 import { parseDurationOption } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 import { sendOrder } from '../orders.ts'
 
 type Options = { readonly for?: string; readonly end?: boolean; readonly reason: string }
@@ -20,7 +20,7 @@ export function maintenanceCommand(cli: Cli): Command {
     .action(async (host: string, options: Options) => cli.setExitStatus(await setMaintenance(cli, host, options)))
 }
 
-async function setMaintenance(cli: Cli, host: string, options: Options): Promise<Exit> {
+async function setMaintenance(cli: Cli, host: string, options: Options): Promise<ExitStatus> {
   if ((options.for === undefined) === (options.end !== true)) {
     return fail(cli, { exit: 'usage', sentence: 'Specify either a duration (--for 2h) or --end.' })
   }

@@ -3,7 +3,7 @@ import type { Failure, Result } from '../../core/result.ts'
 import { parseDurationOption } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client } from '../client.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
 type StatusOptions = { readonly cluster?: string; readonly json?: boolean }
 type DisarmOptions = {
@@ -57,7 +57,7 @@ export function nodeWatchdogCommand(cli: Cli): Command {
   return command
 }
 
-async function showWatchdogStatus(cli: Cli, nodeName: string, options: StatusOptions): Promise<Exit> {
+async function showWatchdogStatus(cli: Cli, nodeName: string, options: StatusOptions): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
@@ -76,7 +76,7 @@ async function showWatchdogStatus(cli: Cli, nodeName: string, options: StatusOpt
   return 'ok'
 }
 
-async function disarmWatchdog(cli: Cli, node: string, options: DisarmOptions): Promise<Exit> {
+async function disarmWatchdog(cli: Cli, node: string, options: DisarmOptions): Promise<ExitStatus> {
   const { forGood = false, mode, cluster, reason } = options
   if (forGood === (options.for !== undefined)) {
     return fail(cli, { exit: 'usage', sentence: 'Specify either a duration (--for 2h) or --for-good.' })
@@ -103,7 +103,7 @@ async function disarmWatchdog(cli: Cli, node: string, options: DisarmOptions): P
   })
 }
 
-async function armWatchdog(cli: Cli, node: string, cluster: string | undefined): Promise<Exit> {
+async function armWatchdog(cli: Cli, node: string, cluster: string | undefined): Promise<ExitStatus> {
   return sendRequestAndShowProgress(cli, { node, cluster }, 'armed', async (client, by, target) => {
     const body = { by, cluster: target.cluster }
     return client.call('armNodeWatchdog', { node: target.node, body, timeoutMs: TIMEOUT_MS })
@@ -117,14 +117,14 @@ type SendRequest = (
   client: Client,
   by: string,
   target: NodeTarget,
-) => Promise<Result<{ value: RequestResult }, Failure<{ exit: Exit }>>>
+) => Promise<Result<{ value: RequestResult }, Failure<{ exit: ExitStatus }>>>
 
 async function sendRequestAndShowProgress(
   cli: Cli,
   requestedTarget: NodeTarget,
   goal: 'armed' | 'disarmed',
   send: SendRequest,
-): Promise<Exit> {
+): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
   const { requesterName } = await import('../orders.ts')
   const found = await resolveClient(cli)

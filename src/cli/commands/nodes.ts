@@ -22,8 +22,8 @@ export function nodesCommand(cli: Cli): Command {
       .option('--dry-run', 'only show the diff')
       .option('-y, --yes', 'do not ask for confirmation')
       .action(async (names: string[], options: NodesOptions) => {
-        const { changeNodes } = await import('../node-package.ts')
-        cli.setExitStatus(await changeNodes(cli, verb, names, options))
+        const { runNodePackageCommand } = await import('../node-package.ts')
+        cli.setExitStatus(await runNodePackageCommand(cli, verb, names, options))
       })
   }
   addSubcommand(

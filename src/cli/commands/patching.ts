@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { type Cli, fail } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
 type Options = { readonly json?: boolean }
 
@@ -25,7 +25,7 @@ export function patchingCommand(cli: Cli): Command {
   return command
 }
 
-async function showPatchRuns(cli: Cli, view: 'status' | 'history', { json }: Options): Promise<Exit> {
+async function showPatchRuns(cli: Cli, view: 'status' | 'history', { json }: Options): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
   const found = await resolveClient(cli)
   const reply = found.ok ? await found.client.call('patching') : found
@@ -39,7 +39,7 @@ async function showPatchRuns(cli: Cli, view: 'status' | 'history', { json }: Opt
   return 'ok'
 }
 
-async function markRunFailed(cli: Cli, run: string, error: string): Promise<Exit> {
+async function markRunFailed(cli: Cli, run: string, error: string): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
   const found = await resolveClient(cli, false)
   const reply = found.ok ? await found.client.call('reportPatching', { body: { run, ended: true, error } }) : found

@@ -1,7 +1,7 @@
 import { Command } from 'commander'
 import { parseDurationOption } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 import { sendOrder } from '../orders.ts'
 
 type Options = { readonly for?: string; readonly reason: string }
@@ -21,7 +21,7 @@ export function pauseCommand(cli: Cli): Command {
     )
 }
 
-async function pausePowerCycles(cli: Cli, host: string | undefined, options: Options): Promise<Exit> {
+async function pausePowerCycles(cli: Cli, host: string | undefined, options: Options): Promise<ExitStatus> {
   const duration = options.for === undefined ? undefined : await parseDurationOption('--for', options.for)
   if (duration?.ok === false) return fail(cli, duration)
   return sendOrder(cli, { order: 'pause', target: host ?? '*', reason: options.reason, forMs: duration?.ms })

@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { type Cli, fail } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
 export function planCommand(cli: Cli): Command {
   return new Command('plan')
@@ -16,7 +16,7 @@ export function planCommand(cli: Cli): Command {
     )
 }
 
-async function showPlan(cli: Cli, file: string, { json }: { readonly json?: boolean }): Promise<Exit> {
+async function showPlan(cli: Cli, file: string, { json }: { readonly json?: boolean }): Promise<ExitStatus> {
   const { parseStateSnapshot } = await import('../../api/state-snapshot.ts')
   const { previewNextDecision } = await import('../../core/plan/plan.ts')
   const input = await readJson(file)
@@ -28,11 +28,11 @@ async function showPlan(cli: Cli, file: string, { json }: { readonly json?: bool
   }
   const result = previewNextDecision(parsed.snapshot)
   if (json === true) {
-    const { withBothNames } = await import('../../api/former-names.ts')
+    const { withLegacyFieldAliases } = await import('../../api/former-names.ts')
     // Add the deprecated field names to each event, as the event stream does. The events are printed under both
     // `events` and its deprecated name `tells`.
-    const tells = result.tells.map((event) => withBothNames('stream', event))
-    cli.terminal.out(JSON.stringify(withBothNames('plan --json', { ...result, tells }), null, 2))
+    const tells = result.tells.map((event) => withLegacyFieldAliases('stream', event))
+    cli.terminal.out(JSON.stringify(withLegacyFieldAliases('plan --json', { ...result, tells }), null, 2))
     return 'ok'
   }
   const { renderPlan } = await import('../render/plan.ts')

@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { type Cli, fail } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
 type RoleOptions = {
   readonly features?: string
@@ -38,7 +38,7 @@ export function proxmoxCommand(cli: Cli): Command {
   return proxmox
 }
 
-async function printRoleCommands(cli: Cli, options: RoleOptions): Promise<Exit> {
+async function printRoleCommands(cli: Cli, options: RoleOptions): Promise<ExitStatus> {
   const { isTokenName, isUserName, buildRoleCommands } = await import('../../core/audit/access/role-commands.ts')
   const { user, token, pve } = options
   if (!isUserName(user)) {
@@ -90,7 +90,7 @@ async function loadConfiguredFeatures(cli: Cli): Promise<readonly string[]> {
   return features.length > 0 ? features : ['views', 'agent', 'journals']
 }
 
-async function checkProxmoxAccess(cli: Cli, options: { readonly json?: boolean }): Promise<Exit> {
+async function checkProxmoxAccess(cli: Cli, options: { readonly json?: boolean }): Promise<ExitStatus> {
   const { loadCliConfiguration } = await import('../configuration.ts')
   const loaded = loadCliConfiguration(cli)
   if (!loaded.ok) return fail(cli, loaded)

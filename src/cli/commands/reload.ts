@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { type Cli, fail } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
 export function reloadCommand(cli: Cli): Command {
   return new Command('reload')
@@ -10,7 +10,7 @@ export function reloadCommand(cli: Cli): Command {
     .action(async () => cli.setExitStatus(await reload(cli)))
 }
 
-async function reload(cli: Cli): Promise<Exit> {
+async function reload(cli: Cli): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)

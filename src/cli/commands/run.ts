@@ -1,14 +1,14 @@
 import { Command } from 'commander'
 import type { Cli } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
-const EXIT_BY_OUTCOME = {
+const EXIT_STATUS_BY_OUTCOME = {
   ok: 'ok',
   configuration: 'configuration',
   state: 'state',
   late: 'software',
   forced: 'cutShort',
-} as const satisfies Record<string, Exit>
+} as const satisfies Record<string, ExitStatus>
 
 export function runCommand(cli: Cli): Command {
   return new Command('run')
@@ -20,8 +20,8 @@ export function runCommand(cli: Cli): Command {
     .action(async () => cli.setExitStatus(await run(cli)))
 }
 
-export async function run(cli: Cli): Promise<Exit> {
+export async function run(cli: Cli): Promise<ExitStatus> {
   const { runDaemon } = await import('../../app/run.ts')
   const { config, stateDirectory } = cli.globals()
-  return EXIT_BY_OUTCOME[await runDaemon({ env: cli.env, config, stateDirectory })]
+  return EXIT_STATUS_BY_OUTCOME[await runDaemon({ env: cli.env, config, stateDirectory })]
 }

@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import type { Cli } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 import { startLabRun } from './lab.ts'
 import { run } from './run.ts'
 
@@ -20,7 +20,7 @@ export function startCommand(cli: Cli): Command {
     .action(async ({ strip }: { strip?: string }) => cli.setExitStatus(await startWatchdogOrLab(cli, strip)))
 }
 
-async function startWatchdogOrLab(cli: Cli, strip: string | undefined): Promise<Exit> {
+async function startWatchdogOrLab(cli: Cli, strip: string | undefined): Promise<ExitStatus> {
   const { existsSync } = await import('node:fs')
   const { detectConfigurationSource } = await import('../../config/locate.ts')
   const isConfigured = cli.globals().config !== undefined || detectConfigurationSource(cli.env, existsSync) !== 'none'

@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { type Cli, fail } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
 /** A large event history can take minutes to copy. */
 const BACKUP_TIMEOUT_MS = 10 * 60_000
@@ -22,7 +22,7 @@ export function stateCommand(cli: Cli): Command {
   return state
 }
 
-async function backUpState(cli: Cli, file: string): Promise<Exit> {
+async function backUpState(cli: Cli, file: string): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
   const { dirname, resolve } = await import('node:path')
   const found = await resolveClient(cli)
@@ -58,7 +58,7 @@ async function listFilesNotInBackup(directory: string): Promise<string[]> {
   ]
 }
 
-async function exportState(cli: Cli, file: string | undefined): Promise<Exit> {
+async function exportState(cli: Cli, file: string | undefined): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)

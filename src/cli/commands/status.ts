@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { type Cli, fail } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
 type Options = { readonly watch?: boolean; readonly json?: boolean }
 
@@ -16,7 +16,7 @@ export function statusCommand(cli: Cli): Command {
     .action(async (options: Options) => cli.setExitStatus(await showStatus(cli, options)))
 }
 
-async function showStatus(cli: Cli, options: Options): Promise<Exit> {
+async function showStatus(cli: Cli, options: Options): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)

@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { type Cli, fail } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
 export function uninstallCheckCommand(cli: Cli): Command {
   return new Command('uninstall-check')
@@ -14,16 +14,18 @@ export function uninstallCheckCommand(cli: Cli): Command {
     .action(async () => cli.setExitStatus(await runUninstallCheck(cli)))
 }
 
-async function runUninstallCheck(cli: Cli): Promise<Exit> {
+async function runUninstallCheck(cli: Cli): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
-  const { leftoversFromStatus, leftoversFromDirectory } = await import('../leftovers.ts')
+  const { listLeftoversFromStatus, listLeftoversFromDirectory } = await import('../leftovers.ts')
   // Never fall back to a running simulation, because its state is unrelated to the installed watchdog.
   const found = await resolveClient(cli, false)
   if (!found.ok) return fail(cli, found)
   const status = await found.client.call('status')
   if (!status.ok && status.exit !== 'unavailable') return fail(cli, status)
   const { dirname } = await import('node:path')
-  const leftovers = status.ok ? leftoversFromStatus(status.value) : leftoversFromDirectory(dirname(found.client.path))
+  const leftovers = status.ok
+    ? listLeftoversFromStatus(status.value)
+    : listLeftoversFromDirectory(dirname(found.client.path))
   if (!leftovers.ok) return fail(cli, leftovers)
   if (leftovers.leftovers.length === 0) {
     cli.terminal.out('The watchdog has not left any outlet off or any timer running, so it can be removed.')

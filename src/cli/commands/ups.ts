@@ -2,7 +2,7 @@ import { Command } from 'commander'
 import type { UpsStatusResponse } from '../../api/ups.ts'
 import { parseDurationOption, rejectUnknownSubcommands } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 import { sendOrder } from '../orders.ts'
 import type { BatteryTestOptions } from '../ups/control.ts'
 import type { PlanOptions } from '../ups/plan.ts'
@@ -50,7 +50,7 @@ Examples:
   proxmox-watchdog ups plan --runtime 8m          if the battery lasted 8 minutes
   proxmox-watchdog state export now.json && proxmox-watchdog ups plan now.json`
 
-function addAssumptionOptions(command: Command): Command {
+function addSimulationOptions(command: Command): Command {
   return command
     .option('--ups <name...>', 'the UPSes that lose mains power (default: all)')
     .option(
@@ -62,13 +62,13 @@ function addAssumptionOptions(command: Command): Command {
 }
 
 function addPlanCommand(ups: Command, cli: Cli): void {
-  addAssumptionOptions(ups.command('plan'))
+  addSimulationOptions(ups.command('plan'))
     .description('show what would happen if mains power failed now, or what happens next in the current power failure')
     .argument('[file]', 'a file written by `state export`; - for standard input')
     .addHelpText('after', PLAN_EPILOGUE)
     .action(async (file: string | undefined, options: PlanOptions) => {
-      const { planPowerFailure } = await import('../ups/plan.ts')
-      cli.setExitStatus(await planPowerFailure(cli, file, options))
+      const { showPowerFailurePlan } = await import('../ups/plan.ts')
+      cli.setExitStatus(await showPowerFailurePlan(cli, file, options))
     })
 }
 
@@ -92,7 +92,7 @@ function addPostponeCommand(ups: Command, cli: Cli): void {
 }
 
 function addRehearseCommand(ups: Command, cli: Cli): void {
-  addAssumptionOptions(ups.command('rehearse'))
+  addSimulationOptions(ups.command('rehearse'))
     .description('check that each UPS, API, shell and outlet is ready for a power failure, without changing anything')
     .addHelpText('after', '\nExits with 1 if a check fails.')
     .action(async (options: PlanOptions) => {
@@ -152,7 +152,11 @@ async function resolveUpsName(cli: Cli, name: string | undefined): Promise<strin
   return found.ok ? canonicalName(found.client, 'ups', name) : name
 }
 
-async function showUps(cli: Cli, options: Options, rendererName: 'renderUps' | 'renderUpsHistory'): Promise<Exit> {
+async function showUps(
+  cli: Cli,
+  options: Options,
+  rendererName: 'renderUps' | 'renderUpsHistory',
+): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
@@ -176,7 +180,7 @@ async function renderUpsResponse(
   return render[rendererName](response, createCanvas(cli.terminal))
 }
 
-async function triggerUpsPoll(cli: Cli): Promise<Exit> {
+async function triggerUpsPoll(cli: Cli): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)

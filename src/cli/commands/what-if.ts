@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { type Cli, fail } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
 type Options = { readonly json?: boolean }
 
@@ -25,7 +25,7 @@ export function whatIfCommand(cli: Cli): Command {
     )
 }
 
-async function showPrediction(cli: Cli, hostName: string | undefined, { json }: Options): Promise<Exit> {
+async function showPrediction(cli: Cli, hostName: string | undefined, { json }: Options): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)

@@ -1,7 +1,7 @@
 import { Command, InvalidArgumentError } from 'commander'
-import type { RebootVerdictReport } from '../../api/reboots.ts'
+import type { RebootDiagnosisReport } from '../../api/reboots.ts'
 import { type Cli, fail } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
 type Options = {
   readonly boot: number
@@ -50,17 +50,17 @@ function parseBootOption(text: string): number {
   throw new InvalidArgumentError('Expected a number from -1 (the latest reboot) to -50.')
 }
 
-async function explainReboot(cli: Cli, node: string | undefined, options: Options): Promise<Exit> {
+async function explainReboot(cli: Cli, node: string | undefined, options: Options): Promise<ExitStatus> {
   const { journal, current, netconsole } = options
-  if (journal !== undefined) return explainFromFiles(cli, node, { ...options, journal })
+  if (journal !== undefined) return explainRebootFromFiles(cli, node, { ...options, journal })
   if (current !== undefined || netconsole !== undefined) {
     return fail(cli, { exit: 'usage', sentence: '--current and --netconsole require --journal.' })
   }
-  if (node !== undefined) return explainFromWatchdog(cli, node, options)
+  if (node !== undefined) return explainRebootFromDaemon(cli, node, options)
   return fail(cli, { exit: 'usage', sentence: 'Specify a node, or a file with --journal.' })
 }
 
-async function explainFromWatchdog(cli: Cli, nodeName: string, { boot, json }: Options): Promise<Exit> {
+async function explainRebootFromDaemon(cli: Cli, nodeName: string, { boot, json }: Options): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
@@ -81,19 +81,19 @@ async function explainFromWatchdog(cli: Cli, nodeName: string, { boot, json }: O
   if (json === true) {
     const { reboots: _, ...nodeDetails } = reply.value
     cli.terminal.out(JSON.stringify({ ...nodeDetails, ...reboot }, null, 2))
-    return exitForRebootCause(reboot)
+    return rebootCauseToExitStatus(reboot)
   }
   const { renderRebootExplanation } = await import('../render/reboot-explanation.ts')
   const { createCanvas } = await import('../text/canvas.ts')
   cli.terminal.out(renderRebootExplanation(reply.value, boot, createCanvas(cli.terminal)))
-  return exitForRebootCause(reboot)
+  return rebootCauseToExitStatus(reboot)
 }
 
-async function explainFromFiles(
+async function explainRebootFromFiles(
   cli: Cli,
   node: string | undefined,
   options: Options & { readonly journal: string },
-): Promise<Exit> {
+): Promise<ExitStatus> {
   const { analyzeRebootFiles } = await import('../journal/analyze-reboot.ts')
   const analysis = await analyzeRebootFiles(options, node)
   if (!analysis.ok) return fail(cli, { exit: 'no', sentence: analysis.sentence })
@@ -105,9 +105,9 @@ async function explainFromFiles(
     const { createCanvas } = await import('../text/canvas.ts')
     cli.terminal.out(renderRebootVerdict(analysis.node, report, createCanvas(cli.terminal)))
   }
-  return exitForRebootCause(report)
+  return rebootCauseToExitStatus(report)
 }
 
-function exitForRebootCause({ cause }: RebootVerdictReport): Exit {
+function rebootCauseToExitStatus({ cause }: RebootDiagnosisReport): ExitStatus {
   return cause === 'abrupt-undetermined' || cause === 'cannot-tell' ? 'no' : 'ok'
 }

@@ -153,7 +153,7 @@ async function readJournalFile(file: string, maxBoots = 2): Promise<Result<Journ
 }
 
 /** Matches a time of day near the start of a line, which suggests a log line. */
-const STARTS_WITH_TIME = /^.{0,40}?\d\d?[:.h]\d\d[:.m]\d\d/
+const LEADING_TIME_PATTERN = /^.{0,40}?\d\d?[:.h]\d\d[:.m]\d\d/
 
 /**
  * Parses the log lines of one boot, skipping login banners and shell prompts. If the lines are unusable, the `error`
@@ -171,7 +171,7 @@ function parseBoot(texts: readonly string[]): { readonly lines: readonly Journal
       if (previous !== undefined && line.timeMs !== previous.timeMs)
         netBackwardSteps += line.timeMs < previous.timeMs ? 1 : -1
       lines.push(line)
-    } else if (lines.length > 0 && STARTS_WITH_TIME.test(text)) {
+    } else if (lines.length > 0 && LEADING_TIME_PATTERN.test(text)) {
       unparsedLine = text
       unparsedCount += 1
     }

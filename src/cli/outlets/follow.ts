@@ -3,7 +3,7 @@ import { formatClockTime } from '../../api/text/format.ts'
 import { describeOperationStep } from '../../api/text/power.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client } from '../client.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 import { interruptSignal, pause } from '../interruption.ts'
 import { createPainter, type Paint, SEVERITY_STYLE, sanitizeLine } from '../text/paint.ts'
 import { affectsTarget, findSwitchTarget, type SwitchAction, SwitchProgress, type SwitchTarget } from './progress.ts'
@@ -13,7 +13,7 @@ const POLL_INTERVAL_MS = 500
  * How many polls to wait for a power operation to start if the outlet is already in the requested state. If none
  * starts, the command succeeds.
  */
-const IDLE_POLLS_UNTIL_DONE = 3
+const MIN_IDLE_POLLS = 3
 /** If no power operation has appeared after this many polls, the command reports an unknown outcome. */
 const MAX_IDLE_POLLS = 20
 
@@ -29,7 +29,11 @@ export type TrackedSwitchRequest = {
  * Prints each step of a power operation until the operation finishes. The event history is polled instead of streamed,
  * so that the output continues after a restart of the watchdog.
  */
-export async function followSwitchRequest(cli: Cli, client: Client, request: TrackedSwitchRequest): Promise<Exit> {
+export async function followSwitchRequest(
+  cli: Cli,
+  client: Client,
+  request: TrackedSwitchRequest,
+): Promise<ExitStatus> {
   const signal = interruptSignal()
   const view = new ProgressView(cli)
   const progress = new SwitchProgress(request.subject, request.action, request.operation)
@@ -50,7 +54,7 @@ export async function followSwitchRequest(cli: Cli, client: Client, request: Tra
       const verifying = isVerifying(status, request)
       if (progress.exit !== undefined && operation === undefined) return view.end(progress.exit)
       idlePolls = operation === undefined && !verifying ? idlePolls + 1 : 0
-      if (idlePolls > IDLE_POLLS_UNTIL_DONE && isInRequestedState(status, request)) return view.end('ok')
+      if (idlePolls > MIN_IDLE_POLLS && isInRequestedState(status, request)) return view.end('ok')
       if (idlePolls > MAX_IDLE_POLLS)
         return fail(cli, { exit: 'unknownOutcome', sentence: view.formatMissingResult(request.subject.target) })
       view.wait(
@@ -134,7 +138,7 @@ class ProgressView {
     this.#isUnreachable = false
   }
 
-  end(exit: Exit): Exit {
+  end(exit: ExitStatus): ExitStatus {
     this.clear()
     return exit
   }

@@ -1,18 +1,18 @@
 import type { OrderRequest } from '../../api/power.ts'
 import type { Status } from '../../api/status.ts'
-import { describeSwitchAction, describeSwitchedOutlets } from '../../api/text/actions.ts'
+import { describeAffectedOutlets, describeSwitchAction } from '../../api/text/actions.ts'
 import { parseDurationOption } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import { type Client, type Reply, resolveClient } from '../client.ts'
 import { confirm } from '../confirm.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 import { requesterName } from '../orders.ts'
 import { deviceLines, renderOutletTable } from '../render/power.ts'
 import { createCanvas } from '../text/canvas.ts'
 import { followSwitchRequest } from './follow.ts'
 import { findSwitchTarget, type SwitchAction, type SwitchTarget } from './progress.ts'
 
-export async function listOutlets(cli: Cli, options: { readonly json?: boolean }): Promise<Exit> {
+export async function listOutlets(cli: Cli, options: { readonly json?: boolean }): Promise<ExitStatus> {
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('outlets')
@@ -49,7 +49,7 @@ export async function switchOutlet(
   action: SwitchAction,
   target: string,
   options: SwitchOptions,
-): Promise<Exit> {
+): Promise<ExitStatus> {
   const durations = await parseSwitchDurations(action, options)
   if (!durations.ok) return fail(cli, durations)
   const found = await resolveClient(cli)
@@ -137,7 +137,7 @@ function describeSwitch(
   details: SwitchDetails,
 ): string {
   const host = status.hosts.find(({ name }) => name === switchTarget.host)
-  const lines = describeSwitchedOutlets(switchTarget.outlets, host, action)
+  const lines = describeAffectedOutlets(switchTarget.outlets, host, action)
   for (const { sentence } of host?.mapping.doubts ?? []) lines.push(`WARNING: ${sentence} Check the cabling first.`)
   if (switchTarget.outlets.some((outlet) => outlet.protected)) {
     lines.push(

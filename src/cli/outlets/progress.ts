@@ -2,7 +2,7 @@ import type { Event } from '../../api/events.ts'
 import type { Operation, Outlet } from '../../api/power.ts'
 import type { Status } from '../../api/status.ts'
 import { findName } from '../../core/find-name.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
 /** The target of a power command, which is either a host or an outlet given as DEVICE/OUTLET. */
 export type SwitchTarget = {
@@ -43,7 +43,7 @@ function matchesTarget(target: string | undefined, switchTarget: SwitchTarget): 
 export type SwitchAction = 'on' | 'off' | 'cycle' | 'verify'
 
 /** Maps the final event of each kind of power operation to an exit status. */
-const EXIT_BY_EVENT: Readonly<Record<SwitchAction, Readonly<Record<string, Exit>>>> = {
+const EXIT_STATUS_BY_EVENT: Readonly<Record<SwitchAction, Readonly<Record<string, ExitStatus>>>> = {
   cycle: { 'cycle-done': 'ok', 'cycle-failed': 'failed', 'cycle-abandoned': 'abandoned', 'switched-on': 'cutShort' },
   off: { 'outlets-off': 'ok', 'cycle-failed': 'failed', 'cycle-abandoned': 'abandoned', 'switched-on': 'cutShort' },
   on: {
@@ -72,7 +72,7 @@ export class SwitchProgress {
   readonly #requestedAction: SwitchAction
   readonly #operationIds = new Set<string>()
   #isMappingSuspect = false
-  exit: Exit | undefined
+  exit: ExitStatus | undefined
 
   constructor(switchTarget: SwitchTarget, action: SwitchAction, operation: string | undefined) {
     this.#switchTarget = switchTarget
@@ -103,7 +103,7 @@ export class SwitchProgress {
         : this.#operationIds.has(event.operation)
     if (!belongsToRequest) return false
     if (event.code === 'mapping-suspect') this.#isMappingSuspect = true
-    const exitStatus = EXIT_BY_EVENT[this.#requestedAction][event.code]
+    const exitStatus = EXIT_STATUS_BY_EVENT[this.#requestedAction][event.code]
     // A failed power operation may be retried on a fallback device, so the latest outcome determines the exit status.
     if (exitStatus !== undefined) this.exit = this.#isMappingSuspect && exitStatus !== 'ok' ? 'unproven' : exitStatus
     if (event.code === 'cycle-fallback' || event.code === 'cycle-planned') this.exit = undefined

@@ -3,7 +3,7 @@ import type { RecoveryTestPlanResponse } from '../../api/updates.ts'
 import { type Cli, fail } from '../cli.ts'
 import { resolveClient } from '../client.ts'
 import { confirm } from '../confirm.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 import { canonicalName } from '../names.ts'
 import { requesterName } from '../orders.ts'
 import { type Canvas, createCanvas } from '../text/canvas.ts'
@@ -22,7 +22,7 @@ const CHECK_TIMEOUT_MS = 300_000
  * Implements `outlets verify` with `--drain` or `--by-load`. It shows the verification plan, asks for confirmation, and
  * prints the progress of the verification.
  */
-export async function runOutletVerification(cli: Cli, name: string, flags: OutletVerifyOptions): Promise<Exit> {
+export async function runOutletVerification(cli: Cli, name: string, flags: OutletVerifyOptions): Promise<ExitStatus> {
   const usageError = findUsageError(flags)
   if (usageError !== undefined) return fail(cli, { exit: 'usage', sentence: usageError })
   const found = await resolveClient(cli)
@@ -32,7 +32,7 @@ export async function runOutletVerification(cli: Cli, name: string, flags: Outle
   const body = { host: await canonicalName(client, 'host', name), drain, byLoad, acceptRisk }
   const plan = await client.call('planProof', { body, timeoutMs: CHECK_TIMEOUT_MS })
   if (!plan.ok) return fail(cli, plan)
-  cli.terminal.out(renderProofPlan(plan.value, createCanvas(cli.terminal)))
+  cli.terminal.out(renderRecoveryTestPlan(plan.value, createCanvas(cli.terminal)))
   if (plan.value.objections.length > 0) return 'no'
   if (flags.plan) return 'ok'
   cli.terminal.out('')
@@ -80,7 +80,7 @@ async function confirmVerification(
   return { ok: false, exit: 'no', sentence: `The name does not match ${host}. Nothing was done.` }
 }
 
-export function renderProofPlan(plan: RecoveryTestPlanResponse, { paint, columns }: Canvas): string {
+export function renderRecoveryTestPlan(plan: RecoveryTestPlanResponse, { paint, columns }: Canvas): string {
   const { kind, host, objections, warnings, guests, steps, takesMs } = plan
   const line = (text: string, style?: Style) => paint(style, wrap(`  ${sanitizeLine(text)}`, columns, '     '))
   const title = sanitizeLine(`${kind.replace('-', ' ')} of ${host}`)

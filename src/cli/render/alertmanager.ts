@@ -1,4 +1,4 @@
-import { withBothNames } from '../../api/former-names.ts'
+import { withLegacyFieldAliases } from '../../api/former-names.ts'
 import { formatDurationText } from '../../api/text/format.ts'
 import type { AlertDestination, FindingWithPosition } from '../../clients/alertmanager/check.ts'
 import { wrap } from '../../core/layout.ts'
@@ -79,7 +79,7 @@ function describeRoutes(destinations: readonly AlertDestination[]): string {
 
 /** Returns the result of the check for `--json`. */
 export function alertmanagerReportToJson({ file, findings, deadMan, critical, receiver }: AlertmanagerReport): object {
-  return withBothNames('alertmanager check --json', {
+  return withLegacyFieldAliases('alertmanager check --json', {
     file,
     ok: findings.every(({ severity }) => severity !== 'error'),
     findings: findings.map(({ code, severity, line, column, path, sentence, impact, remedy }) => ({

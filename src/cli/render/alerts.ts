@@ -189,7 +189,7 @@ export function silencesTable(silences: readonly Silence[], canvas: Canvas): str
   return renderTable(columns, rows, canvas)
 }
 
-const DELIVERY_PROOF_LABELS = { accepted: 'accepted', 'read-back': 'read back', returned: 'came back' } as const
+const DELIVERY_CONFIRMATION_LABELS = { accepted: 'accepted', 'read-back': 'read back', returned: 'came back' } as const
 const MAX_DRILL_MESSAGE_LENGTH = 120
 
 /** Renders the result of a test alert for each channel, with its latency and proof of delivery. */
@@ -205,7 +205,7 @@ export function drillResultsTable(results: readonly DrillChannelResult[], canvas
     channel,
     { text: ok ? 'ok' : 'FAILED', style: ok ? 'green' : 'red' },
     latencyMs === undefined ? '' : formatLatency(latencyMs),
-    proof === undefined ? '' : DELIVERY_PROOF_LABELS[proof],
+    proof === undefined ? '' : DELIVERY_CONFIRMATION_LABELS[proof],
     truncateLine(sentence, MAX_DRILL_MESSAGE_LENGTH),
   ])
   return renderTable(columns, rows, canvas)

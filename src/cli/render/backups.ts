@@ -77,7 +77,7 @@ export function renderBackups({ guests, jobs, checks }: Backups & { checks: Chec
       : clusterChecks.slice(0, 1).map(() => 'No guests found.'),
     jobs.length > 0 ? renderTable(JOB_COLUMNS, jobRows, canvas) : [],
     warningLines(
-      [...durationChecks.flatMap(listFindingMessages), ...clusterChecks.flatMap(listUncheckedMessages)],
+      [...durationChecks.flatMap(listFindingMessages), ...clusterChecks.flatMap(describeSkippedChecks)],
       canvas,
     ),
     ...serverChecks.map((check) => serverSection(check, canvas)),
@@ -86,7 +86,7 @@ export function renderBackups({ guests, jobs, checks }: Backups & { checks: Chec
 }
 
 const listFindingMessages = ({ findings }: CheckResult) => findings.map(({ sentence }) => sentence)
-const listUncheckedMessages = ({ unwatched }: CheckResult) =>
+const describeSkippedChecks = ({ unwatched }: CheckResult) =>
   unwatched.map(({ what, why }) => `Cannot check ${what}. ${why}`)
 
 function warningLines(messages: readonly string[], { paint, columns }: Canvas): string[] {
@@ -108,7 +108,7 @@ function serverSection(check: CheckResult, canvas: Canvas): string[] {
       : stateCell(row.state === 'not-applicable' ? 'exempt' : row.state),
     ...labels.map((label) => formatCheckValue(row.values.find((value) => value.label === label))),
   ])
-  const notes = warningLines([...listFindingMessages(check), ...listUncheckedMessages(check)], canvas)
+  const notes = warningLines([...listFindingMessages(check), ...describeSkippedChecks(check)], canvas)
   return [
     canvas.paint('bold', sanitizeLine(`${title} on ${source}`)),
     ...(rows.length > 0 ? renderTable(columns, cells, canvas) : notes.length > 0 ? [] : ['No data yet.']),

@@ -2,7 +2,7 @@ import type { Cluster, ClusterNode, ClusterReadFailure, ClusterStorage } from '.
 import {
   describeCeph,
   describeClusterState,
-  describeHa,
+  describeHaStatus,
   describeQdeviceFailure,
   formatGuestCounts,
   isHaUnused,
@@ -51,7 +51,9 @@ function summaryLines({ quorum, ha, ceph, guests, troubles: problems }: Cluster,
   const lines: (readonly [string, string])[] = [
     ...(hasQdeviceFailure ? [['QDevice', describeQdeviceFailure(quorum, paint)] as const] : []),
     ...(guests.total + guests.templates === 0 ? [] : [['Guests', formatGuestCounts(guests, paint)] as const]),
-    ...(ha === undefined || isHaUnused(ha) ? [] : [['HA', describeHa(ha, problems !== undefined, paint)] as const]),
+    ...(ha === undefined || isHaUnused(ha)
+      ? []
+      : [['HA', describeHaStatus(ha, problems !== undefined, paint)] as const]),
     ...(ceph === undefined ? [] : [['Ceph', describeCeph(ceph, paint)] as const]),
   ]
   const width = Math.max(0, ...lines.map(([title]) => title.length))
@@ -117,8 +119,8 @@ function nodeRow(node: ClusterNode): Cell[] {
   return [
     node.name,
     nodeStateCell(node),
-    seenByCell(node),
-    ownViewCell(node),
+    peerVisibilityCell(node),
+    dataFreshnessCell(node),
     node.uptimeS === undefined ? '' : formatDurationText(node.uptimeS * 1000),
     node.version ?? '',
     node.cpuRatio === undefined ? '' : formatPercentage(node.cpuRatio),
@@ -136,7 +138,7 @@ function nodeStateCell({ online, inMaintenance }: ClusterNode): Cell {
 }
 
 /** Lists which other nodes see this node as online and which do not. The cell is empty if all see it as online. */
-function seenByCell({ seenBy: seenByNodes, notSeenBy }: ClusterNode): Cell {
+function peerVisibilityCell({ seenBy: seenByNodes, notSeenBy }: ClusterNode): Cell {
   if (seenByNodes.length + notSeenBy.length === 0) return 'unknown'
   if (notSeenBy.length === 0) return ''
   return {
@@ -145,18 +147,18 @@ function seenByCell({ seenBy: seenByNodes, notSeenBy }: ClusterNode): Cell {
   }
 }
 
-const OWN_VIEW_STYLE: Readonly<Record<ClusterNode['standing'], Style | undefined>> = {
+const DATA_FRESHNESS_STYLE: Readonly<Record<ClusterNode['standing'], Style | undefined>> = {
   fresh: undefined,
   'no-quorum': 'red',
   stale: 'yellow',
   silent: 'yellow',
 }
 
-function ownViewCell({ standing, viewAgeMs }: ClusterNode): Cell {
+function dataFreshnessCell({ standing, viewAgeMs }: ClusterNode): Cell {
   if (standing === 'fresh') return ''
   const age = viewAgeMs === undefined ? '' : formatDurationText(viewAgeMs)
   const text = standing === 'silent' ? 'no data yet' : standing === 'no-quorum' ? 'no quorum' : `stale ${age}`
-  return { text, style: OWN_VIEW_STYLE[standing] }
+  return { text, style: DATA_FRESHNESS_STYLE[standing] }
 }
 
 function usageCell(usedBytes: number | undefined, totalBytes: number | undefined): Cell {
@@ -194,7 +196,7 @@ function storageTable({ storages }: Cluster, canvas: Canvas): string[] {
   const groups = Map.groupBy(storages, ({ storage, node, shared }) => (shared ? storage : `${storage}\n${node}`))
   const hasInactiveNode = (group: readonly ClusterStorage[]) => group.some(({ active }) => active !== true)
   const ordered = [...groups.values()].toSorted(
-    (a, b) => Number(hasInactiveNode(b)) - Number(hasInactiveNode(a)) || usageInTenths(b) - usageInTenths(a),
+    (a, b) => Number(hasInactiveNode(b)) - Number(hasInactiveNode(a)) || highestUsageBucket(b) - highestUsageBucket(a),
   )
   return renderTable(columns, ordered.map(storageRow), canvas)
 }
@@ -203,7 +205,7 @@ function storageTable({ storages }: Cluster, canvas: Canvas): string[] {
  * Returns the highest usage in a group of storages on a scale of 0 to 10. The scale is coarse so that storages with
  * similar usage keep their original order when sorted.
  */
-function usageInTenths(group: readonly ClusterStorage[]): number {
+function highestUsageBucket(group: readonly ClusterStorage[]): number {
   return Math.max(
     ...group.map(({ usedBytes, totalBytes }) => (totalBytes === 0 ? 0 : Math.round((10 * usedBytes) / totalBytes))),
   )

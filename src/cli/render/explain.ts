@@ -1,6 +1,6 @@
 import type { HostReport } from '../../api/status.ts'
 import {
-  describeFailedRounds,
+  describeFailedProbeRounds,
   describeHostPower,
   isHostHealthy,
   listBlockingGuards,
@@ -82,6 +82,6 @@ function probeResultLines({ host }: HostReport, canvas: Canvas): string[] {
   ])
   return [
     ...renderTable(columns, rows, canvas),
-    ...describeFailedRounds(host).map((text) => wrap(text, canvas.columns, '  ')),
+    ...describeFailedProbeRounds(host).map((text) => wrap(text, canvas.columns, '  ')),
   ]
 }

@@ -21,9 +21,9 @@ export function renderGuestWatchdog(status: GuestWatchdogResponse, { paint, colu
   const [colour, headline] = HEADLINES[verdict]
   const rows = Object.entries({
     state: sentence,
-    device: deviceText(status.device),
-    pending: pending && `${pending.device ? deviceText(pending.device) : 'removal'}. ${pending.sentence}`,
-    inside: guestDriverText(status),
+    device: describeWatchdogDevice(status.device),
+    pending: pending && `${pending.device ? describeWatchdogDevice(pending.device) : 'removal'}. ${pending.sentence}`,
+    inside: describeGuestDriver(status),
     resets: `${resets.watchdog} by its watchdog, ${resets.probable} probably by its watchdog, ${resets.recovery} by guest recovery`,
   })
   const lines = rows.flatMap(([label, text]) =>
@@ -35,11 +35,11 @@ export function renderGuestWatchdog(status: GuestWatchdogResponse, { paint, colu
   ].join('\n')
 }
 
-function deviceText(device: GuestWatchdogResponse['device']): string {
+function describeWatchdogDevice(device: GuestWatchdogResponse['device']): string {
   return device === undefined ? 'none' : `${device.model}, action ${device.action}`
 }
 
-function guestDriverText({ inside, trouble, sentence }: GuestWatchdogResponse): string | undefined {
+function describeGuestDriver({ inside, trouble, sentence }: GuestWatchdogResponse): string | undefined {
   if (inside === undefined) return trouble === undefined || sentence.includes(trouble) ? undefined : trouble
   const blacklisted =
     inside.blacklists.length === 0 ? 'not blacklisted' : `blacklisted in ${formatList(inside.blacklists)}`

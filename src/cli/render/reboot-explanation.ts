@@ -1,4 +1,4 @@
-import type { Reboot, RebootsResponse, RebootVerdictReport } from '../../api/reboots.ts'
+import type { Reboot, RebootDiagnosisReport, RebootsResponse } from '../../api/reboots.ts'
 import { formatDurationText, formatLocalTime } from '../../api/text/format.ts'
 import {
   describeAlternativeCauses,
@@ -38,7 +38,7 @@ export function renderRebootExplanation(
 }
 
 /** Renders the cause of a reboot that was determined from log files. The time of the reboot is unknown in this case. */
-export function renderRebootVerdict(node: string, verdict: RebootVerdictReport, canvas: Canvas): string {
+export function renderRebootVerdict(node: string, verdict: RebootDiagnosisReport, canvas: Canvas): string {
   const parts = [
     `${canvas.paint('bold', sanitizeLine(node))}, from the supplied logs`,
     ...verdictSections(verdict, canvas),
@@ -46,7 +46,7 @@ export function renderRebootVerdict(node: string, verdict: RebootVerdictReport, 
   return wrapLines(parts.join('\n\n'), canvas.columns)
 }
 
-function verdictSections(verdict: RebootVerdictReport, { paint, columns }: Canvas): string[] {
+function verdictSections(verdict: RebootDiagnosisReport, { paint, columns }: Canvas): string[] {
   const line = (text: string) => `  ${wrap(sanitizeLine(text), columns === 0 ? 0 : columns - 2, '    ')}`
   const { cause, sentence, missing } = verdict
   const advice = getRebootAdvice(verdict)
@@ -73,7 +73,7 @@ function styleForCause(cause: RebootCause): Style {
   return getRebootSeverity({ cause }) === 'critical' ? 'red' : 'yellow'
 }
 
-function evidenceLines({ lines }: RebootVerdictReport): string[] {
+function evidenceLines({ lines }: RebootDiagnosisReport): string[] {
   const width = Math.max(0, ...lines.map(({ source }) => LOG_SOURCE_LABELS[source].length))
   return lines.map(({ source, text }) => `${LOG_SOURCE_LABELS[source].padEnd(width)}  ${sanitizeLine(text)}`)
 }

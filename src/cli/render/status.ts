@@ -14,7 +14,7 @@ import {
   listMonitoringProblems,
 } from '../../api/text/status.ts'
 import { sanitizeLine } from '../../core/escape.ts'
-import { asClause } from '../../core/format.ts'
+import { stripFinalPeriod } from '../../core/format.ts'
 import { maxValue } from '../../core/large-arrays.ts'
 import { wrap } from '../../core/layout.ts'
 import { formatProgressText } from '../../core/problems/format.ts'
@@ -36,12 +36,12 @@ const MAX_SHOWN_CONSEQUENCES = 5
 export function renderStatus(status: Status, canvas: Canvas): string {
   const { paint } = canvas
   const sections = [
-    [...siteProblemLines(status, canvas), ...watchdogLines(status, canvas)],
+    [...siteProblemLines(status, canvas), ...watchdogHealthLines(status, canvas)],
     renderHostTable(status, canvas),
     status.operations.flatMap((operation) => operationLines(operation, canvas)),
     renderSection('Instances', instanceStatusLines(status, paint), canvas),
     renderSection('Requests', describePowerRequests(status.requests), canvas),
-    renderSection('References', referenceLines(status, paint), canvas),
+    renderSection('References', renderUnresponsiveReferences(status, paint), canvas),
     renderSection('Power devices', deviceLines(status.devices.filter(needsAttention), { paint, columns: 0 }), canvas),
     renderSection('Other outlets', unmappedOutletLines(status, paint), canvas),
   ].filter((lines) => lines.length > 0)
@@ -61,7 +61,7 @@ const SEVERITY_STYLE = { emergency: 'red', critical: 'red', warning: 'yellow', i
 function siteProblemLines(status: Status, canvas: Canvas): string[] {
   const { paint, columns } = canvas
   const { hosts, round } = status
-  const problems: readonly DisplayedProblem[] = status.problems ?? deriveLegacyProblems(status)
+  const problems: readonly DisplayedProblem[] = status.problems ?? buildProblemsFromLegacyStatus(status)
   const visibleProblems = problems.filter(({ severity, planned }) => severity !== 'info' || planned === true)
   const isolationLines = formatIsolationNotice(status).map((sentence) => paint('red', wrap(sentence, columns, '  ')))
   const hasNoUnplannedProblems = isolationLines.length === 0 && visibleProblems.every(({ planned }) => planned)
@@ -81,7 +81,7 @@ function problemLines(problem: DisplayedProblem, { paint, columns }: Canvas): st
   const { title, severity, planned, kind, detail, doing, due, action, acknowledgedBy, consequences = [] } = problem
   const hiddenCount = consequences.length - MAX_SHOWN_CONSEQUENCES
   const headline = [
-    `${planned === true ? 'In progress: ' : ''}${asClause(title)}.`,
+    `${planned === true ? 'In progress: ' : ''}${stripFinalPeriod(title)}.`,
     // Omit the details of a host problem, because the host table already shows them. Planned work keeps its details.
     ...(detail === undefined || (kind === 'host' && planned !== true) ? [] : [detail]),
     ...(doing === undefined ? [] : [formatProgressText(doing, due?.what, due?.at.inMs)]),
@@ -103,7 +103,7 @@ function problemLines(problem: DisplayedProblem, { paint, columns }: Canvas): st
  * Builds the problem list for older watchdog versions, which do not send one. It uses the plain messages in `troubles`
  * if they are present, and the host states otherwise.
  */
-function deriveLegacyProblems({ troubles, hosts }: Status): DisplayedProblem[] {
+function buildProblemsFromLegacyStatus({ troubles, hosts }: Status): DisplayedProblem[] {
   if (troubles !== undefined) return troubles.map(({ severity, sentence }) => ({ severity, title: sentence }))
   return hosts
     .filter(({ verdict }) => verdict !== 'up')
@@ -115,7 +115,7 @@ function deriveLegacyProblems({ troubles, hosts }: Status): DisplayedProblem[] {
 }
 
 /** Renders the health of the watchdog itself and of alert delivery. */
-function watchdogLines(status: Status, { paint, columns }: Canvas): string[] {
+function watchdogHealthLines(status: Status, { paint, columns }: Canvas): string[] {
   const { round, health, version, started, mode } = status
   const lastRoundText =
     round.started === undefined ? 'no checks yet' : `last check ${formatDurationText(round.started.agoMs)} ago`
@@ -169,7 +169,7 @@ function renderHostTable(status: Status, canvas: Canvas): string[] {
     { text: host.verdict, style: VERDICT_STYLE[host.verdict] },
     host.since === undefined ? '' : formatDurationText(host.since.agoMs),
     host.failures === 0 ? '' : { text: String(host.failures), style: 'yellow' },
-    cyclesCell(host),
+    cycleCountCell(host),
     host.outlets.map((outlet) => `${formatOutletName(outlet)} ${outlet.state}`).join(', '),
     powerCell(host),
     host.recoveryProof === undefined ? '' : `${formatDurationText(host.recoveryProof.proved.agoMs)} ago`,
@@ -181,7 +181,7 @@ function renderHostTable(status: Status, canvas: Canvas): string[] {
   ]
 }
 
-function cyclesCell({ watchedOnly, outage, lockout, maxCycles }: Host): Cell {
+function cycleCountCell({ watchedOnly, outage, lockout, maxCycles }: Host): Cell {
   if (watchedOnly || (outage === undefined && lockout === undefined)) return ''
   const cycleCount = outage?.cycles ?? 0
   const style: Style | undefined = cycleCount > 0 ? 'yellow' : undefined
@@ -213,7 +213,7 @@ function hostNoteLines(host: Host, { paint, columns }: Canvas): string[] {
  * Lists the reference targets that are not responding. The watchdog probes these addresses, such as the gateway, to
  * test its own network connection.
  */
-function referenceLines(status: Status, paint: Paint): string[] {
+function renderUnresponsiveReferences(status: Status, paint: Paint): string[] {
   const unresponsiveReferences = status.references.filter(({ answers }) => answers !== true)
   const width = maxValue(unresponsiveReferences.map(({ name }) => name.length))
   return unresponsiveReferences.map(({ name, address, answers, probes }) => {

@@ -6,7 +6,7 @@ import type { SetupSession } from './session.ts'
  * Lists the gaps in protection that the running watchdog reports, then turns off dry-run mode in the draft
  * configuration. The user confirms the change later, before it is saved.
  */
-export async function setUpActMode(session: SetupSession): Promise<{ readonly isProven: boolean }> {
+export async function turnOffDryRun(session: SetupSession): Promise<{ readonly isProven: boolean }> {
   const { dialogue, draft } = session
   const status = await createSessionClient(session).call('status')
   if (!status.ok) {

@@ -79,7 +79,7 @@ export async function synchronizeNodes(session: SetupSession, cluster: Connected
       hosts.set(node.name, addHost(draft, name, node, url))
       addedNodes.push(node.name)
     }
-    if (nodesWithoutEndpoint.includes(node)) reportEndpoint(session, node, endpoint)
+    if (nodesWithoutEndpoint.includes(node)) printEndpointStatus(session, node, endpoint)
   }
   if (settings !== undefined && addedNodes.length > 0 && before.powerDevices.length > 0) {
     session.nextCommands.set('setup power', `assigns an outlet to ${formatList(addedNodes)}`)
@@ -90,7 +90,8 @@ export async function synchronizeNodes(session: SetupSession, cluster: Connected
   const departedEndpoints = configuredEndpoints.filter(
     ({ node }) => node !== undefined && !survey.nodes.some(({ name }) => name === node),
   )
-  for (const endpoint of departedEndpoints) await offerRemoval(session, path, name, endpoint, new Set(hosts.values()))
+  for (const endpoint of departedEndpoints)
+    await offerToRemoveNode(session, path, name, endpoint, new Set(hosts.values()))
   if (nodesWithoutEndpoint.length + addedNodes.length + departedEndpoints.length === 0)
     dialogue.print('plain', 'No node has joined or left.')
   return hosts
@@ -257,7 +258,7 @@ function addHost(draft: ConfigurationDraft, cluster: string, node: DiscoveredNod
   return name
 }
 
-function reportEndpoint(
+function printEndpointStatus(
   { dialogue }: SetupSession,
   { name, online }: DiscoveredNode,
   endpoint: NodeEndpoint | undefined,
@@ -287,7 +288,7 @@ function reportEndpoint(
   }
 }
 
-async function offerRemoval(
+async function offerToRemoveNode(
   session: SetupSession,
   path: readonly (string | number)[],
   cluster: string,

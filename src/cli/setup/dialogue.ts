@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { decodeText } from '../../config/text-encoding.ts'
 import { readFileBounded } from '../../io/process/read-bounded.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 import type { Terminal } from '../terminal.ts'
 import { formatFlag, type OptionsOfType, type SetupOptions } from './options.ts'
 
@@ -35,9 +35,9 @@ export interface Prompts {
  * prompts can abort the run.
  */
 export class SetupAbortedError extends Error {
-  readonly exit: Exit
+  readonly exit: ExitStatus
 
-  constructor(exit: Exit, sentence: string) {
+  constructor(exit: ExitStatus, sentence: string) {
     super(sentence)
     this.exit = exit
   }

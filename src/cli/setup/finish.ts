@@ -4,10 +4,10 @@ import { removePendingToken } from '../../app/setup/pending-token.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import type { RiskCode } from '../../config/risks/risk.ts'
 import { findConfigurationRisks } from '../../config/risks/risks.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 import { SetupAbortedError } from './dialogue.ts'
 import { reconcilePrivileges } from './privileges.ts'
-import { applyConfiguration, createSessionClient, reloadAfterRollback, showFirstStatus } from './running-watchdog.ts'
+import { applyConfiguration, createSessionClient, reloadAfterRollback, showInitialStatus } from './running-watchdog.ts'
 import type { SetupSession } from './session.ts'
 import { buildWebUiUrl } from './web-ui.ts'
 
@@ -15,7 +15,7 @@ import { buildWebUiUrl } from './web-ui.ts'
  * Risks to omit from the list at the end of setup. They are already explained by an earlier step or shown in the
  * `status` checklist.
  */
-const EXPLAINED_RISKS: readonly RiskCode[] = [
+const SUPPRESSED_RISK_CODES: readonly RiskCode[] = [
   'nothing-to-cycle',
   'never-recovered',
   'one-channel',
@@ -40,7 +40,7 @@ export type FinishOptions = {
  * Shows the changes and asks for confirmation. It then grants the Proxmox privileges, writes the files and starts the
  * watchdog.
  */
-export async function finishSetup(session: SetupSession, finishOptions: FinishOptions): Promise<Exit> {
+export async function finishSetup(session: SetupSession, finishOptions: FinishOptions): Promise<ExitStatus> {
   const { dialogue, installation, options } = session
   const text = session.draft.text()
   const isChanged = text !== installation.original
@@ -90,7 +90,7 @@ export async function finishSetup(session: SetupSession, finishOptions: FinishOp
   const hasNewUps =
     JSON.stringify(configuration.ups?.policy) !== JSON.stringify(finishOptions.previousConfiguration.ups?.policy)
   if (finishOptions.showStatus && writeResult.isRunning && options.start !== false)
-    await showFirstStatus(session, hasNewUps)
+    await showInitialStatus(session, hasNewUps)
   return 'ok'
 }
 
@@ -117,7 +117,7 @@ function showChanges(session: SetupSession, before: Configuration): void {
   const machine = session.environment.machine
   const existingRisks = new Set(findConfigurationRisks(before, machine).map(({ sentence }) => sentence))
   const newRisks = findConfigurationRisks(session.configuration(), machine).filter(
-    ({ code, sentence }) => !existingRisks.has(sentence) && !EXPLAINED_RISKS.includes(code),
+    ({ code, sentence }) => !existingRisks.has(sentence) && !SUPPRESSED_RISK_CODES.includes(code),
   )
   for (const [first, ...similarRisks] of Map.groupBy(newRisks, ({ code }) => code).values()) {
     const note = similarRisks.length === 0 ? '' : ` \`config check\` lists ${similarRisks.length} more like this.`
@@ -130,7 +130,7 @@ async function writeAndApply(
   session: SetupSession,
   text: string | undefined,
   wasRunning: boolean,
-): Promise<{ exit: Exit; isRunning?: boolean }> {
+): Promise<{ exit: ExitStatus; isRunning?: boolean }> {
   const { dialogue, installation, options } = session
   const backup = text === undefined ? undefined : installation.commit(text)
   if (text !== undefined) {

@@ -7,9 +7,9 @@ import { lookUpDriver, REGISTRIES } from '../../app/registry.ts'
 import { findUnusedName } from '../../app/setup/draft.ts'
 import { InMemorySecret } from '../../config/secret.ts'
 import { composeTestMessage } from '../../core/alerts/delivery/compose.ts'
-import { asClause, formatList } from '../../core/format.ts'
+import { formatList, stripFinalPeriod } from '../../core/format.ts'
 import type { Dialogue } from './dialogue.ts'
-import { attemptFailure, type SetupResult, type SetupSession } from './session.ts'
+import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
 
 const SEND_TIMEOUT_MS = 60_000
 const TRAILING_UUID_PATTERN = /\/[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\/?$/
@@ -60,7 +60,7 @@ async function addChannel(session: SetupSession, isOptional: boolean): Promise<S
     )
     await notifier.close()
     if (!result.ok)
-      return attemptFailure(
+      return setupFailure(
         `The test message was not accepted: ${stripTrailingPeriod(result.sentence)}. Check the address.`,
         'unavailable',
       )
@@ -71,7 +71,7 @@ async function addChannel(session: SetupSession, isOptional: boolean): Promise<S
   })
   return hasArrived
     ? { ok: true }
-    : attemptFailure('The message may have gone to a different channel. Check it, or try another channel.')
+    : setupFailure('The message may have gone to a different channel. Check it, or try another channel.')
 }
 
 const stripTrailingPeriod = (sentence: string) => sentence.replace(/\.$/, '')
@@ -121,13 +121,13 @@ async function buildChannelEntry(
 ): Promise<SetupResult<{ name: string; entry: ConfigEntry }>> {
   const address = /^[\w.-]+(?::\d+)?\//.test(input) ? `https://${input}` : input
   const url = URL.parse(address)
-  if (url === null) return attemptFailure('That is not a valid URL. It should begin with https://.')
+  if (url === null) return setupFailure('That is not a valid URL. It should begin with https://.')
   if (!/^https?:$/.test(url.protocol)) {
     const [found, problem] = [
       findUrlDriver(new InMemorySecret(address)),
       validateChannelUrl(new InMemorySecret(address)),
     ]
-    if (!found.ok || problem !== undefined) return attemptFailure(`That URL cannot be used: ${problem}.`)
+    if (!found.ok || problem !== undefined) return setupFailure(`That URL cannot be used: ${problem}.`)
     const name = found.driver.type
     return { ok: true, name, entry: { type: 'url', url: session.secretFile(`${name}-url`, address) } }
   }
@@ -149,7 +149,7 @@ async function buildChannelEntry(
     return { ok: true, name: type, entry: { type, [type === 'webhook' ? 'url' : 'webhook']: secret } }
   }
   const [, base = '', topic] = /^(.*)\/([\w-]+)\/?$/.exec(url.pathname) ?? []
-  if (topic === undefined) return attemptFailure('The address must end with the topic, as in https://ntfy.sh/TOPIC.')
+  if (topic === undefined) return setupFailure('The address must end with the topic, as in https://ntfy.sh/TOPIC.')
   const [username, password] = [url.username, url.password].map(
     (part) => new URLSearchParams(`_=${part.replaceAll('+', '%2B')}`).get('_') ?? '',
   )
@@ -183,7 +183,7 @@ async function addHeartbeat(session: SetupSession): Promise<SetupResult> {
   if (address === '') return { ok: true }
   const url = URL.parse(address)
   if (url === null || !/^https?:$/.test(url.protocol))
-    return attemptFailure('That is not a valid URL. It should begin with https://.')
+    return setupFailure('That is not a valid URL. It should begin with https://.')
   const type = guessHeartbeatType(url)
   const entry = { type, url: session.secretFile('heartbeat-url', address) }
   const name = addEntry(session, 'heartbeats', type === 'url' ? 'heartbeat' : type, entry)
@@ -195,8 +195,8 @@ async function addHeartbeat(session: SetupSession): Promise<SetupResult> {
   const report = { isHealthy: true, reasons: [], sender: alerts.sender ?? hostname() }
   const result = await sender.send(report, AbortSignal.timeout(SEND_TIMEOUT_MS))
   if (!result.ok)
-    return attemptFailure(
-      `The heartbeat was not accepted: ${stripTrailingPeriod(asClause(result.sentence))}. Check the address.`,
+    return setupFailure(
+      `The heartbeat was not accepted: ${stripTrailingPeriod(stripFinalPeriod(result.sentence))}. Check the address.`,
       'unavailable',
     )
   dialogue.print('good', 'The first heartbeat was accepted. Set the service to expect one every minute.')

@@ -54,7 +54,7 @@ export type SetupOptions = DeviceOptions & {
 }
 
 /** The optional steps, each with the options that enable it. */
-export const OPTIONAL_STEPS = {
+export const OPTIONS_BY_OPTIONAL_STEP = {
   power: ['device', 'outlet', 'devicePasswordFile'],
   ups: ['ups', 'upsName', 'upsUser', 'upsHosts', 'upsLast', 'upsAfter', 'upsWake'],
   updates: ['sshFor'],

@@ -2,9 +2,9 @@ import { REGISTRIES } from '../../app/registry.ts'
 import { parseAddress } from '../../app/setup/certificates.ts'
 import { type DeviceDiscoveryResult, type DeviceOptions, discoverDevice, loadDriver } from '../discover-device.ts'
 import { discoverNetwork } from '../discover-network.ts'
-import { OPTIONAL_STEPS } from './options.ts'
+import { OPTIONS_BY_OPTIONAL_STEP } from './options.ts'
 import { assignOutlets } from './outlets.ts'
-import { attemptFailure, type SetupResult, type SetupSession } from './session.ts'
+import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
 
 const DRIVER_LABELS: Readonly<Record<string, string>> = {
   kasa: 'TP-Link Kasa or Tapo',
@@ -52,14 +52,14 @@ async function addDevice(session: SetupSession): Promise<SetupResult<{ hosts: nu
   session.dialogue.print('good', `Found ${found.identity.model} at ${selection.target.address}.`)
   const hosts = await assignOutlets(session, found)
   return hosts === 0
-    ? attemptFailure('No host was assigned an outlet, so the device was not added.')
+    ? setupFailure('No host was assigned an outlet, so the device was not added.')
     : { ok: true, hosts }
 }
 
 async function chooseDevice(session: SetupSession): Promise<SetupResult<{ target?: DeviceTarget }>> {
   const { dialogue } = session
   const isScripted = dialogue.has('device')
-  if (!dialogue.canPrompt && !dialogue.hasAny(...OPTIONAL_STEPS.power)) return { ok: true }
+  if (!dialogue.canPrompt && !dialogue.hasAny(...OPTIONS_BY_OPTIONAL_STEP.power)) return { ok: true }
   let input = await dialogue.text('Address of the strip, plug, PDU or BMC (Enter to search the network)', {
     option: 'device',
   })
@@ -78,7 +78,7 @@ async function chooseDevice(session: SetupSession): Promise<SetupResult<{ target
       : await dialogue.select('What kind of device is it?', drivers, { option: 'driver' })
   if (driver === 'home-assistant' && input.includes('://')) return { ok: true, target: { address: input, driver } }
   const address = parseAddress(input)
-  if (address === undefined) return attemptFailure('That is not a valid address. Example: 192.168.1.205.')
+  if (address === undefined) return setupFailure('That is not a valid address. Example: 192.168.1.205.')
   return { ok: true, target: { address: address.host, port: address.port, driver } }
 }
 
@@ -140,7 +140,7 @@ async function readDevice(
       : dialogue.consumeOption('username')
   const message = `${login.secretKind === 'token' ? 'Access token' : 'Password'} for ${username || address}`
   const secret = await dialogue.secret(message, { option: 'devicePasswordFile', unattendedDefault: envSecret })
-  if (secret === '') return attemptFailure(`No ${login.secretKind} was entered.`)
+  if (secret === '') return setupFailure(`No ${login.secretKind} was entered.`)
   const file = session.secretFile(`${name}-${login.secretKind}`, secret)
   return discoverDevice(nonInteractiveCli, address, {
     ...deviceOptions,

@@ -15,7 +15,7 @@ import { buildRoleCommands, buildRoles } from '../../core/audit/access/role-comm
 import { formatList } from '../../core/format.ts'
 import { SetupAbortedError } from './dialogue.ts'
 import { DEFAULT_ADMINISTRATOR, logIn } from './proxmox-login.ts'
-import { attemptFailure, type SetupResult, type SetupSession } from './session.ts'
+import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
 
 /**
  * Uses an administrator's session to grant the roles that `features` need. If these roles would override existing ones,
@@ -34,7 +34,7 @@ export async function grantAsAdministrator(
   if (plan.overriddenRoles.length > 0 && options.revokePrivileges !== true) {
     const warning = `The watchdog’s roles would override roles that ${id} or its user inherits: ${formatList(plan.overriddenRoles)}.`
     if (!(await dialogue.confirm(`${warning} Continue?`, false, { option: 'revokePrivileges' }))) {
-      return attemptFailure(`No privileges were changed. Give the watchdog a dedicated user with --token-id.`, 'no')
+      return setupFailure(`No privileges were changed. Give the watchdog a dedicated user with --token-id.`, 'no')
     }
   }
   const sendResult = await sendAllRequests(admin.call, plan.grants)
@@ -180,7 +180,7 @@ async function grantManually({ dialogue }: SetupSession, principal: Principal): 
   await dialogue.text('Press Enter when you have run them')
   return (await principal.listMissingPrivileges()).length === 0
     ? { ok: true }
-    : attemptFailure('Some privileges are still missing.')
+    : setupFailure('Some privileges are still missing.')
 }
 
 /**

@@ -8,7 +8,7 @@ import {
 } from '../../app/setup/certificates.ts'
 import { AdminSession, type SecondFactorMethod } from '../../app/setup/cluster-discovery.ts'
 import { SetupAbortedError, StepSkippedError } from './dialogue.ts'
-import { attemptFailure, type SetupResult, type SetupSession } from './session.ts'
+import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
 
 export const DEFAULT_ADMINISTRATOR = 'root@pam'
 
@@ -25,7 +25,7 @@ export async function confirmNode(session: SetupSession): Promise<SetupResult<Co
   if (input === '') throw new StepSkippedError()
   const address = parseAddress(input)
   if (address === undefined)
-    return attemptFailure('That is not a valid address. Examples: 192.168.1.105 or pve1.example.org.')
+    return setupFailure('That is not a valid address. Examples: 192.168.1.105 or pve1.example.org.')
   return confirmCertificate(session, formatProxmoxUrl(address))
 }
 
@@ -33,7 +33,7 @@ async function confirmCertificate({ dialogue }: SetupSession, url: string): Prom
   const found = await fetchCertificate(url)
   if (!found.ok) {
     const remedy = 'Check the address, and make sure that this machine can reach the Proxmox web interface.'
-    return attemptFailure(`${found.sentence} ${remedy}`, 'unavailable')
+    return setupFailure(`${found.sentence} ${remedy}`, 'unavailable')
   }
   const fingerprint = found.certificate.fingerprint256
   const confirmed = { ok: true, endpoint: { url, tls: { fingerprint } }, fingerprint } as const
@@ -53,7 +53,7 @@ async function confirmCertificate({ dialogue }: SetupSession, url: string): Prom
   }
   dialogue.print('plain', describeCertificate(found.certificate))
   if (await dialogue.confirm('Is this your node’s certificate?', false)) return confirmed
-  return attemptFailure('Nothing was sent to that address.', 'noPermission')
+  return setupFailure('Nothing was sent to that address.', 'noPermission')
 }
 
 function describeCertificate({ subject, issuer, validToDate, fingerprint256 }: X509Certificate): string {
@@ -86,25 +86,25 @@ export async function logIn(
   const password =
     knownPassword ??
     (await dialogue.secret(`Password for ${admin.user} (used once, not stored)`, { option: 'passwordFile' }))
-  if (password === '') return attemptFailure('No password was entered.')
+  if (password === '') return setupFailure('No password was entered.')
   const passwordResult = await admin.logIn(password)
   if (!passwordResult.ok) {
     if (passwordResult.code !== 'unauthorized') return passwordResult
     const realmHint = ' and the realm: @pam for a Linux user, @pve for a Proxmox VE user'
     const remedy = `Check the password${admin.user === DEFAULT_ADMINISTRATOR ? '' : realmHint}.`
-    return attemptFailure(`Proxmox rejected the login for ${admin.user}. ${remedy}`, 'noPermission')
+    return setupFailure(`Proxmox rejected the login for ${admin.user}. ${remedy}`, 'noPermission')
   }
   if (passwordResult.factors === undefined) return { ok: true, admin }
   if (passwordResult.factors.length === 0) {
     const sentence = `${admin.user} has no second factor that works in a terminal; security keys work only in a browser. Create the token yourself and paste it, or pass it with --token-file.`
-    return attemptFailure(sentence, 'noPermission')
+    return setupFailure(sentence, 'noPermission')
   }
   const factorNames = passwordResult.factors.map((factor) => FACTOR_NAMES[factor]).join(' or ')
   const code = (await dialogue.secret(`Second factor: ${factorNames}`, { option: 'otpFile' })).replaceAll(/\s/g, '')
   const challengeResult = await admin.answerChallenge(detectFactorType(code), code)
   if (challengeResult.ok) return { ok: true, admin }
   if (challengeResult.code !== 'unauthorized') return challengeResult
-  return attemptFailure('Proxmox rejected the second factor. Wait for the next code, and log in again.', 'noPermission')
+  return setupFailure('Proxmox rejected the second factor. Wait for the next code, and log in again.', 'noPermission')
 }
 
 const FACTOR_NAMES: Readonly<Record<SecondFactorMethod, string>> = {

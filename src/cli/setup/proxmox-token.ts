@@ -17,7 +17,7 @@ import { isTokenName, isUserName } from '../../core/audit/access/role-commands.t
 import { SetupAbortedError, StepSkippedError } from './dialogue.ts'
 import { buildAdditiveRoleCommands, grantAsAdministrator } from './privileges.ts'
 import { type ConfirmedNode, DEFAULT_ADMINISTRATOR, logIn } from './proxmox-login.ts'
-import { attemptFailure, type SetupResult, type SetupSession } from './session.ts'
+import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
 
 const DEFAULT_TOKEN_ID = 'watchdog@pve!watchdog'
 
@@ -60,7 +60,9 @@ export async function obtainAccess(session: SetupSession, node: ConfirmedNode): 
   if (!isTokenId(options.tokenId ?? DEFAULT_TOKEN_ID)) {
     throw new SetupAbortedError('usage', `--token-id: expected an ID such as ${DEFAULT_TOKEN_ID}.`)
   }
-  const existingAccess = dialogue.hasAny('tokenFile', 'passwordFile') ? undefined : await reuseAccess(session, node)
+  const existingAccess = dialogue.hasAny('tokenFile', 'passwordFile')
+    ? undefined
+    : await tryExistingCredentials(session, node)
   if (existingAccess !== undefined) return existingAccess
   let showsMenu = false
   return session.attempt<ClusterAccess>(async () => {
@@ -107,7 +109,7 @@ async function chooseTokenMethod({ dialogue }: SetupSession) {
   ])
 }
 
-async function reuseAccess(session: SetupSession, node: ConfirmedNode): Promise<ClusterAccess | undefined> {
+async function tryExistingCredentials(session: SetupSession, node: ConfirmedNode): Promise<ClusterAccess | undefined> {
   const configuredAuth = findConfiguredCluster(session, node)?.settings.auth
   const pendingToken = readPendingToken(session.installation)
   const candidates = [
@@ -143,13 +145,13 @@ async function usePastedToken(session: SetupSession, node: ConfirmedNode): Promi
   const isFromFile = dialogue.has('tokenFile')
   const parsed = parseToken(await dialogue.secret('Token secret', { option: 'tokenFile' }))
   if (parsed === undefined)
-    return attemptFailure('That is not a valid token secret. A secret looks like 01234567-89ab-cdef-0123-456789abcdef.')
+    return setupFailure('That is not a valid token secret. A secret looks like 01234567-89ab-cdef-0123-456789abcdef.')
   const knownId = parsed.id ?? options.tokenId ?? (isFromFile ? DEFAULT_TOKEN_ID : undefined)
   const token = {
     id: knownId ?? (await dialogue.text('Token ID', { initial: DEFAULT_TOKEN_ID })),
     secret: parsed.secret,
   }
-  if (!isTokenId(token.id)) return attemptFailure(`A token ID looks like ${DEFAULT_TOKEN_ID}.`)
+  if (!isTokenId(token.id)) return setupFailure(`A token ID looks like ${DEFAULT_TOKEN_ID}.`)
   return tryToken(session, node, token)
 }
 
@@ -163,12 +165,12 @@ async function tryToken(session: SetupSession, node: ConfirmedNode, token: Token
   if (result.code === 'unauthorized') {
     const remedy =
       'Check its ID and secret, and make sure that the token and its user are enabled and have not expired.'
-    return attemptFailure(`Proxmox rejected the token ${token.id}. ${remedy}`, 'noPermission')
+    return setupFailure(`Proxmox rejected the token ${token.id}. ${remedy}`, 'noPermission')
   }
   if (result.code !== 'forbidden') return result
   const [user, name] = token.id.split('!')
   const remedy = `\`proxmox-watchdog proxmox role --user ${user} --token ${name}\` prints the commands that grant its privileges.`
-  return attemptFailure(
+  return setupFailure(
     `The token ${token.id} does not have permission to read the cluster status. ${remedy}`,
     'noPermission',
   )
@@ -180,7 +182,7 @@ async function obtainTokenAsAdmin(
   admin: AdminSession,
 ): Promise<SetupResult<ClusterAccess>> {
   const result = await discoverCluster(admin.call)
-  if (!result.ok) return toAdminFailure(admin, result)
+  if (!result.ok) return adminErrorToSetupFailure(admin, result)
   const { survey } = result
   const isAccepted = async (auth: ProxmoxAuth) =>
     (await createApiCaller(node.endpoint, auth)({ method: 'GET', path: '/version' })).ok
@@ -206,7 +208,7 @@ async function obtainTokenAsAdmin(
   const { token } = tokenResult
   savePendingToken(session.installation, { ...token, cluster: survey.name, fingerprint: node.fingerprint })
   const grantResult = await grantAsAdministrator(session, admin, token.id, getDefaultFeatures(), survey.major)
-  if (!grantResult.ok) return toAdminFailure(admin, grantResult)
+  if (!grantResult.ok) return adminErrorToSetupFailure(admin, grantResult)
   const accessResult = await tryToken(session, node, token)
   return accessResult.ok ? { ...accessResult, admin } : accessResult
 }
@@ -218,7 +220,7 @@ async function createOrReplaceToken(
 ): Promise<SetupResult<{ token: Token }>> {
   const { dialogue } = session
   const result = await readAccessState(admin.call)
-  if (!result.ok) return toAdminFailure(admin, result)
+  if (!result.ok) return adminErrorToSetupFailure(admin, result)
   const freeId = findUnusedName(requestedId, (id) => hasToken(result.state, id))
   const existsMessage = `The token ${requestedId} already exists, and Proxmox cannot show its secret again.`
   let method = freeId === requestedId ? 'new' : dialogue.consumeOption('replaceToken') ? 'replace' : undefined
@@ -232,14 +234,14 @@ async function createOrReplaceToken(
   ])
   const id = method === 'new' ? freeId : requestedId
   const created = await createToken(admin.call, result.state, id, method === 'replace')
-  if (!created.ok) return toAdminFailure(admin, created)
+  if (!created.ok) return adminErrorToSetupFailure(admin, created)
   dialogue.print('good', `Created the token ${id}.`)
   return { ok: true, token: { id, secret: created.secret } }
 }
 
-function toAdminFailure(admin: AdminSession, failure: { readonly sentence: string; readonly code?: string }) {
-  if (failure.code !== 'forbidden') return attemptFailure(failure.sentence, 'unavailable')
-  return attemptFailure(`${failure.sentence} ${admin.user} needs the Administrator role on /.`, 'noPermission')
+function adminErrorToSetupFailure(admin: AdminSession, failure: { readonly sentence: string; readonly code?: string }) {
+  if (failure.code !== 'forbidden') return setupFailure(failure.sentence, 'unavailable')
+  return setupFailure(`${failure.sentence} ${admin.user} needs the Administrator role on /.`, 'noPermission')
 }
 
 function isTokenId(id: string): boolean {

@@ -4,7 +4,7 @@ import {
   createApiCaller,
   type DiscoveredCluster,
   discoverCluster,
-  findOwnGuest,
+  findLocalGuest,
 } from '../../app/setup/cluster-discovery.ts'
 import { findUnusedName } from '../../app/setup/draft.ts'
 import { entryName, isNetworkAddress } from '../../config/values.ts'
@@ -13,7 +13,7 @@ import { buildHostEntry, type ConnectedCluster, synchronizeNodes } from './clust
 import { SetupAbortedError, splitList } from './dialogue.ts'
 import { confirmNode } from './proxmox-login.ts'
 import { findConfiguredCluster, obtainAccess } from './proxmox-token.ts'
-import { attemptFailure, type SetupSession } from './session.ts'
+import { type SetupSession, setupFailure } from './session.ts'
 
 /** Connects to a new cluster, or updates the node lists of the clusters that are already configured. */
 export async function setUpProxmox(session: SetupSession): Promise<void> {
@@ -96,7 +96,8 @@ async function detectLocalNode(
   const isThisNode = (name: string) => existsSync('/etc/pve/local') && hostName.split('.')[0] === name
   const node = cluster.survey.nodes.find(({ name, ip }) => ownAddresses.includes(ip ?? '') || isThisNode(name))
   // A guest can migrate, so its node is not stored in the configuration. The watchdog tracks the node at run time.
-  const localGuest = node === undefined && guest !== undefined ? await findOwnGuest(cluster.call, hostName) : undefined
+  const localGuest =
+    node === undefined && guest !== undefined ? await findLocalGuest(cluster.call, hostName) : undefined
   const host = hostsByNode.get(node?.name ?? localGuest?.node ?? '')
   if (host === undefined) return
   if (node !== undefined) markLocalHost(session, host)
@@ -124,7 +125,7 @@ export async function askForHosts(session: SetupSession): Promise<void> {
     if (pairs.length === 0) throw new SetupAbortedError('no', 'There are no hosts to monitor.')
     for (const [name = '', address = ''] of pairs) {
       if (!entryName().safeParse(name).success || !isNetworkAddress(address)) {
-        return attemptFailure('Enter the hosts as a comma-separated list of NAME=ADDRESS pairs.')
+        return setupFailure('Enter the hosts as a comma-separated list of NAME=ADDRESS pairs.')
       }
       session.draft.append(['hosts'], buildHostEntry(name, address))
     }

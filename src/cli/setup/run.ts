@@ -7,12 +7,12 @@ import { readPendingToken } from '../../app/setup/pending-token.ts'
 import { definedVariableNames } from '../../config/environment/variables.ts'
 import { type Cli, fail } from '../cli.ts'
 import { listLocalNetworks } from '../discover-network.ts'
-import { type Exit, exitCode } from '../exit-codes.ts'
-import { setUpActMode } from './act-mode.ts'
+import { type ExitStatus, exitCode } from '../exit-codes.ts'
+import { turnOffDryRun } from './act-mode.ts'
 import { Dialogue, type Prompts, SetupAbortedError, StepSkippedError, splitList } from './dialogue.ts'
 import { type FinishOptions, finishSetup } from './finish.ts'
 import { setUpNotifications } from './notifications.ts'
-import { OPTIONAL_STEPS, SETUP_STEPS, type SetupOptions, type SetupStep } from './options.ts'
+import { OPTIONS_BY_OPTIONAL_STEP, SETUP_STEPS, type SetupOptions, type SetupStep } from './options.ts'
 import { setUpPower } from './power.ts'
 import { askForHosts, markLocalHost, setUpProxmox } from './proxmox.ts'
 import { suggestServiceInstall } from './service-commands.ts'
@@ -46,7 +46,7 @@ export async function runSetup(
     networks: listLocalNetworks(DISCOVERY_TIMEOUT_MS),
     macAddresses: readArpTable,
   },
-): Promise<Exit> {
+): Promise<ExitStatus> {
   const skippedSteps = splitList(options.skip ?? '')
   const unknownStep = skippedSteps.find((name) => !Object.hasOwn(STEP_DEFINITIONS, name))
   if (unknownStep !== undefined) {
@@ -119,12 +119,12 @@ async function runWizard(
   session: SetupSession,
   steps: readonly SetupStep[] | 'act',
   runUninterrupted: FinishOptions['runUninterrupted'],
-): Promise<Exit> {
+): Promise<ExitStatus> {
   const { dialogue, draft, installation, options } = session
   dialogue.print('title', 'proxmox-watchdog setup')
   const previousConfiguration = session.configuration()
   if (steps === 'act') {
-    const { isProven } = await setUpActMode(session)
+    const { isProven } = await turnOffDryRun(session)
     const question = isProven ? 'Allow the watchdog to take action?' : 'Allow the watchdog to take action anyway?'
     return finishSetup(session, {
       previousConfiguration,
@@ -170,7 +170,7 @@ async function chooseOptionalSteps(
     { value: 'updates', label: 'SSH access', hint: 'for rolling updates and the node package' },
   ] as const
   const offeredChoices = choices.filter(
-    ({ value }) => steps.includes(value) && !dialogue.hasAny(...OPTIONAL_STEPS[value]),
+    ({ value }) => steps.includes(value) && !dialogue.hasAny(...OPTIONS_BY_OPTIONAL_STEP[value]),
   )
   if (offeredChoices.length === 0) return steps
   const message = 'What else do you want to set up? (Space to select, Enter to continue)'

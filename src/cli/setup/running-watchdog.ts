@@ -53,7 +53,7 @@ export async function reloadAfterRollback(session: SetupSession, wasRunning: boo
 }
 
 /** Prints the watchdog's status, preceded by a summary of the power failure plan if `withUpsPlan` is true. */
-export async function showFirstStatus(session: SetupSession, withUpsPlan: boolean): Promise<void> {
+export async function showInitialStatus(session: SetupSession, withUpsPlan: boolean): Promise<void> {
   const { cli } = session
   const client = createSessionClient(session)
   let reply = await client.call('status')
@@ -63,10 +63,10 @@ export async function showFirstStatus(session: SetupSession, withUpsPlan: boolea
     reply = await client.call('status')
   }
   if (withUpsPlan) {
-    const { planPowerFailure } = await import('../ups/plan.ts')
+    const { showPowerFailurePlan } = await import('../ups/plan.ts')
     const { stateDirectory } = session.configuration()
     cli.terminal.out('')
-    await planPowerFailure({ ...cli, globals: () => ({ stateDirectory }) }, undefined, { summary: true })
+    await showPowerFailurePlan({ ...cli, globals: () => ({ stateDirectory }) }, undefined, { summary: true })
   }
   cli.terminal.out(`\n${reply.ok ? renderStatus(reply.value, createCanvas(cli.terminal)) : reply.sentence}`)
 }

@@ -15,7 +15,7 @@ import { shellQuote } from '../../core/escape.ts'
 import type { Failure, Result } from '../../core/result.ts'
 import type { DiscoveryNetwork } from '../../ports/power-device.ts'
 import type { Cli } from '../cli.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 import { type Dialogue, SetupAbortedError } from './dialogue.ts'
 import type { SetupOptions } from './options.ts'
 
@@ -35,9 +35,9 @@ export type SetupEnvironment = {
   readonly macAddresses?: () => ReadonlyMap<string, string>
 }
 
-export type SetupResult<Value = unknown> = Result<Value, Failure<{ exit?: Exit }>>
+export type SetupResult<Value = unknown> = Result<Value, Failure<{ exit?: ExitStatus }>>
 
-export function attemptFailure(sentence: string, exit: Exit = 'usage'): Failure<{ exit: Exit }> {
+export function setupFailure(sentence: string, exit: ExitStatus = 'usage'): Failure<{ exit: ExitStatus }> {
   return { ok: false, exit, sentence }
 }
 
@@ -114,7 +114,7 @@ export class SetupSession {
       const loaded = result.ok ? this.#load() : result
       if (result.ok && loaded.ok) return result
       undo()
-      const { exit = 'unavailable', sentence } = loaded as Failure<{ exit?: Exit }>
+      const { exit = 'unavailable', sentence } = loaded as Failure<{ exit?: ExitStatus }>
       if (!this.dialogue.canPrompt) throw new SetupAbortedError(exit, sentence)
       this.dialogue.print('error', sentence)
     }
@@ -164,7 +164,7 @@ export class SetupSession {
       this.#lastLoad = { text, result: loadConfiguration({ file: this.installation.file, text, env: this.cli.env }) }
     }
     const { result } = this.#lastLoad
-    if (!result.ok) return attemptFailure(formatProblems(result.problems), 'configuration')
+    if (!result.ok) return setupFailure(formatProblems(result.problems), 'configuration')
     const { stateDirectory = result.configuration.stateDirectory } = this.cli.globals()
     return { ok: true, configuration: { ...result.configuration, stateDirectory: resolve(stateDirectory) } }
   }

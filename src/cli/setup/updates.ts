@@ -3,7 +3,7 @@ import { ensureSshKey, testSshLogin } from '../../app/setup/ssh-access.ts'
 import { shellQuote } from '../../core/escape.ts'
 import { formatList } from '../../core/format.ts'
 import { SetupAbortedError, StepSkippedError } from './dialogue.ts'
-import { attemptFailure, type SetupResult, type SetupSession } from './session.ts'
+import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
 
 /** The file that holds root's authorized SSH keys. It is shared by all nodes of a cluster. */
 const AUTHORIZED_KEYS_PATH = '/etc/pve/priv/authorized_keys'
@@ -71,7 +71,7 @@ async function setUpClusterSsh(session: SetupSession, index: number): Promise<vo
 
 async function testSshLogins(session: SetupSession, index: number): Promise<SetupResult> {
   const ssh = configuredClusters(session.configuration())[index]?.ssh
-  if (ssh === undefined) return attemptFailure('SSH is not configured.', 'software')
+  if (ssh === undefined) return setupFailure('SSH is not configured.', 'software')
   const results = await Promise.all(
     Object.keys(ssh.addresses).map(async (host) => ({
       host,
@@ -84,7 +84,7 @@ async function testSshLogins(session: SetupSession, index: number): Promise<Setu
   // Tolerate unreachable nodes as long as one login succeeded. A node that is switched off receives the SSH key later
   // through the cluster file system.
   if (reachableHosts.length === 0 || failures.some(({ code }) => code !== 'unreachable'))
-    return attemptFailure(reasons, 'unavailable')
+    return setupFailure(reasons, 'unavailable')
   session.dialogue.print('good', `The watchdog can log in to ${formatList(reachableHosts)}.`)
   if (failures.length > 0) session.dialogue.print('warning', reasons)
   return { ok: true }

@@ -6,8 +6,8 @@ import { InMemorySecret } from '../../config/secret.ts'
 import { entryName, macAddress, parseDuration } from '../../config/values.ts'
 import { formatDurationText, formatList } from '../../core/format.ts'
 import { StepSkippedError, splitList } from './dialogue.ts'
-import { OPTIONAL_STEPS } from './options.ts'
-import { attemptFailure, type SetupResult, type SetupSession } from './session.ts'
+import { OPTIONS_BY_OPTIONAL_STEP } from './options.ts'
+import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
 
 const UPSD_PORT = 3493
 
@@ -19,7 +19,7 @@ export async function setUpUps(session: SetupSession): Promise<void> {
     const sentence = 'The UPS will only be monitored. To shut down hosts during a power failure, set up Proxmox first.'
     return dialogue.print('warning', sentence)
   }
-  if (dialogue.hasAny('upsHosts', 'upsLast', 'upsAfter') || !(await proposePlan(session, name))) {
+  if (dialogue.hasAny('upsHosts', 'upsLast', 'upsAfter') || !(await proposeShutdownPlan(session, name))) {
     await session.attempt(() => chooseHosts(session, name))
     await session.attempt(() => chooseStages(session))
     showStages(session)
@@ -28,11 +28,11 @@ export async function setUpUps(session: SetupSession): Promise<void> {
 }
 
 /** Proposes to assign the UPS to every node that has no other UPS. The changes are undone if the user declines. */
-async function proposePlan(session: SetupSession, unit: string): Promise<boolean> {
+async function proposeShutdownPlan(session: SetupSession, unit: string): Promise<boolean> {
   const undo = session.checkpoint()
   addHosts(session.draft, unit, suggestHosts(session, unit))
-  const lastHost = hasCustomStages(session.draft) ? undefined : suggestLastHost(session)
-  if (lastHost !== undefined) setLastHost(session.draft, lastHost)
+  const lastHost = hasCustomStages(session.draft) ? undefined : suggestPrimaryHost(session)
+  if (lastHost !== undefined) setPrimaryHost(session.draft, lastHost)
   showStages(session)
   const isAccepted = await session.dialogue.confirm('Use this power failure plan?', true, { unattendedDefault: true })
   if (!isAccepted) undo()
@@ -63,22 +63,22 @@ function describeUps({ description, variables }: DiscoveredUps): string {
 async function addUpsUnit(session: SetupSession): Promise<SetupResult<{ name: string }>> {
   const { dialogue, draft } = session
   const message = 'NUT server (upsd) address for your UPS (leave empty to skip)'
-  const isRequested = dialogue.hasAny(...OPTIONAL_STEPS.ups)
+  const isRequested = dialogue.hasAny(...OPTIONS_BY_OPTIONAL_STEP.ups)
   const input = await dialogue.text(message, { option: 'ups', unattendedDefault: isRequested ? undefined : '' })
   if (input === '') throw new StepSkippedError()
   const address = parseAddress(input)
   if (address === undefined)
-    return attemptFailure('Invalid address. Enter a hostname or IP address, such as 192.168.1.10.')
+    return setupFailure('Invalid address. Enter a hostname or IP address, such as 192.168.1.10.')
   const { host, port = UPSD_PORT } = address
   const listResult = await listUpsUnits(host, port)
   if (!listResult.ok)
-    return attemptFailure(
+    return setupFailure(
       `${listResult.sentence} Check the address and the LISTEN line in the server’s upsd.conf.`,
       'unavailable',
     )
   const [first, second] = listResult.value
   if (first === undefined)
-    return attemptFailure(`No UPS is configured on the NUT server at ${host}. Add one to its ups.conf.`, 'unavailable')
+    return setupFailure(`No UPS is configured on the NUT server at ${host}. Add one to its ups.conf.`, 'unavailable')
   const choices = listResult.value.map((unit) => ({
     value: unit.upsName,
     label: unit.upsName,
@@ -88,7 +88,7 @@ async function addUpsUnit(session: SetupSession): Promise<SetupResult<{ name: st
   const upsName = isOnlyUps ? first.upsName : await dialogue.select('Which UPS?', choices, { option: 'upsName' })
   const unit = listResult.value.find((candidate) => candidate.upsName === upsName) ?? first
   if (unit.variables['ups.status'] === undefined) {
-    return attemptFailure(
+    return setupFailure(
       `upsd has no data for ${upsName}. Check that the UPS driver is running: upsc ${upsName}@${host}`,
       'unavailable',
     )
@@ -116,10 +116,7 @@ async function addUpsUnit(session: SetupSession): Promise<SetupResult<{ name: st
       password: new InMemorySecret(password),
     })
     if (!loginResult.ok)
-      return attemptFailure(
-        `${loginResult.sentence} The user needs \`upsmon secondary\` in upsd.users.`,
-        'noPermission',
-      )
+      return setupFailure(`${loginResult.sentence} The user needs \`upsmon secondary\` in upsd.users.`, 'noPermission')
   }
   const login = username === '' ? undefined : { username, password: session.secretFile('ups-password', password) }
   const units = session.configuration().ups?.units ?? []
@@ -141,9 +138,9 @@ function listClusterHosts(session: SetupSession): string[] {
   return hosts.filter(({ cluster }) => proxmox.some((entry) => entry.cluster === cluster)).map(({ name }) => name)
 }
 
-const listPoweredHosts = (draft: ConfigurationDraft) => draft.entries(['ups', 'hosts']).map(({ host }) => String(host))
+const listUpsHosts = (draft: ConfigurationDraft) => draft.entries(['ups', 'hosts']).map(({ host }) => String(host))
 
-const listHostUnits = (draft: ConfigurationDraft, name: string) =>
+const listHostUpsUnits = (draft: ConfigurationDraft, name: string) =>
   (draft.entries(['ups', 'hosts']).find(({ host }) => host === name)?.units ?? []) as readonly string[]
 
 const hasCustomStages = (draft: ConfigurationDraft) =>
@@ -153,7 +150,7 @@ const listPrimaryHosts = (draft: ConfigurationDraft) => (draft.get(['ups', 'prim
 
 function suggestHosts(session: SetupSession, unit: string): string[] {
   return listClusterHosts(session).filter((name) => {
-    const units = listHostUnits(session.draft, name)
+    const units = listHostUpsUnits(session.draft, name)
     return units.length === 0 || units.includes(unit)
   })
 }
@@ -176,8 +173,8 @@ function addHosts(draft: ConfigurationDraft, unit: string, hosts: readonly strin
   const firstStage = draft
     .entries(stagesPath)
     .findIndex((stage) => Array.isArray(stage.hosts) && stage.hosts.length > 0)
-  for (const host of hosts.filter((name) => !listHostUnits(draft, name).includes(unit))) {
-    const index = listPoweredHosts(draft).indexOf(host)
+  for (const host of hosts.filter((name) => !listHostUpsUnits(draft, name).includes(unit))) {
+    const index = listUpsHosts(draft).indexOf(host)
     if (index >= 0) draft.append(['ups', 'hosts', index, 'units'], unit)
     else draft.append(['ups', 'hosts'], { host, units: [unit] })
     if (index < 0 && firstStage >= 0) draft.append([...stagesPath, firstStage, 'hosts'], host)
@@ -187,20 +184,20 @@ function addHosts(draft: ConfigurationDraft, unit: string, hosts: readonly strin
 const findLocalHost = (session: SetupSession) =>
   session.localHostName ?? session.configuration().hosts.find(({ runsHere }) => runsHere)?.name
 
-function suggestLastHost(session: SetupSession): string | undefined {
-  const hosts = listPoweredHosts(session.draft)
+function suggestPrimaryHost(session: SetupSession): string | undefined {
+  const hosts = listUpsHosts(session.draft)
   const [configured] = listPrimaryHosts(session.draft)
   return [configured, findLocalHost(session), ...hosts].find((host) => host !== undefined && hosts.includes(host))
 }
 
-function setLastHost(draft: ConfigurationDraft, host: string): void {
+function setPrimaryHost(draft: ConfigurationDraft, host: string): void {
   if (host !== listPrimaryHosts(draft)[0]) draft.set(['ups', 'primary'], [host])
 }
 
 /** Asks how to split the hosts into two shutdown stages. Stages that the user wrote by hand are left unchanged. */
 async function chooseStages(session: SetupSession): Promise<SetupResult> {
   const { dialogue, draft } = session
-  const [hosts, initial] = [listPoweredHosts(draft), suggestLastHost(session)]
+  const [hosts, initial] = [listUpsHosts(draft), suggestPrimaryHost(session)]
   if (initial === undefined || hasCustomStages(draft)) return { ok: true }
   const ownHost = findLocalHost(session)
   const choices = hosts.map((host) => ({
@@ -209,7 +206,7 @@ async function chooseStages(session: SetupSession): Promise<SetupResult> {
     hint: host === ownHost ? 'runs the watchdog' : undefined,
   }))
   const message = 'Which host should shut down last and start first?'
-  setLastHost(
+  setPrimaryHost(
     draft,
     hosts.length === 1
       ? initial
@@ -222,7 +219,7 @@ async function chooseStages(session: SetupSession): Promise<SetupResult> {
   if (times.length === 0) return { ok: true }
   const [firstMs, lastMs] = times.map(parseDuration)
   if (times.length !== 2 || firstMs === undefined || lastMs === undefined || lastMs < firstMs) {
-    return attemptFailure('Enter two durations, with the shorter one first (for example, 5m, 15m).')
+    return setupFailure('Enter two durations, with the shorter one first (for example, 5m, 15m).')
   }
   const primary = listPrimaryHosts(draft)
   const stages = [
@@ -239,7 +236,7 @@ async function chooseStages(session: SetupSession): Promise<SetupResult> {
  */
 async function askForMacAddresses(session: SetupSession): Promise<SetupResult> {
   const { dialogue, draft, environment } = session
-  const poweredHostNames = listPoweredHosts(draft)
+  const poweredHostNames = listUpsHosts(draft)
   const unwakeableHosts = session.configuration().hosts.filter(({ name, levels, runsHere }) => {
     const entry = draft.entries(['ups', 'hosts'])[poweredHostNames.indexOf(name)]
     return (
@@ -264,7 +261,7 @@ async function askForMacAddresses(session: SetupSession): Promise<SetupResult> {
   })
   for (const [host = '', mac] of splitList(input).map((pair) => pair.split('='))) {
     if (!poweredHostNames.includes(host) || !macAddress().safeParse(mac).success) {
-      return attemptFailure(
+      return setupFailure(
         `Enter a comma-separated list of HOST=MAC pairs, such as ${poweredHostNames[0]}=bc:24:11:00:00:01.`,
       )
     }

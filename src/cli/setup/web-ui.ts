@@ -6,7 +6,7 @@ import { listLocalAddresses } from '../../app/configuration/machine-facts.ts'
 import type { Configuration } from '../../config/configuration.ts'
 import { formatList } from '../../core/format.ts'
 import { SetupAbortedError } from './dialogue.ts'
-import { attemptFailure, type SetupResult, type SetupSession } from './session.ts'
+import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
 
 const DEFAULT_USER = 'admin'
 const [LOOPBACK, ANY_ADDRESS] = ['127.0.0.1', '0.0.0.0']
@@ -75,9 +75,9 @@ async function askForLogin(session: SetupSession, users: readonly string[]): Pro
   })
   if (password === '') return { ok: true }
   const problem = validateCredentials(name, password)
-  if (problem !== undefined) return attemptFailure(problem.sentence)
+  if (problem !== undefined) return setupFailure(problem.sentence)
   if (!isScripted && (await dialogue.secret('Repeat the password')) !== password)
-    return attemptFailure('The passwords do not match.')
+    return setupFailure('The passwords do not match.')
   session.login = { name, password }
   return { ok: true }
 }

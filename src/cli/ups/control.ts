@@ -4,7 +4,7 @@ import type { Result } from '../../core/result.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client, CliFailure } from '../client.ts'
 import { confirm } from '../confirm.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 
 export type BatteryTestOptions = { readonly deep?: boolean; readonly stop?: boolean; readonly yes?: boolean }
 
@@ -14,7 +14,7 @@ const DEEP_TEST_WARNING =
   'A deep test drains the battery until it is low. Some UPSes report the test as a power failure, which would start shutting down the cluster. Reduce the load first if you can.'
 
 /** Implements `ups test`, which starts or stops a battery test with a command that the UPS supports. */
-export async function testBattery(cli: Cli, ups: string | undefined, options: BatteryTestOptions): Promise<Exit> {
+export async function testBattery(cli: Cli, ups: string | undefined, options: BatteryTestOptions): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
@@ -67,7 +67,7 @@ export async function setUpsVariable(
   variable: string,
   value: string,
   options: { readonly ups?: string },
-): Promise<Exit> {
+): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
@@ -86,7 +86,7 @@ export async function forceUpsShutdown(
   cli: Cli,
   ups: string | undefined,
   options: { readonly yes?: boolean },
-): Promise<Exit> {
+): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)

@@ -7,21 +7,21 @@ import type { PlanRisk } from '../../core/ups/risks.ts'
 import { parseDurationOption } from '../arguments.ts'
 import { type Cli, fail } from '../cli.ts'
 import type { Client, CliFailure } from '../client.ts'
-import type { Exit } from '../exit-codes.ts'
+import type { ExitStatus } from '../exit-codes.ts'
 import { createCanvas } from '../text/canvas.ts'
 
-export type PlanOptions = AssumptionOptions & { readonly json?: boolean; readonly summary?: boolean }
+export type PlanOptions = SimulationOptions & { readonly json?: boolean; readonly summary?: boolean }
 
 /**
  * Implements `ups plan`, which simulates a power failure from the current or an exported state and prints the timeline.
  */
-export async function planPowerFailure(
+export async function showPowerFailurePlan(
   cli: Cli,
   fileArgument: string | undefined,
   rawOptions: PlanOptions,
-): Promise<Exit> {
+): Promise<ExitStatus> {
   const { file, options } =
-    fileArgument === undefined ? splitFileFromOptions(rawOptions) : { file: fileArgument, options: rawOptions }
+    fileArgument === undefined ? extractFileArgument(rawOptions) : { file: fileArgument, options: rawOptions }
   const found = file === undefined ? await connectAndFetchSnapshot(cli) : await readSnapshotFile(file)
   if (!found.ok) return fail(cli, found)
   const plan = await simulatePowerFailure(found.snapshot, options)
@@ -39,7 +39,7 @@ export async function planPowerFailure(
  * Extracts the file name from a command line such as `--ups rack now.json`. The `--ups` option accepts several values,
  * so the parser treats a file name that follows it as another UPS name.
  */
-function splitFileFromOptions(options: PlanOptions): { readonly file?: string; readonly options: PlanOptions } {
+function extractFileArgument(options: PlanOptions): { readonly file?: string; readonly options: PlanOptions } {
   const names = options.ups ?? []
   const last = names.at(-1)
   if (names.length < 2 || last === undefined || (last !== '-' && !existsSync(last))) return { options }
@@ -59,7 +59,7 @@ const REHEARSAL_TIMEOUT_MS = 120_000
  * Implements `ups rehearse`, which checks every part of the power failure plan against the real systems and then prints
  * the plan's timeline.
  */
-export async function rehearsePowerFailure(cli: Cli, options: PlanOptions): Promise<Exit> {
+export async function rehearsePowerFailure(cli: Cli, options: PlanOptions): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
   const found = await resolveClient(cli)
   if (!found.ok) return fail(cli, found)
@@ -95,11 +95,11 @@ export type PlanForecast = {
 /** Simulates the plan in this process, so that it puts no load on the watchdog. */
 async function simulatePowerFailure(
   { state, at }: StateSnapshot,
-  options: AssumptionOptions,
+  options: SimulationOptions,
 ): Promise<PlanForecast | CliFailure> {
   const { ups } = state.policy
   if (ups === undefined) return { ok: false, exit: 'no', sentence: NO_UPS_MESSAGE }
-  const parsed = await parseAssumptions(
+  const parsed = await parseSimulationOptions(
     options,
     ups.units.map(({ name }) => name),
   )
@@ -113,7 +113,7 @@ async function simulatePowerFailure(
   return { ok: true, forecast, risks, exit: losesPower || risks.some(({ grave }) => grave) ? 'no' : 'ok' }
 }
 
-type AssumptionOptions = {
+type SimulationOptions = {
   readonly ups?: readonly string[]
   readonly mainsBackAfter?: string
   readonly runtime?: string
@@ -149,8 +149,8 @@ async function validateSnapshot(
 }
 
 /** Validates the command-line options and converts them to the parameters of the simulated power failure. */
-async function parseAssumptions(
-  { ups, mainsBackAfter, runtime }: AssumptionOptions,
+async function parseSimulationOptions(
+  { ups, mainsBackAfter, runtime }: SimulationOptions,
   unitNames: readonly string[],
 ): Promise<Result<{ assumptions: ForecastAssumptions }, CliFailure>> {
   const unknownUnit = ups?.find((name) => !unitNames.includes(name))

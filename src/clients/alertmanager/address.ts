@@ -54,7 +54,7 @@ export function buildRelayHookUrl(relay: string): string {
 /** A service that is known to reject Alertmanager webhooks, with advice on what to configure instead. */
 export type IncompatibleService = { readonly description: string; readonly reason: string; readonly remedy: string }
 
-const ALERTMANAGER_API: IncompatibleService = {
+const ALERTMANAGER_API_SERVICE: IncompatibleService = {
   description: "Alertmanager's own alerts API",
   reason: 'That API rejects notifications with HTTP 400',
   remedy:
@@ -73,12 +73,12 @@ const createIncompatibleService = (description: string, remedy: string): Incompa
  * identify a service.
  */
 const INCOMPATIBLE_SERVICES: readonly (readonly [address: RegExp, service: IncompatibleService])[] = [
-  [/^[^/]*\/(?:.*\/)?api\/v2\/(?:alerts(?:\/groups)?|silences?|status|receivers)\/*$/, ALERTMANAGER_API],
+  [/^[^/]*\/(?:.*\/)?api\/v2\/(?:alerts(?:\/groups)?|silences?|status|receivers)\/*$/, ALERTMANAGER_API_SERVICE],
   [
     /^(?:[^/]*:9093|[^/]*alertmanager[^/]*|[^/]*\/(?:.*\/)?alertmanager)\/(?:.*\/)?api\/v1\/alerts\/*$/i,
-    ALERTMANAGER_API,
+    ALERTMANAGER_API_SERVICE,
   ],
-  [/^[^/]*:9093\/*(?:-\/(?:healthy|ready|reload)\/*)?$/, ALERTMANAGER_API],
+  [/^[^/]*:9093\/*(?:-\/(?:healthy|ready|reload)\/*)?$/, ALERTMANAGER_API_SERVICE],
   [
     /^[^/]*:9090\/(?:.*\/)?(?:api\/v1\/.*)?$/,
     createIncompatibleService('Prometheus', 'Use the URL of the service that delivers the notifications.'),

@@ -1,9 +1,9 @@
 import { checkCriticalDelivery, checkInhibitScope } from './checks/critical.ts'
-import { checkDeadManInhibition, checkDeadMansSwitch } from './checks/dead-mans-switch.ts'
+import { checkDeadMansSwitch, checkDeadMansSwitchInhibition } from './checks/dead-mans-switch.ts'
 import { checkReceivers, checkRouteReceivers } from './checks/receivers.ts'
 import { checkRelayRedundancy } from './checks/relays.ts'
 import { checkRepeatInterval, checkRootRoute, checkTimeIntervals, checkUnreachableRoutes } from './checks/structure.ts'
-import { checkFollowRedirects, checkSendResolved, checkTruncation, checkWebhookUrls } from './checks/webhooks.ts'
+import { checkFollowRedirects, checkMaxAlerts, checkSendResolved, checkWebhookUrls } from './checks/webhooks.ts'
 import type { YamlSource } from './entry.ts'
 import type { AlertmanagerFinding } from './finding.ts'
 import type { Labels } from './matcher-types.ts'
@@ -12,7 +12,7 @@ import {
   type AlertmanagerModel,
   buildModel,
   type CheckOptions,
-  deadManLabels,
+  deadMansSwitchLabels,
   findMatchingRoutes,
   SAMPLE_CRITICAL_LABELS,
 } from './model.ts'
@@ -25,13 +25,13 @@ const CHECKS: readonly AlertmanagerCheck[] = [
   checkUnreachableRoutes,
   checkTimeIntervals,
   checkDeadMansSwitch,
-  checkDeadManInhibition,
+  checkDeadMansSwitchInhibition,
   checkCriticalDelivery,
   checkInhibitScope,
   checkRepeatInterval,
   checkRelayRedundancy,
   checkSendResolved,
-  checkTruncation,
+  checkMaxAlerts,
   checkWebhookUrls,
   checkFollowRedirects,
 ]
@@ -56,7 +56,7 @@ export function checkAlertmanager(source: YamlSource, options: CheckOptions): Al
   for (const check of CHECKS) findings.push(...check(model))
   return {
     findings: locateFindings(findings, source),
-    deadMan: findDestinations(model, deadManLabels(options)),
+    deadMan: findDestinations(model, deadMansSwitchLabels(options)),
     critical: findDestinations(model, SAMPLE_CRITICAL_LABELS),
     model,
   }

@@ -52,7 +52,7 @@ export function buildModel(
 }
 
 /** Returns the labels of the always-firing alert, as commonly used Prometheus rule files define them. */
-export function deadManLabels({ deadMan }: CheckOptions): Labels {
+export function deadMansSwitchLabels({ deadMan }: CheckOptions): Labels {
   return { alertname: deadMan, severity: 'none' }
 }
 

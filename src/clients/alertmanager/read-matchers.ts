@@ -5,13 +5,13 @@ import { compileMatcher, parseMatchers } from './matcher.ts'
 import type { Matcher, Operator } from './matcher-types.ts'
 
 /** A placeholder for an invalid matcher. It never matches, so that its route is not mistaken for a catch-all. */
-const NEVER_MATCHES: Matcher = { name: '', operator: '=', value: '' }
+const UNMATCHABLE_MATCHER: Matcher = { name: '', operator: '=', value: '' }
 
 /** Parses a list of matchers and reports the invalid ones. */
 export function parseMatcherEntries(list: YamlEntry, collector: FindingCollector): Matcher[] {
   if (list.isPresent && list.value !== null && !Array.isArray(list.value)) {
     reportInvalidMatcher(list, 'expected a list', collector)
-    return [NEVER_MATCHES]
+    return [UNMATCHABLE_MATCHER]
   }
   return list.items().flatMap((entry) => {
     // Alertmanager reads null as an empty string, which contains no matchers.
@@ -19,7 +19,7 @@ export function parseMatcherEntries(list: YamlEntry, collector: FindingCollector
     const parsed = text === undefined ? { ok: false as const, sentence: 'expected a string' } : parseMatchers(text)
     if (!parsed.ok) {
       reportInvalidMatcher(entry, parsed.sentence, collector)
-      return [NEVER_MATCHES]
+      return [UNMATCHABLE_MATCHER]
     }
     if (parsed.minVersion !== undefined) collector.requireVersion(entry, parsed.minVersion)
     for (const parsedMatcher of parsed.matchers) warnIfUntranslatable(entry, parsedMatcher, collector)
@@ -36,7 +36,7 @@ export function parseLegacyMatchers(entry: YamlEntry, operator: Operator, collec
       : compileMatcher(name, operator, value.text() ?? '')
     if (!compiled.ok) {
       reportInvalidMatcher(value, compiled.sentence, collector)
-      return NEVER_MATCHES
+      return UNMATCHABLE_MATCHER
     }
     if (compiled.minVersion !== undefined) collector.requireVersion(value, compiled.minVersion)
     warnIfUntranslatable(value, compiled.matcher, collector)

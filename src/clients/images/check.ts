@@ -1,4 +1,4 @@
-import type { CheckedImage, ImageReport, LocatedProblem } from '../../core/images/types.ts'
+import type { CheckedImage, ImageReport, ProblemWithLocation } from '../../core/images/types.ts'
 import { findImages, type ImageSource } from './files/find.ts'
 import {
   findTagUpdates,
@@ -78,14 +78,14 @@ function downgradeIfUncertain(verdict: ImageVerdict, uncertainty: string | undef
 
 function collectImages({ sources, ignore }: CheckRequest): {
   usages: ImageUsage[]
-  skipped: LocatedProblem[]
-  readErrors: LocatedProblem[]
+  skipped: ProblemWithLocation[]
+  readErrors: ProblemWithLocation[]
 } {
   const patterns = ignore.map((text) => new RegExp(`^${text.replace(/[^\w*]/g, '\\$&').replace(/\*+/g, '.*')}$`))
   const isIgnored = (text: string) => patterns.some((pattern) => pattern.test(text))
   const { found, readErrors } = findImages(sources, isIgnored)
   const used = new Map<string, ImageUsage>()
-  const skipped: LocatedProblem[] = []
+  const skipped: ProblemWithLocation[] = []
   for (const { text, file, line, skipReason, uncertaintyReason } of found) {
     const place = `${file}:${line}`
     const parsed = parseReference(text)

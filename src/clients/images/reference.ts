@@ -81,7 +81,7 @@ const PRERELEASE_PATTERN =
  * The largest jump in the major version that is still treated as an update. Projects sometimes skip one or two major
  * versions. A larger jump usually means that the tag belongs to an older numbering scheme.
  */
-const MAX_MAJOR_STEP = 3
+const MAX_MAJOR_VERSION_GAP = 3
 
 const toTagPattern = (tag: string) => tag.replace(NUMBER_OR_ARCHITECTURE, (word, digits) => (digits ? '#' : word))
 const extractTagNumbers = (tag: string) =>
@@ -117,7 +117,7 @@ export function findTagUpdates(tag: string, tags: readonly string[]): TagUpdates
     .sort((a, b) => compareVersionNumbers(a.numbers, b.numbers))
   const getMajor = (candidate?: { numbers: number[] }) => candidate?.numbers[0] ?? major
   const jumpIndex = higherTags.findIndex(
-    (candidate, index) => getMajor(candidate) - getMajor(higherTags[index - 1]) > MAX_MAJOR_STEP,
+    (candidate, index) => getMajor(candidate) - getMajor(higherTags[index - 1]) > MAX_MAJOR_VERSION_GAP,
   )
   const tagsBeforeJump = jumpIndex < 0 ? higherTags : higherTags.slice(0, jumpIndex)
   // Ignore major versions that are more than one digit longer than the current one. Many repositories also use dates as
@@ -132,7 +132,9 @@ export function findTagUpdates(tag: string, tags: readonly string[]): TagUpdates
     const isHigherVersion = (other: string) => {
       const version = parseTagVersion(other)
       const [first = 0] = version
-      const isComparable = isCounter ? hasSimilarLength(first) : version.length > 1 && first - major <= MAX_MAJOR_STEP
+      const isComparable = isCounter
+        ? hasSimilarLength(first)
+        : version.length > 1 && first - major <= MAX_MAJOR_VERSION_GAP
       return (
         isComparable &&
         isVersion(other) &&

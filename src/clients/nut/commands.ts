@@ -37,7 +37,7 @@ export function runCommand(
   clock: Clock,
   timeoutMs: number,
 ): Promise<UpsCommandResult> {
-  return sendTracked(unit, ['INSTCMD', unit.upsName, command], command, clock, timeoutMs)
+  return sendCommandAndWait(unit, ['INSTCMD', unit.upsName, command], command, clock, timeoutMs)
 }
 
 /** Sets a writable variable such as `battery.charge.low` and waits for the UPS driver to accept the new value. */
@@ -48,7 +48,7 @@ export function setVariable(
   timeoutMs: number,
 ): Promise<UpsCommandResult> {
   const words = ['SET', 'VAR', unit.upsName, variable, value]
-  return sendTracked(unit, words, `${variable} = ${value}`, clock, timeoutMs)
+  return sendCommandAndWait(unit, words, `${variable} = ${value}`, clock, timeoutMs)
 }
 
 /**
@@ -70,7 +70,7 @@ export async function forceShutdown(unit: NutUpsSettings, timeoutMs: number): Pr
   }
 }
 
-async function sendTracked(
+async function sendCommandAndWait(
   unit: NutUpsSettings,
   words: readonly string[],
   description: string,
@@ -82,7 +82,7 @@ async function sendTracked(
     const response = await connection.sendCommand(...words)
     if (!response.ok) return response
     const id = trackingResponse.ok && response.value[1] === 'TRACKING' ? response.value[2] : undefined
-    return id === undefined ? { ok: true, value: 'SENT' } : pollTracking(connection, id, clock)
+    return id === undefined ? { ok: true, value: 'SENT' } : pollCommandStatus(connection, id, clock)
   })
   if (!outcome.ok) return outcome
   if (outcome.value === 'SUCCESS') return { ok: true, code: 'done', sentence: `${unit.name} accepted ${description}.` }
@@ -96,7 +96,7 @@ async function sendTracked(
   return { ok: false, code: 'refused', sentence: `${unit.name} rejected ${description}: ${outcome.value}.` }
 }
 
-async function pollTracking(connection: NutConnection, id: string, clock: Clock): Promise<NutOutcome<string>> {
+async function pollCommandStatus(connection: NutConnection, id: string, clock: Clock): Promise<NutOutcome<string>> {
   const deadlineMs = clock.now().monoMs + TRACKING_TIMEOUT_MS
   for (;;) {
     const response = await connection.sendCommand('GET', 'TRACKING', id)

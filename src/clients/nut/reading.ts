@@ -98,11 +98,11 @@ function parseQuantity(text: string | undefined, units: UnitFactors): number | u
 }
 
 /** Some UPSes report a runtime of 65,535 s, the 16-bit maximum, if the load is too low for an estimate. */
-const RUNTIME_UNKNOWN_MS = 65_535_000
+const UNKNOWN_RUNTIME_SENTINEL_MS = 65_535_000
 
 function parseRuntimeMs(text: string | undefined): number | undefined {
   const ms = parseQuantity(text, TIME_UNITS)
-  return ms === undefined || ms >= RUNTIME_UNKNOWN_MS ? undefined : Math.round(ms)
+  return ms === undefined || ms >= UNKNOWN_RUNTIME_SENTINEL_MS ? undefined : Math.round(ms)
 }
 
 /** APC's two-letter self-test results, which the apcsmart and apcupsd-ups drivers pass on unchanged. */

@@ -1,8 +1,8 @@
-import { type Revealable, SecretMissing } from '../../config/secret.ts'
+import { MissingSecretError, type Revealable } from '../../config/secret.ts'
 import type { ReadRequest, ReadResponse } from '../../core/checks/frame/reading.ts'
 import type { ApiFailure } from '../../core/cluster/types.ts'
 import { shellQuote } from '../../core/escape.ts'
-import { asClause } from '../../core/format.ts'
+import { stripFinalPeriod } from '../../core/format.ts'
 import { parseJsonObject } from '../../core/json.ts'
 import { failure } from '../../core/result.ts'
 import { type HttpResponse, httpCall } from '../../io/http-client/call.ts'
@@ -21,7 +21,7 @@ export type BackupServerSettings = {
 
 const DEFAULT_PORT = '8007'
 const MAX_RESPONSE_BYTES = 8 * 1024 ** 2
-const MAX_QUOTED_LENGTH = 200
+const MAX_ERROR_EXCERPT_LENGTH = 200
 
 /**
  * Maps HTTP statuses to failure codes. Proxmox Backup Server reports most API errors with status 400 and a plain-text
@@ -53,7 +53,7 @@ export function createBackupServerClient(settings: BackupServerSettings): Backup
       try {
         secret = token.secret.reveal()
       } catch (error) {
-        if (!(error instanceof SecretMissing)) throw error
+        if (!(error instanceof MissingSecretError)) throw error
         return failure('secret-missing', `${name} was not contacted: ${error.message}.`)
       }
       const url = buildRequestUrl(base, request)
@@ -115,11 +115,13 @@ function toReadResponse(
   // path is unexpected.
   const code =
     status === 404 && path.endsWith('/admin/gc') ? 'not-supported' : (FAILURE_BY_STATUS[status] ?? 'server-error')
-  const reason = text.trimStart().startsWith('<') ? '' : text.replace(/\s+/g, ' ').trim().slice(0, MAX_QUOTED_LENGTH)
+  const reason = text.trimStart().startsWith('<')
+    ? ''
+    : text.replace(/\s+/g, ' ').trim().slice(0, MAX_ERROR_EXCERPT_LENGTH)
   // A reverse proxy responds with one of these statuses if the server behind it is off.
   const isOff = status >= 502 && status <= 504
   return failure(
     isOff ? 'unreachable' : code,
-    `${name} refused GET ${path} with status ${status}${reason && `: ${asClause(reason)}`}.`,
+    `${name} refused GET ${path} with status ${status}${reason && `: ${stripFinalPeriod(reason)}`}.`,
   )
 }

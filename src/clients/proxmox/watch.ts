@@ -21,18 +21,18 @@ import type { ClusterClient } from './client/cluster-client.ts'
 import { callWithFailover } from './client/cluster-client.ts'
 import { fetchMigrationConstraints } from './client/migration-constraints.ts'
 import {
-  explainTask,
+  describeTaskFailure,
   fetchGuestConfigAndTasks,
   fetchHistory,
   fetchJournal,
   fetchPermissions,
   fetchStorages,
-  fetchWakeAddress,
+  fetchWakeOnLanAddress,
 } from './client/queries.ts'
 import { createRestorePointApi } from './client/restore-points.ts'
 import { createVmApi } from './guests/vm-api.ts'
 import { EndpointPoller } from './polling/endpoint-poller.ts'
-import { TaskLogs } from './polling/tasks-section.ts'
+import { TaskLogCache } from './polling/tasks-section.ts'
 import type { ProxmoxAuth, ProxmoxSettings } from './settings.ts'
 import {
   assignRoles,
@@ -84,7 +84,7 @@ class PollingClusterWatch implements WritableCluster {
     this.pollMs = settings.pollMs
     const { auth, tls, timeoutMs } = settings
     const clusterSemaphore = new Semaphore(CALLS_PER_ENDPOINT * settings.endpoints.length)
-    const logs = new TaskLogs()
+    const logs = new TaskLogCache()
     const guests = new Map<string, GuestResource>()
     this.#pollers = settings.endpoints.map((endpoint) => {
       const api = new Endpoint(endpoint, { clock, auth, timeoutMs, clusterSemaphore, tls })
@@ -154,7 +154,7 @@ class PollingClusterWatch implements WritableCluster {
   }
 
   wakeAddress(node: string, signal?: AbortSignal) {
-    return fetchWakeAddress(this.#client, node, signal)
+    return fetchWakeOnLanAddress(this.#client, node, signal)
   }
 
   vms(signal: AbortSignal) {
@@ -178,7 +178,7 @@ class PollingClusterWatch implements WritableCluster {
   }
 
   explainTask(upid: string, status: string, signal?: AbortSignal) {
-    return explainTask(this.#client, upid, status, signal)
+    return describeTaskFailure(this.#client, upid, status, signal)
   }
 
   runAction(action: ClusterAction, signal?: AbortSignal) {

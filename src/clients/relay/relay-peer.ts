@@ -1,5 +1,5 @@
 import { HOOK_ROUTES, MAX_RELAY_KEYS, relayResponse } from '../../api/hooks.ts'
-import { type Revealable, SecretMissing } from '../../config/secret.ts'
+import { MissingSecretError, type Revealable } from '../../config/secret.ts'
 import { parseJson } from '../../core/json.ts'
 import { failure } from '../../core/result.ts'
 import { type HttpResponse, httpCall } from '../../io/http-client/call.ts'
@@ -51,7 +51,7 @@ async function queryStates(
   try {
     authorization = `Bearer ${token.reveal()}`
   } catch (error) {
-    if (error instanceof SecretMissing) return failure('secret-missing', error.message)
+    if (error instanceof MissingSecretError) return failure('secret-missing', error.message)
     throw error
   }
   const response = await httpCall({

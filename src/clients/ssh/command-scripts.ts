@@ -11,7 +11,7 @@ refuse() { echo "refused $1"; exit 3; }
 [ "$(id -u)" = 0 ] || refuse 'root privileges are required'
 `
 
-const FIND_WATCHDOG_HOLDERS = `find /proc/[0-9]*/fd -maxdepth 1 -lname '/dev/watchdog*' -printf '%h\\n' 2>/dev/null`
+const FIND_WATCHDOG_PROCESSES_COMMAND = `find /proc/[0-9]*/fd -maxdepth 1 -lname '/dev/watchdog*' -printf '%h\\n' 2>/dev/null`
 
 /**
  * The scripts that change a node. They are fixed text without external input, and none opens a watchdog device. Each
@@ -28,7 +28,7 @@ echo done
 pid=$(systemctl show -p MainPID --value watchdog-mux.service 2>/dev/null)
 [ -e /run/watchdog-mux.active ] && refuse 'clients are connected to watchdog-mux: stopping it now would reset the node'
 [ "\${pid:-0}" -gt 0 ] || { echo done; exit 0; }
-for folder in $(${FIND_WATCHDOG_HOLDERS} | sort -u); do
+for folder in $(${FIND_WATCHDOG_PROCESSES_COMMAND} | sort -u); do
   [ "$folder" = "/proc/$pid/fd" ] || refuse 'another process holds the watchdog device'
 done
 for folder in /sys/class/watchdog/*; do
@@ -43,7 +43,7 @@ echo done
 `,
   'unload-softdog': `${SCRIPT_PRELUDE}
 [ -d /sys/module/softdog ] || { echo done; exit 0; }
-[ -z "$(${FIND_WATCHDOG_HOLDERS})" ] || refuse 'a process holds the watchdog device'
+[ -z "$(${FIND_WATCHDOG_PROCESSES_COMMAND})" ] || refuse 'a process holds the watchdog device'
 modprobe -r softdog >/dev/null 2>&1 || refuse 'softdog could not be unloaded'
 echo done
 `,

@@ -17,7 +17,7 @@ export function checkOutletMapping(outline: ConfigOutline, registries: Registrie
       }),
     ),
     ...findSharedOutlets(outline),
-    ...outline.hosts.flatMap(checkFallbackWithoutPower),
+    ...outline.hosts.flatMap(checkFallbackHasPrimary),
   ]
 }
 
@@ -92,7 +92,7 @@ function findSharedOutlets({ hosts }: ConfigOutline): ConfigFinding[] {
   )
 }
 
-function checkFallbackWithoutPower({ power, fallback, path, name }: HostOutline): ConfigFinding[] {
+function checkFallbackHasPrimary({ power, fallback, path, name }: HostOutline): ConfigFinding[] {
   if (fallback.length === 0 || power.length > 0) return []
   return [
     {

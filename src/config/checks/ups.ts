@@ -47,17 +47,17 @@ function checkUpsStages({ ups }: ParsedFile, poweredHosts: readonly string[]): C
 }
 
 /** Maps each kind of name to the configuration section in which such names are defined. */
-const SECTION_BY_NAME_KIND = { host: 'hosts', UPS: 'ups.units', 'UPS-powered host': 'ups.hosts' } as const
+const CONFIG_PATH_BY_KIND = { host: 'hosts', UPS: 'ups.units', 'UPS-powered host': 'ups.hosts' } as const
 
 function checkKnownName(
   name: string,
   knownNames: readonly string[],
-  kind: keyof typeof SECTION_BY_NAME_KIND,
+  kind: keyof typeof CONFIG_PATH_BY_KIND,
   path: ConfigFinding['path'],
 ): ConfigFinding[] {
   return knownNames.includes(name)
     ? []
-    : [{ path, ...describeUnknownName(kind, name, knownNames, SECTION_BY_NAME_KIND[kind]) }]
+    : [{ path, ...describeUnknownName(kind, name, knownNames, CONFIG_PATH_BY_KIND[kind]) }]
 }
 
 function findDuplicates(

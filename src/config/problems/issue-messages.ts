@@ -11,7 +11,7 @@ const EXPECTED_TYPE_MESSAGES: Readonly<Record<string, string>> = {
 }
 
 /** The fallback message for a value that matches no member of a union. */
-export const NO_MATCHING_FORMAT = 'this value does not match any accepted format'
+export const NO_MATCHING_FORMAT_MESSAGE = 'this value does not match any accepted format'
 
 /**
  * Returns the error message for a zod issue whose schema has no custom message. The message never contains the rejected
@@ -31,7 +31,7 @@ export function defaultIssueMessage(issue: z.core.$ZodRawIssue): string {
     case 'invalid_format':
       return 'this value has the wrong format'
     case 'invalid_union':
-      return NO_MATCHING_FORMAT
+      return NO_MATCHING_FORMAT_MESSAGE
     case 'custom':
       return typeof issue.message === 'string' ? issue.message : 'this value is not valid'
     default:

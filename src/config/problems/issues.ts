@@ -5,9 +5,9 @@ import { formatPath, type Path, valueAt } from '../path.ts'
 import type { ConfigurationProblem } from '../problem.ts'
 import { INLINE_SECRET_MESSAGE, INVALID_ADDRESS_PREFIX, INVALID_DURATION_MESSAGE } from '../values.ts'
 import { closestMatch } from './closest-match.ts'
-import { expectedOneOfMessage, NO_MATCHING_FORMAT } from './issue-messages.ts'
+import { expectedOneOfMessage, NO_MATCHING_FORMAT_MESSAGE } from './issue-messages.ts'
 import { createProblemAtPath, type ValueSources } from './origins.ts'
-import { suggestHostEntry, suggestLines, suggestProbeEntry } from './suggest-lines.ts'
+import { suggestHostEntry, suggestProbeEntry, suggestReplacementLines } from './suggest-lines.ts'
 import { formatYamlLine, suggestSecretReference } from './suggest-values.ts'
 import { formatValueForMessage, mayBeSecret } from './value-format.ts'
 
@@ -51,7 +51,7 @@ function issueToProblems(issue: Issue, base: Path, context: IssueContext): Confi
   if (issue.code === 'unrecognized_keys') return issue.keys.map((key) => unknownKeyProblem(key, path, context))
   if (issue.code === 'invalid_union') {
     if ('discriminator' in issue) return [unknownVariantProblem(issue, path, context)]
-    if (issue.message === NO_MATCHING_FORMAT) return closestAlternativeProblems(issue.errors, path, context)
+    if (issue.message === NO_MATCHING_FORMAT_MESSAGE) return unionIssuesToProblems(issue.errors, path, context)
   }
   return [invalidValueProblem(issue, path, context)]
 }
@@ -101,7 +101,7 @@ const KEY_WITHOUT_COLON = /^([A-Za-z]+)[ =:]+([^\s[\]{}][^[\]{}]*)$/
  * Returns the problems for a value that matches no member of a union. If a member has the same type as the value (such
  * as string or map), only that member's errors are reported. Otherwise the message lists the accepted forms.
  */
-function closestAlternativeProblems(
+function unionIssuesToProblems(
   issuesByMember: readonly (readonly Issue[])[],
   path: Path,
   context: IssueContext,
@@ -114,8 +114,8 @@ function closestAlternativeProblems(
   if (memberIssues !== undefined && value !== null)
     return memberIssues.flatMap((issue) => issueToProblems(issue, path, context))
   const messages = new Set(issuesByMember.flat().map((issue) => describeAlternative(issue.message)))
-  messages.delete(NO_MATCHING_FORMAT)
-  const message = messages.size === 0 ? NO_MATCHING_FORMAT : `expected ${[...messages].join(' or ')}`
+  messages.delete(NO_MATCHING_FORMAT_MESSAGE)
+  const message = messages.size === 0 ? NO_MATCHING_FORMAT_MESSAGE : `expected ${[...messages].join(' or ')}`
   return [createProblem(message, path, context)]
 }
 
@@ -163,7 +163,7 @@ function unknownVariantProblem(issue: Issue, path: Path, context: IssueContext):
 
 function invalidValueProblem(issue: Issue, path: Path, context: IssueContext): ConfigurationProblem {
   const value = valueAt(context.data, path)
-  const replacementLines = suggestLines(issue, path, context)
+  const replacementLines = suggestReplacementLines(issue, path, context)
   const isNumber = issue.code === 'invalid_type' && issue.expected === 'string' && typeof value === 'number'
   if (isNumber && issue.message !== INVALID_DURATION_MESSAGE && !issue.message.startsWith(INVALID_ADDRESS_PREFIX)) {
     return createProblem(`${issue.message}; put the number in quotes`, path, context, { replacementLines })

@@ -11,7 +11,11 @@ type Issue = z.core.$ZodIssue
 type SuggestionContext = { readonly data: unknown; readonly schema: () => JsonSchema }
 
 /** Suggests the YAML lines to write in place of a rejected value. Returns undefined if the intent is unclear. */
-export function suggestLines(issue: Issue, path: Path, context: SuggestionContext): readonly string[] | undefined {
+export function suggestReplacementLines(
+  issue: Issue,
+  path: Path,
+  context: SuggestionContext,
+): readonly string[] | undefined {
   const value = valueAt(context.data, path)
   if (value === undefined || value === null) return undefined
   const toLines = (suggestion: unknown) => (suggestion === undefined ? undefined : [formatYamlLine(path, suggestion)])

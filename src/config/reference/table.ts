@@ -29,7 +29,7 @@ function describeDefault(schema: JsonSchema, required: boolean): string {
   return `\`${value}\``
 }
 
-const MAX_SHOWN_LIMIT = 1_000_000_000
+const MAX_DOCUMENTED_BOUND = 1_000_000_000
 
 /** Describes the type of a key in a few words for a table cell. */
 function describeType(schema: JsonSchema): string {
@@ -72,8 +72,8 @@ export function isSecret(schema: JsonSchema): boolean {
 }
 
 function describeRange({ minimum, maximum }: JsonSchema): string {
-  const low = minimum !== undefined && minimum > -MAX_SHOWN_LIMIT ? minimum : undefined
-  const high = maximum !== undefined && maximum < MAX_SHOWN_LIMIT ? maximum : undefined
+  const low = minimum !== undefined && minimum > -MAX_DOCUMENTED_BOUND ? minimum : undefined
+  const high = maximum !== undefined && maximum < MAX_DOCUMENTED_BOUND ? maximum : undefined
   if (low !== undefined && high !== undefined) return `, ${low} to ${high}`
   return low === undefined ? '' : `, at least ${low}`
 }

@@ -1,7 +1,7 @@
 import { isRecord } from '../../core/json.ts'
 import type { Configuration } from '../configuration.ts'
 import { arrayOrEmpty } from '../path.ts'
-import { Secret, SecretMissing } from '../secret.ts'
+import { MissingSecretError, Secret } from '../secret.ts'
 import { configuredComponents, joinNames, type MachineFacts, type Risk, type RiskRule } from './risk.ts'
 
 const LOOPBACK = /^(?:127(?:\.\d+){3}|\[?::1\]?|\[?::ffff:(?:127\.|7f)[\d.a-f:]*\]?|(?:.+\.)?localhost\.?)$/i
@@ -61,7 +61,7 @@ function extractUrls(value: unknown, { revealSecrets = false }: MachineFacts): U
     try {
       text = value.reveal()
     } catch (error) {
-      if (!(error instanceof SecretMissing)) throw error
+      if (!(error instanceof MissingSecretError)) throw error
     }
   }
   return typeof text === 'string' && URL.canParse(text) ? [new URL(text)] : []
@@ -85,7 +85,7 @@ function isLocalAddress(host: string, { ownAddresses = [] }: Pick<MachineFacts, 
  * Returns the port or URL that exposes the read-only API to other machines without a login. Returns undefined if the
  * API requires a login or is only reachable locally.
  */
-export function unauthenticatedApiLocation({ listen, port, read, url }: Configuration['http']): string | undefined {
+export function findUnauthenticatedApiAddress({ listen, port, read, url }: Configuration['http']): string | undefined {
   if (read === 'login') return undefined
   if (!LOOPBACK.test(listen)) return `port ${port}`
   return url === undefined || LOOPBACK.test(new URL(url).hostname) ? undefined : url
@@ -93,7 +93,7 @@ export function unauthenticatedApiLocation({ listen, port, read, url }: Configur
 
 /** Warns if other machines can read the API without a login, or must send their tokens over plain HTTP. */
 export const exposedApiRisk: RiskRule = ({ http, alerting }: Configuration): Risk[] => {
-  const location = unauthenticatedApiLocation(http)
+  const location = findUnauthenticatedApiAddress(http)
   if (LOOPBACK.test(http.listen)) {
     if (location === undefined) return []
     const sentence = `Anyone who can reach ${location} (http.url) can view hosts, outlets and alerts without a login, unless the proxy at that address requires one.`

@@ -30,15 +30,15 @@ import {
   worldReadableSecretRisk,
   worldWritableConfigRisk,
 } from './security.ts'
-import { ignoredEnvironmentRisk, missingFileRisk, unreadableFileRisk, unwritableStateRisk } from './service.ts'
-import { dailyLimitTooLowRisk, shortBootGraceRisk, shortDetectionRisk, shortPowerOffTimeRisk } from './timing.ts'
+import { ignoredEnvironmentLinesRisk, missingFileRisk, unreadableFileRisk, unwritableStateRisk } from './service.ts'
+import { dailyLimitTooLowRisk, shortBootGraceRisk, shortDetectionTimeRisk, shortPowerOffTimeRisk } from './timing.ts'
 import { noShutdownMethodRisk, noStartMethodRisk, upsWithoutHostsRisk } from './ups.ts'
 
 const RULES: readonly RiskRule[] = [
   unwritableStateRisk,
   unreadableFileRisk,
   missingFileRisk,
-  ignoredEnvironmentRisk,
+  ignoredEnvironmentLinesRisk,
   noHostsRisk,
   noPowerDeviceRisk,
   noChannelRisk,
@@ -61,7 +61,7 @@ const RULES: readonly RiskRule[] = [
   similarNamesRisk,
   mistypedAddressRisk,
   weakProbesRisk,
-  shortDetectionRisk,
+  shortDetectionTimeRisk,
   shortBootGraceRisk,
   shortPowerOffTimeRisk,
   dailyLimitTooLowRisk,

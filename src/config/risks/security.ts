@@ -1,6 +1,6 @@
 import { isRecord } from '../../core/json.ts'
 import { arrayOrEmpty } from '../path.ts'
-import { collectSecrets, findSecretProblem, type Secret, SecretMissing } from '../secret.ts'
+import { collectSecrets, findSecretProblem, MissingSecretError, type Secret } from '../secret.ts'
 import { configuredComponents, type Risk, type RiskRule } from './risk.ts'
 
 const WORLD_WRITABLE_BIT = 0o002
@@ -36,7 +36,7 @@ export const missingSecretRisk: RiskRule = (configuration, { revealSecrets = fal
         secret.reveal()
         return []
       } catch (error) {
-        if (!(error instanceof SecretMissing)) throw error
+        if (!(error instanceof MissingSecretError)) throw error
         const sentence = `The ${path} for ${name} is missing: ${error.message}.`
         const envHint = 'env' in secret.source ? ` as a line \`${secret.source.env}=...\`, without \`export\`` : ''
         const remedy = `Set it on the watchdog’s machine, in the systemd unit or its environment file${envHint}.`
@@ -71,7 +71,7 @@ function inspectSecret(secret: Secret): ReturnType<typeof findSecretProblem> {
   try {
     return findSecretProblem(secret.reveal(), secret.form)
   } catch (error) {
-    if (error instanceof SecretMissing) return undefined
+    if (error instanceof MissingSecretError) return undefined
     throw error
   }
 }

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { parseConfiguration } from '../load.ts'
 import { SERVICE_CONFIG_FILE } from '../locate.ts'
 import { TEST_REGISTRIES } from '../testing/registries.ts'
-import { ignoredEnvironmentRisk, missingFileRisk, unreadableFileRisk } from './service.ts'
+import { ignoredEnvironmentLinesRisk, missingFileRisk, unreadableFileRisk } from './service.ts'
 
 const environmentTrouble = () => ({ file: '/etc/e', message: 'all of it, since it is in UTF-16' })
 
@@ -10,7 +10,7 @@ it('lines that systemd ignores in the environment file are reported only for the
   const reported = (file: string) => {
     const loaded = parseConfiguration({ file, text: 'mode: dry-run\n', env: {} }, TEST_REGISTRIES)
     return loaded.ok
-      ? ignoredEnvironmentRisk(loaded.configuration, { findEnvironmentFileProblem: environmentTrouble })
+      ? ignoredEnvironmentLinesRisk(loaded.configuration, { findEnvironmentFileProblem: environmentTrouble })
       : []
   }
   expect(reported(SERVICE_CONFIG_FILE)).toMatchObject([{ sentence: expect.stringContaining('ignores all of it') }])

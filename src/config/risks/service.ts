@@ -67,7 +67,7 @@ function listNonSecretFiles(configuration: Configuration): string[] {
 }
 
 /** Warns about lines in the environment file that `config check` accepts but systemd ignores. */
-export const ignoredEnvironmentRisk: RiskRule = ({ file }, { findEnvironmentFileProblem }) => {
+export const ignoredEnvironmentLinesRisk: RiskRule = ({ file }, { findEnvironmentFileProblem }) => {
   const problem =
     file !== undefined && resolve(file) === SERVICE_CONFIG_FILE ? findEnvironmentFileProblem?.() : undefined
   if (problem === undefined) return []

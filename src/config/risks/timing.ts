@@ -2,7 +2,7 @@ import { formatDurationText } from '../../core/format.ts'
 import { joinNames, type RiskRule } from './risk.ts'
 
 /** Roughly how long hosts are unreachable while their network switch restarts or reconverges. */
-const SWITCH_RESTART_MS = 30_000
+const NETWORK_SWITCH_RESTART_MS = 30_000
 /** The shortest recommended grace period for a host to boot. Servers with a lot of memory may need longer. */
 const MIN_BOOT_GRACE_MS = 120_000
 /**
@@ -11,14 +11,14 @@ const MIN_BOOT_GRACE_MS = 120_000
  */
 const POWER_SUPPLY_DRAIN_MS = 5000
 
-export const shortDetectionRisk: RiskRule = ({ rounds }) => {
+export const shortDetectionTimeRisk: RiskRule = ({ rounds }) => {
   const noReplyMs = rounds.intervalMs * rounds.failureThreshold
-  if (noReplyMs >= SWITCH_RESTART_MS) return []
+  if (noReplyMs >= NETWORK_SWITCH_RESTART_MS) return []
   return [
     {
       code: 'quick-to-cut',
       sentence: `A host is considered dead after ${formatDurationText(noReplyMs)} with no reply, but a network switch can take longer than that to restart.`,
-      remedy: `Increase \`rounds.interval\` or \`rounds.failureThreshold\` so that interval × threshold is at least ${formatDurationText(SWITCH_RESTART_MS)}, preferably ${formatDurationText(3 * SWITCH_RESTART_MS)}.`,
+      remedy: `Increase \`rounds.interval\` or \`rounds.failureThreshold\` so that interval × threshold is at least ${formatDurationText(NETWORK_SWITCH_RESTART_MS)}, preferably ${formatDurationText(3 * NETWORK_SWITCH_RESTART_MS)}.`,
     },
   ]
 }

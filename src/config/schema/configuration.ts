@@ -3,12 +3,12 @@ import type { Registries } from '../registry.ts'
 import { alertsSchema } from './alerts.ts'
 import { channelSchema } from './channels.ts'
 import { deadmanSchema, heartbeatSchema } from './heartbeats.ts'
-import { hooksSchema, relaySchema } from './hooks.ts'
+import { incomingWebhooksSchema, relaySchema } from './hooks.ts'
 import { hostSchema, referenceSchema } from './hosts.ts'
 import { httpSchema } from './http.ts'
 import { imagesSchema } from './images.ts'
 import { nodesSchema } from './nodes.ts'
-import { pairSchema } from './pair.ts'
+import { leaderElectionSchema } from './pair.ts'
 import { pbsSchema } from './pbs.ts'
 import { powerDeviceSchema } from './power-devices.ts'
 import { guestsSchema, netconsoleSchema, proxmoxSchema } from './proxmox.ts'
@@ -18,8 +18,8 @@ import {
   historySectionSchema,
   logSchema,
   modeSchema,
+  probeRoundsSchema,
   recoverySchema,
-  roundsSchema,
   stateDirectorySchema,
 } from './sections.ts'
 import { thresholdsSchema } from './thresholds.ts'
@@ -36,7 +36,7 @@ export function configurationSchema(registries: Registries) {
     http: httpSchema,
     log: logSchema,
     history: historySectionSchema,
-    rounds: roundsSchema,
+    rounds: probeRoundsSchema,
     recovery: recoverySchema,
     deviceCheckMs: deviceCheckIntervalSchema,
     references: z
@@ -65,9 +65,9 @@ export function configurationSchema(registries: Registries) {
       .prefault([])
       .describe('Notification channels, such as chat, push messages, e-mail or your own program.'),
     alerts: alertsSchema,
-    hooks: hooksSchema,
+    hooks: incomingWebhooksSchema,
     relay: relaySchema,
-    pair: pairSchema,
+    pair: leaderElectionSchema,
     heartbeats: z
       .array(heartbeatSchema(registries.heartbeats))
       .max(MAX_ENTRIES)

@@ -6,7 +6,7 @@ import { section } from './section.ts'
 const MEBIBYTE = 1024 * 1024
 
 /** The webhooks that receive alerts from other systems. */
-export const hooksSchema = section({
+export const incomingWebhooksSchema = section({
   token: secret('token').optional().describe('Bearer token that callers must send (`Authorization: Bearer ...`).'),
   username: z.string().min(1).optional().describe('Username for callers that support only basic authentication.'),
   password: secret().optional().describe('The password for `username`.'),

@@ -19,7 +19,7 @@ const roleFields = {
 }
 const hasRole = (settings: Record<keyof typeof roleFields, readonly string[]>) =>
   settings.operators.length + settings.viewers.length > 0
-const ROLE_EXPECTED = 'add a group to `operators` or `viewers`; otherwise no user can log in'
+const MISSING_ROLE_MESSAGE = 'add a group to `operators` or `viewers`; otherwise no user can log in'
 
 const tlsFilesSchema = section({
   certificateFile: nonEmptyString.describe('PEM file with the certificate, followed by its chain.'),
@@ -34,7 +34,7 @@ const proxySchema = section({
   groupsHeader: headerNameSchema.default('Remote-Groups').describe('The header that contains the user’s groups.'),
   groupsSeparator: nonEmptyString.default(',').describe('The separator between groups in `groupsHeader`.'),
   ...roleFields,
-}).refine(hasRole, ROLE_EXPECTED)
+}).refine(hasRole, MISSING_ROLE_MESSAGE)
 
 const openIdSchema = section({
   issuer: z
@@ -53,7 +53,7 @@ const openIdSchema = section({
     .default('groups')
     .describe('The claim in the ID token or the user info that lists the user’s groups.'),
   ...roleFields,
-}).refine(hasRole, ROLE_EXPECTED)
+}).refine(hasRole, MISSING_ROLE_MESSAGE)
 
 export const httpSchema = section({
   listen: networkAddress().default('0.0.0.0').describe('Address to listen on.'),

@@ -8,7 +8,7 @@ const credentialFields = {
   password: secret('token').optional().describe('The password or access token for `username`. Read access is enough.'),
 }
 const isCompleteLogin = ({ username, password }: { username?: unknown; password?: unknown }) => !username === !password
-const INCOMPLETE_LOGIN = 'a username and a password must be set together'
+const INCOMPLETE_LOGIN_MESSAGE = 'a username and a password must be set together'
 
 const repositorySchema = section({
   url: z
@@ -20,7 +20,7 @@ const repositorySchema = section({
     .describe('URL of the repository: `https://`, `http://` or `file://`.'),
   branch: z.string().min(1).optional().describe('The branch to check. Default: the repository’s default branch.'),
   ...credentialFields,
-}).refine(isCompleteLogin, INCOMPLETE_LOGIN)
+}).refine(isCompleteLogin, INCOMPLETE_LOGIN_MESSAGE)
 
 const registrySchema = section({
   registry: z
@@ -34,7 +34,7 @@ const registrySchema = section({
     .describe('An alternative URL for the registry, such as a mirror or the same host over `http://`.'),
   tls: tlsSchema().optional(),
   ...credentialFields,
-}).refine(isCompleteLogin, INCOMPLETE_LOGIN)
+}).refine(isCompleteLogin, INCOMPLETE_LOGIN_MESSAGE)
 
 export const imagesSchema = section({
   paths: z.array(z.string().min(1)).prefault([]).describe('Directories and files to search for image references.'),

@@ -25,7 +25,7 @@ const etcdLoginSchema = section({
   password: secret().describe('The etcd user’s password.'),
 })
 
-export const pairSchema = section({
+export const leaderElectionSchema = section({
   endpoints: z.array(etcdEndpointSchema).min(1).max(9).describe('The client URLs of the etcd members, tried in order.'),
   prefix: z
     .string()

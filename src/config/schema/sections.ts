@@ -34,7 +34,7 @@ export const historySectionSchema = section({
   .prefault({})
   .describe('Settings for the stored event history.')
 
-export const roundsSchema = section({
+export const probeRoundsSchema = section({
   intervalMs: duration(100, HOUR_MS)
     .prefault('30s')
     .describe(

@@ -8,12 +8,12 @@ import { section } from './section.ts'
 const MINUTE_MS = 60_000
 const DAY_MS = 86_400_000
 const MAX_ENTRIES = 1000
-const WINDOW_EXPECTED =
+const INVALID_WINDOW_MESSAGE =
   'expected a time window such as "saturday 02:00-05:00", "mon-fri 22:00-01:00" or "daily 03:00-04:00"'
 
 const updateWindowSchema = z
-  .string({ error: WINDOW_EXPECTED })
-  .refine((text) => parseWindow(text) !== undefined, WINDOW_EXPECTED)
+  .string({ error: INVALID_WINDOW_MESSAGE })
+  .refine((text) => parseWindow(text) !== undefined, INVALID_WINDOW_MESSAGE)
   .transform((text) => parseWindow(text) as UpdateWindow)
 
 const nameListSchema = () => z.array(z.string().min(1)).max(MAX_ENTRIES)

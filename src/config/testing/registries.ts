@@ -2,22 +2,22 @@ import { z } from 'zod'
 import type { Registries } from '../registry.ts'
 import { duration, networkAddress, port, secret } from '../values.ts'
 
-const rejectCreation = () => Promise.reject(new Error('reading a configuration creates nothing'))
-const CHANNEL_DEFAULTS = { rate: { burst: 1, refillMs: 1000 }, schemes: [], create: rejectCreation }
+const createStub = () => Promise.reject(new Error('reading a configuration creates nothing'))
+const CHANNEL_DEFAULTS = { rate: { burst: 1, refillMs: 1000 }, schemes: [], create: createStub }
 
 /** A small registry for testing the configuration without adapters. Its schemas resemble those of the real drivers. */
 export const TEST_REGISTRIES: Registries = {
   probes: {
     icmp: {
       kind: 'icmp',
-      create: rejectCreation,
+      create: createStub,
       schema: z.strictObject({ timeout: duration(100).prefault('3s').describe('Longest wait.') }),
       getLivenessLevel: () => 'kernel',
       maxDurationMs: (settings) => (settings as { timeout: number }).timeout,
     },
     https: {
       kind: 'https',
-      create: rejectCreation,
+      create: createStub,
       schema: z.strictObject({
         port: port().default(8006).describe('Port.'),
         timeout: duration(100).default(5000).describe('Longest wait.'),
@@ -27,7 +27,7 @@ export const TEST_REGISTRIES: Registries = {
     },
     tcp: {
       kind: 'tcp',
-      create: rejectCreation,
+      create: createStub,
       schema: z.strictObject({ port: port().describe('Port.'), banner: z.string().optional().describe('Banner.') }),
       getLivenessLevel: (settings) => ((settings as { banner?: string }).banner === undefined ? 'kernel' : 'userland'),
       maxDurationMs: () => 1000,
@@ -36,7 +36,7 @@ export const TEST_REGISTRIES: Registries = {
   drivers: {
     kasa: {
       driver: 'kasa',
-      create: rejectCreation,
+      create: createStub,
       schema: z.strictObject({
         address: networkAddress().describe('Address.'),
         username: z.string().optional().describe('Account.'),
@@ -48,7 +48,7 @@ export const TEST_REGISTRIES: Registries = {
     },
     switch: {
       driver: 'switch',
-      create: rejectCreation,
+      create: createStub,
       schema: z.strictObject({
         program: z.string().describe('Program.'),
         wait: duration().default(1500).describe('Wait.'),
@@ -76,7 +76,7 @@ export const TEST_REGISTRIES: Registries = {
   heartbeats: {
     ping: {
       type: 'ping',
-      create: rejectCreation,
+      create: createStub,
       schema: z.strictObject({ url: secret().describe('Address that is called.') }),
     },
   },

@@ -5,7 +5,7 @@ export type Edit = { readonly index: number; readonly line: string; readonly des
 export const CODE_FENCE_MESSAGE = 'this line is a Markdown code fence; delete it'
 
 export const MISSING_DASH_MESSAGE = 'this list entry is missing its leading dash'
-export const UNBALANCED_MESSAGE = 'the quotes or brackets are not balanced'
+export const UNBALANCED_DELIMITERS_MESSAGE = 'the quotes or brackets are not balanced'
 const KEY_PATTERN = /^(?:- +)*["']?[\w.-]+["']?\s*:(?:\s|$)/
 const BRACKETS = { '[': ']', '{': '}' } as const
 
@@ -38,9 +38,9 @@ export function candidateEdits(lines: readonly string[], index: number): Edit[] 
   const next = nearbyLines(lines, index, 1)[0]?.trim() ?? ''
   if (/^["{[]/.test(next) && /["\]}\w]$/.test(rest)) addEdit(`${line},`, 'a comma is missing')
   const balancedText = closeBrackets(rest)
-  addEdit(indent + balancedText, UNBALANCED_MESSAGE)
+  addEdit(indent + balancedText, UNBALANCED_DELIMITERS_MESSAGE)
   for (const width of balancedText === rest ? [] : nearbyIndents(lines, index))
-    addEdit(' '.repeat(width) + balancedText, UNBALANCED_MESSAGE)
+    addEdit(' '.repeat(width) + balancedText, UNBALANCED_DELIMITERS_MESSAGE)
   addEdit(line.replaceAll(/\[\s*(\w+: [^[\]{}]*?)\s*\]/g, '[{ $1 }]'), 'an entry’s settings must be enclosed in { }')
   addEdit(line.replaceAll(/(?<=[{,;]\s*\w+: [^\s,;{}]+)(?:\s*;\s*|\s+)(?=\w+: )/g, ', '), 'a comma is missing')
   addEdit(indent + wrapValueInBraces(rest), 'a nested setting must be in { } or on its own line')

@@ -95,7 +95,7 @@ export function findInvisibleCharacters(
 const MAX_SHOWN_LENGTH = 120
 const KEY_PATTERN = /(?<=^|[\s{,])["']?([\w.-]+)["']?\s*:(?=\s|$)/g
 /** Matches the keys whose values are notification URLs or topics, which contain a secret. */
-const SECRET_ADDRESS_KEYS = /^(?:url|webhook|topic)$/
+const SECRET_URL_KEY_PATTERN = /^(?:url|webhook|topic)$/
 /**
  * Matches words that suggest a secret. The pattern is applied to values as well as keys. After a syntax error, YAML may
  * merge the next line into a value, and that line may hold a password.
@@ -112,7 +112,7 @@ function redactLine(line: string, knownKeys: ReadonlySet<string>): string {
   const keys = [...code.matchAll(KEY_PATTERN)]
   if (keys.length === 0 && !/[^\s[\]{},]/.test(code.slice(start))) return code
   if (keys[0]?.index !== start) return `${code.slice(0, start)}...`
-  const isSecret = (key: string) => mayBeSecret([key]) || SECRET_ADDRESS_KEYS.test(key)
+  const isSecret = (key: string) => mayBeSecret([key]) || SECRET_URL_KEY_PATTERN.test(key)
   const firstRedactedKey = keys.find(([, key = '']) => !knownKeys.has(key) || isSecret(key))
   const cutIndex =
     firstRedactedKey === undefined

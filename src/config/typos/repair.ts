@@ -1,6 +1,6 @@
 import type { ConfigurationProblem } from '../problem.ts'
 import { INVALID_YAML_PREFIX } from '../yaml/error-messages.ts'
-import { candidateEdits, closeBrackets, type Edit, UNBALANCED_MESSAGE } from './edits.ts'
+import { candidateEdits, closeBrackets, type Edit, UNBALANCED_DELIMITERS_MESSAGE } from './edits.ts'
 
 /**
  * The result of checking the text of a configuration file. `readable` is true if it could be parsed as a YAML document.
@@ -96,7 +96,7 @@ function findSyntaxFix(
 function* likelyEdits(lines: readonly string[], errorLine: number): Generator<Edit> {
   for (const [index, line] of lines.slice(0, errorLine + 1).entries()) {
     const closed = closeBrackets(line)
-    if (closed !== line) yield { index, line: closed, description: UNBALANCED_MESSAGE }
+    if (closed !== line) yield { index, line: closed, description: UNBALANCED_DELIMITERS_MESSAGE }
   }
   const from = Math.min(errorLine + SEARCH_LINES_AFTER_ERROR, lines.length - 1)
   const order = [errorLine, errorLine - 1]

@@ -18,7 +18,7 @@ const RESULT_GRACE_MS = 30_000
  * Starts an attempt: allocates an action ID, passes it to `buildEffect` and queues the resulting effect. The caller
  * must store the returned attempt record.
  */
-export function sendAttempt(
+export function startActionAttempt(
   draft: Draft,
   previous: ActionAttempt,
   limitMs: number,
@@ -32,17 +32,17 @@ export function sendAttempt(
 }
 
 /** Sends a cluster action on behalf of the power failure plan, and returns the updated attempt record. */
-export function sendPlanAction(
+export function sendPowerPlanAction(
   draft: Draft,
   previous: ActionAttempt,
   work: PowerPlanClusterAction,
   limitMs: number,
 ): ActionAttempt {
-  return sendAttempt(draft, previous, limitMs, (id) => ({ kind: 'action', action: { id, limitMs, ...work } }))
+  return startActionAttempt(draft, previous, limitMs, (id) => ({ kind: 'action', action: { id, limitMs, ...work } }))
 }
 
 /** Returns the attempt, updated with the result of its action and the time of the next retry. */
-export function endAttempt(
+export function finishActionAttempt(
   draft: Draft,
   { attempts, askedAt }: ActionAttempt,
   result: ActionResult,

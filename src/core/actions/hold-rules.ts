@@ -1,7 +1,7 @@
 import { formatDurationText, formatList } from '../format.ts'
 import { describeRequest, describeRequester, getRequestExpiry, requestsForTarget } from '../power/requests.ts'
-import { activeUpdateRun, findInstallingUpdate } from '../queries/active-update.ts'
-import { isIdle, planNeedsHaDisarmed } from '../queries/plan-progress.ts'
+import { activeUpdateRun, findUpdateInstallingPackages } from '../queries/active-update.ts'
+import { isIdle, mustKeepHaDisarmed } from '../queries/plan-progress.ts'
 import {
   activePowerOutage,
   findUpsHostPolicy,
@@ -71,7 +71,7 @@ export const dryRunRule = (sentence: string): HoldRule<'dry-run'> => ({
  * Blocks the action if the watchdog was in dry-run mode when the power failure began. Later mode changes are ignored,
  * because a power failure plan that has shut hosts down must also start them again.
  */
-export const dryRunAtOutageStartRule: HoldRule = {
+export const outageDryRunRule: HoldRule = {
   code: 'dry-run',
   conditionText: 'The watchdog was in dry-run mode when the power failure began.',
   check: (state) =>
@@ -84,7 +84,7 @@ export const dryRunAtOutageStartRule: HoldRule = {
  * Blocks the action if the configured mode is dry-run. The watchdog can also force dry-run mode after losing its state.
  * This rule ignores the forced mode, because nodes would otherwise keep running until the UPS battery is empty.
  */
-export const dryRunConfiguredRule: HoldRule = {
+export const configuredDryRunRule: HoldRule = {
   code: 'dry-run',
   conditionText: 'The configured mode is dry-run.',
   check: ({ policy }) =>
@@ -103,7 +103,7 @@ type RequestOwner = keyof typeof REQUEST_DESCRIPTIONS
  * Returns a rule that blocks the action while the host is paused, in maintenance or being updated, depending on
  * `owner`. The rule applies only if the owner's power request blocks `blockedPurpose`.
  */
-export const hostRequestRule = <Code extends string>(
+export const powerCutBlockedRule = <Code extends string>(
   code: Code,
   owner: Exclude<RequestOwner, 'other'>,
   blockedPurpose: RequestPurpose,
@@ -180,7 +180,7 @@ export const installingPackagesRule = (scope: 'always' | 'unless-paused'): HoldR
       ? 'The host is installing packages.'
       : 'The host is installing packages, and the update is not paused.',
   check(state, { host = '' }) {
-    const run = findInstallingUpdate(state, host)
+    const run = findUpdateInstallingPackages(state, host)
     if (run === undefined || (scope === 'unless-paused' && run.paused !== undefined)) return undefined
     const overrideHint = scope === 'always' ? '' : ' To proceed anyway, first run proxmox-watchdog updates pause.'
     return `${host} is installing packages, and may not boot again if it loses power now.${overrideHint}`
@@ -188,7 +188,7 @@ export const installingPackagesRule = (scope: 'always' | 'unless-paused'): HoldR
 })
 
 /** An update of any host blocks the action, because an update also migrates guests to and from other hosts. */
-export const anyHostUpdateRule: HoldRule = {
+export const updateInProgressRule: HoldRule = {
   code: 'updating',
   conditionText: 'At least one host is being updated or tested.',
   check(state) {
@@ -259,5 +259,5 @@ export const haMustStayDisarmedRule: HoldRule = {
   code: 'power-failure',
   conditionText: 'The power failure plan may cause the cluster to lose quorum, or is still starting the nodes.',
   check: (state, { cluster = '' }) =>
-    planNeedsHaDisarmed(state, cluster) ? 'HA will stay disarmed until the power failure is over.' : undefined,
+    mustKeepHaDisarmed(state, cluster) ? 'HA will stay disarmed until the power failure is over.' : undefined,
 }

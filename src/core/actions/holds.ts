@@ -2,10 +2,8 @@ import type { GuardCode, Hold } from '../codes.ts'
 import type { State } from '../state/types.ts'
 import type { Instant } from '../time.ts'
 import {
-  anyHostUpdateRule,
   blockingRequestRule,
-  dryRunAtOutageStartRule,
-  dryRunConfiguredRule,
+  configuredDryRunRule,
   dryRunRule,
   guestPatchingRule,
   type HoldRule,
@@ -13,11 +11,13 @@ import {
   haMustStayDisarmedRule,
   hostOnBatteryRule,
   hostPowerFailureRule,
-  hostRequestRule,
   installingPackagesRule,
   notLeaderRule,
+  outageDryRunRule,
+  powerCutBlockedRule,
   powerFailureRule,
   storeUnavailableRule,
+  updateInProgressRule,
   upsUnknownRule,
 } from './hold-rules.ts'
 
@@ -46,11 +46,11 @@ const OPERATOR_HOLD_RULES = {
   'dry-run': [],
 } as const
 
-const SWITCH_HOLD_RULES = {
+const POWER_SWITCH_HOLD_RULES = {
   leadership: [notLeaderRule],
   store: [storeUnavailableRule('The watchdog cannot save its state, so a power cycle could not be tracked safely.')],
-  pause: [hostRequestRule('paused', 'operator', 'recovery')],
-  maintenance: [hostRequestRule('maintenance', 'maintenance', 'recovery')],
+  pause: [powerCutBlockedRule('paused', 'operator', 'recovery')],
+  maintenance: [powerCutBlockedRule('maintenance', 'maintenance', 'recovery')],
   battery: [hostPowerFailureRule, upsUnknownRule],
   'dry-run': [
     dryRunRule('The watchdog is in dry-run mode, so it only reports actions and does not switch any outlets.'),
@@ -64,20 +64,20 @@ const SWITCH_HOLD_RULES = {
 const SWITCH_RULES_BY_PURPOSE = {
   'switch-recovery': {
     description: 'Power-cycle a dead host',
-    ...SWITCH_HOLD_RULES,
-    work: [installingPackagesRule('always'), hostRequestRule('updating', 'update', 'recovery')],
+    ...POWER_SWITCH_HOLD_RULES,
+    work: [installingPackagesRule('always'), powerCutBlockedRule('updating', 'update', 'recovery')],
   },
   'switch-update': {
     description:
       'Power-cycle a host that hangs while rebooting after an update, or a drained host during a recovery test',
-    ...SWITCH_HOLD_RULES,
-    pause: [hostRequestRule('paused', 'operator', 'update')],
-    maintenance: [hostRequestRule('maintenance', 'maintenance', 'update')],
+    ...POWER_SWITCH_HOLD_RULES,
+    pause: [powerCutBlockedRule('paused', 'operator', 'update')],
+    maintenance: [powerCutBlockedRule('maintenance', 'maintenance', 'update')],
     work: [],
   },
   'switch-ups': {
     description: 'Power-cycle a host to start it after a power failure',
-    ...SWITCH_HOLD_RULES,
+    ...POWER_SWITCH_HOLD_RULES,
     pause: [],
     maintenance: [],
     work: [],
@@ -86,7 +86,7 @@ const SWITCH_RULES_BY_PURPOSE = {
   'switch-operator': {
     description: 'Cut power to a host at an operator’s request',
     ...OPERATOR_HOLD_RULES,
-    store: SWITCH_HOLD_RULES.store,
+    store: POWER_SWITCH_HOLD_RULES.store,
     work: [installingPackagesRule('unless-paused')],
   },
 } satisfies Record<string, HoldRuleSet<GuardCode>>
@@ -117,13 +117,13 @@ export const HOLD_RULES_BY_PURPOSE = {
   'power-stage': {
     description: 'Start a shutdown stage during a power failure',
     ...OPERATOR_HOLD_RULES,
-    'dry-run': [dryRunConfiguredRule],
+    'dry-run': [configuredDryRunRule],
   },
   'power-failure': {
     description: 'Carry out a step of the power failure plan',
     ...OPERATOR_HOLD_RULES,
     store: [storeUnavailableRule()],
-    'dry-run': [dryRunAtOutageStartRule],
+    'dry-run': [outageDryRunRule],
   },
   'update-order': {
     description: 'Accept a new rolling update',
@@ -171,7 +171,7 @@ export const HOLD_RULES_BY_PURPOSE = {
     description: 'Start or resume a guest at an operator’s request',
     ...OPERATOR_HOLD_RULES,
     work: [
-      hostRequestRule('updating', 'update', 'recovery'),
+      powerCutBlockedRule('updating', 'update', 'recovery'),
       guestPatchingRule('Guest patching is in progress and may involve this guest.'),
     ],
     battery: GUEST_HOLD_RULES.battery,
@@ -183,7 +183,7 @@ export const HOLD_RULES_BY_PURPOSE = {
     // state store is not needed either, because unfinished work can be identified from the snapshots.
     leadership: [],
     store: [],
-    work: [anyHostUpdateRule, ...UPDATE_HOLD_RULES.work],
+    work: [updateInProgressRule, ...UPDATE_HOLD_RULES.work],
     battery: GUEST_HOLD_RULES.battery,
     'dry-run': [
       dryRunRule(
@@ -206,7 +206,7 @@ export const HOLD_RULES_BY_PURPOSE = {
 
 export type ActionPurpose = keyof typeof HOLD_RULES_BY_PURPOSE
 export type SwitchPurpose = keyof typeof SWITCH_RULES_BY_PURPOSE
-type PurposeHoldCode<Purpose> = Purpose extends SwitchPurpose ? GuardCode : string
+type HoldCodeForPurpose<Purpose> = Purpose extends SwitchPurpose ? GuardCode : string
 
 /**
  * Returns the holds (reasons not to act) that currently block an action with the given purpose and target. An empty
@@ -218,7 +218,7 @@ export function listActiveHolds<Purpose extends ActionPurpose>(
   target: HoldTarget,
   now: Instant,
   reasons: readonly HoldReason[] = HOLD_REASONS,
-): Hold<PurposeHoldCode<Purpose>>[] {
+): Hold<HoldCodeForPurpose<Purpose>>[] {
   const rules: HoldRuleSet = HOLD_RULES_BY_PURPOSE[purpose]
   const holds: Hold[] = []
   for (const reason of reasons) {
@@ -227,5 +227,5 @@ export function listActiveHolds<Purpose extends ActionPurpose>(
       if (sentence !== undefined) holds.push(lasting ? { code, sentence, lasting } : { code, sentence })
     }
   }
-  return holds as Hold<PurposeHoldCode<Purpose>>[]
+  return holds as Hold<HoldCodeForPurpose<Purpose>>[]
 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { disarmRowFixture } from '../node-watchdog/testing/observations.ts'
 import type { State } from '../state/types.ts'
-import { decideSettingRelease, listSettingOwners, type SharedSetting } from './shared-settings.ts'
+import { decideWhetherToRevert, listSettingOwners, type SharedSetting } from './shared-settings.ts'
 
 const outage = (phase: string, progress?: object, step = 'running') => ({
   powerOutages: {
@@ -64,7 +64,7 @@ test.each<[string, SharedSetting, string, State, string]>([
   ],
   ['the plan clears noout beside an update without it', 'noout', 'ups', stateOf(update({ maintenance: true })), 'undo'],
 ])('when an owner releases a shared setting, %s', (_, setting, self, state, expected) => {
-  expect(decideSettingRelease(listSettingOwners(state, 'home', setting, self)).action).toBe(expected)
+  expect(decideWhetherToRevert(listSettingOwners(state, 'home', setting, self)).action).toBe(expected)
 })
 
 test('a setting that no feature has applied has no owner that would undo it', () => {

@@ -1,6 +1,6 @@
 import { formatList } from '../format.ts'
 import { activeUpdateRun, currentHost } from '../queries/active-update.ts'
-import { planNeedsHaDisarmed } from '../queries/plan-progress.ts'
+import { mustKeepHaDisarmed } from '../queries/plan-progress.ts'
 import { getRunDisplayName } from '../queries/proofs.ts'
 import { activePowerOutage } from '../queries/supply.ts'
 import type { State } from '../state/types.ts'
@@ -38,9 +38,9 @@ export function listSettingOwners(
   excludedId?: string,
 ): readonly SettingOwner[] {
   const owners = [
-    ...(setting === 'ha-disarmed' ? disarmsAsSettingOwners(state, cluster) : []),
-    powerPlanAsSettingOwner(state, cluster, setting),
-    updateAsSettingOwner(state, cluster, setting),
+    ...(setting === 'ha-disarmed' ? listDisarmOwners(state, cluster) : []),
+    findPowerPlanOwner(state, cluster, setting),
+    findUpdateOwner(state, cluster, setting),
   ]
   return owners.filter(
     (owner): owner is SettingOwner =>
@@ -54,7 +54,7 @@ export function listSettingOwners(
  * - `leave`: do nothing, because another owner still needs the setting and will revert it later.
  * - `wait`: try again later, because other owners still need the setting but none of them will revert it.
  */
-export function decideSettingRelease(others: readonly SettingOwner[]): {
+export function decideWhetherToRevert(others: readonly SettingOwner[]): {
   readonly action: 'undo' | 'leave' | 'wait'
   readonly reason: string
 } {
@@ -64,7 +64,7 @@ export function decideSettingRelease(others: readonly SettingOwner[]): {
   return { action: activeOwners.some(({ mustUndo }) => mustUndo) ? 'leave' : 'wait', reason }
 }
 
-function disarmsAsSettingOwners({ disarms }: State, cluster: string): readonly SettingOwner[] {
+function listDisarmOwners({ disarms }: State, cluster: string): readonly SettingOwner[] {
   return Object.values(disarms)
     .filter((row) => row.cluster === cluster && row.mustRearmHa)
     .map(({ node, goal, askedAt, mode }) => ({
@@ -81,17 +81,17 @@ function disarmsAsSettingOwners({ disarms }: State, cluster: string): readonly S
  * Returns the `SettingOwner` that represents the power failure plan. `needsSetting` is true until the cluster's nodes
  * are running again, even before the plan has applied the setting.
  */
-function powerPlanAsSettingOwner(state: State, cluster: string, setting: SharedSetting): SettingOwner | undefined {
+function findPowerPlanOwner(state: State, cluster: string, setting: SharedSetting): SettingOwner | undefined {
   const outage = activePowerOutage(state)
   if (outage === undefined || setting === 'ha-maintenance') return undefined
   const { ha, haMethod, ceph = 'clear' } = outage.clusters[cluster] ?? {}
-  const base = { id: 'ups', reason: 'the power failure', needsSetting: planNeedsHaDisarmed(state, cluster) }
+  const base = { id: 'ups', reason: 'the power failure', needsSetting: mustKeepHaDisarmed(state, cluster) }
   if (setting === 'noout') return { ...base, mustUndo: ceph !== 'clear', isUndoing: ceph === 'clearing' }
   const mustUndo = haMethod === 'disarm' && ha !== 'rearmed' && ha !== 'free'
   return { ...base, mustUndo, isUndoing: mustUndo && ha === 'arming', mode: 'ignore' }
 }
 
-function updateAsSettingOwner(state: State, cluster: string, setting: SharedSetting): SettingOwner | undefined {
+function findUpdateOwner(state: State, cluster: string, setting: SharedSetting): SettingOwner | undefined {
   const run = activeUpdateRun(state)
   const host = run && currentHost(run)
   if (run === undefined || host?.cluster !== cluster) return undefined

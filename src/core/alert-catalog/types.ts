@@ -127,7 +127,7 @@ export type AlertEvent = {
  * An alert event whose delivery is delayed. The event waits to be grouped with others, for quiet hours to end, or for
  * the primary watchdog instance (relay) to send it first.
  */
-export type HeldEvent = AlertEvent & {
+export type DeferredAlertEvent = AlertEvent & {
   readonly id: number
   readonly receiver: string
   readonly group: string

@@ -1,6 +1,6 @@
 import { accessFindings } from './access-findings.ts'
 import type { FindingSeverity } from './codes.ts'
-import { disarmFindings } from './disarm-findings.ts'
+import { disarmedHaFindings } from './disarm-findings.ts'
 import { failoverFindings } from './failover-findings.ts'
 import { guestFindings } from './guest-findings.ts'
 import { nodeFindings, softdogFindings } from './node-findings.ts'
@@ -19,7 +19,7 @@ export function audit(input: AuditInput): readonly AuditFinding[] {
       ...quorumFindings(cluster),
       ...cluster.nodes.flatMap((facts) => nodeFindings(cluster, facts)),
       ...softdogFindings(cluster),
-      ...disarmFindings(cluster),
+      ...disarmedHaFindings(cluster),
       ...guestFindings(cluster),
       ...failoverFindings(cluster),
     ]),

@@ -9,7 +9,7 @@ const REARM_OVERDUE_MS = 900_000
  * Returns a finding if HA is disarmed in the cluster, whether or not the watchdog disarmed it. Also returns a finding
  * for each node that is overdue to be re-armed.
  */
-export function disarmFindings({ cluster, model, disarmed }: AuditedCluster): readonly AuditFinding[] {
+export function disarmedHaFindings({ cluster, model, disarmed }: AuditedCluster): readonly AuditFinding[] {
   const scope = { cluster }
   const overdueRows = disarmed.filter(
     (row) => row.goal === 'armed' && model !== undefined && elapsedMs(row.since, model.at) > REARM_OVERDUE_MS,

@@ -15,7 +15,7 @@ export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFact
   if (online === false) return []
   const scope = { cluster, node }
   const hasHaServices = (model?.ha?.value.services ?? []).some(({ state }) => state !== 'ignored')
-  const found = [...imminentResetFindings(facts, scope), ...watchdogMuxMissingFindings(facts, hasHaServices, scope)]
+  const found = [...imminentResetFindings(facts, scope), ...stoppedWatchdogMuxFindings(facts, hasHaServices, scope)]
   const isDeviceOpen = isWatchdogDeviceOpen(facts)
   const hasClient = hasWatchdogMuxClient(facts)
   if (isDeviceOpen === undefined && hasClient !== true) {
@@ -43,7 +43,7 @@ export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFact
       ),
     )
   } else if (isDeviceOpen === true || hasClient === true)
-    found.push(openDeviceFinding(facts, hasClient, hasHaServices, scope))
+    found.push(openWatchdogDeviceFinding(facts, hasClient, hasHaServices, scope))
   return [...found, ...nowayoutFindings(facts, isDeviceOpen === true, scope)]
 }
 
@@ -54,7 +54,7 @@ type NodeRef = { readonly cluster: string; readonly node: string }
  * services, HA will use the device again. Otherwise the open device is an unnecessary risk, although it is the Proxmox
  * default. `hasClient` refers to the HA manager, the only possible watchdog-mux client on such a node.
  */
-function openDeviceFinding(
+function openWatchdogDeviceFinding(
   facts: NodeFacts,
   hasClient: boolean | undefined,
   hasHaServices: boolean,
@@ -116,7 +116,7 @@ function imminentResetFindings({ node, journal, inside }: NodeFacts, scope: Node
   ]
 }
 
-function watchdogMuxMissingFindings(
+function stoppedWatchdogMuxFindings(
   { node, inside, journal }: NodeFacts,
   hasHaServices: boolean,
   scope: NodeRef,

@@ -7,7 +7,7 @@ type AddressOwner = { readonly cluster: string; readonly label: string; readonly
 /** Finds single points of failure that could prevent users from being notified when a host goes down. */
 export function alertingPathFindings({ clusters, path }: AuditInput): readonly AuditFinding[] {
   const owners = new Map(clusters.flatMap((cluster) => [...buildAddressOwnerMap(cluster)]))
-  return [...runsOnClusterFindings(path, owners), ...dependencyFindings(path, owners)]
+  return [...colocationFindings(path, owners), ...dependencyFindings(path, owners)]
 }
 
 /**
@@ -31,7 +31,7 @@ function normalizeAddress(address: string): string {
   return address.toLowerCase().replace(/[/%].*$/, '')
 }
 
-function runsOnClusterFindings(path: AlertingPath, owners: ReadonlyMap<string, AddressOwner>): AuditFinding[] {
+function colocationFindings(path: AlertingPath, owners: ReadonlyMap<string, AddressOwner>): AuditFinding[] {
   const owner = path.ownAddresses
     .map((address) => owners.get(normalizeAddress(address)))
     .find((candidate) => candidate !== undefined)

@@ -1,5 +1,5 @@
 import { clusterWideMargin, computeQuorumMargin } from '../cluster/quorum-margin.ts'
-import { asClause, formatList } from '../format.ts'
+import { formatList, stripFinalPeriod } from '../format.ts'
 import { createFinding } from './finding.ts'
 import { isSelfFencingActive } from './node-watchdog-state.ts'
 import type { AuditedCluster, AuditFinding, NodeFacts, UpsStage } from './types.ts'
@@ -42,11 +42,11 @@ export function quorumFindings(auditedCluster: AuditedCluster): readonly AuditFi
     const sentence = `Cluster ${cluster} is missing ${margin.missingVotes} of ${margin.expectedVotes} votes.${qdeviceText}`
     found.push(createFinding('votes-missing', sentence, 'Bring the missing nodes or the QDevice back online.', scope))
   }
-  if (margin.survivesFailures === 0 && nodes.length > 1) found.push(zeroMarginFinding(auditedCluster, scope))
+  if (margin.survivesFailures === 0 && nodes.length > 1) found.push(quorumAtRiskFinding(auditedCluster, scope))
   return [...found, ...upsFindings(auditedCluster, auditedCluster.upsStages ?? [])]
 }
 
-function zeroMarginFinding(auditedCluster: AuditedCluster, scope: { readonly cluster: string }): AuditFinding {
+function quorumAtRiskFinding(auditedCluster: AuditedCluster, scope: { readonly cluster: string }): AuditFinding {
   const criticalNodes = Object.entries(auditedCluster.model?.margin?.isQuorumCritical ?? {})
     .filter(([, costsQuorum]) => costsQuorum)
     .map(([node]) => node)
@@ -94,7 +94,7 @@ function upsFindings(auditedCluster: AuditedCluster, stages: readonly UpsStage[]
     if (remainingMargin.presentVotes >= remainingMargin.neededVotes || disarmsHa) return []
     const fencingNodes = selfFencingNodes(auditedCluster).filter((node) => !stoppedNodes.includes(node))
     if (fencingNodes.length === 0) return []
-    const reasonText = why === undefined ? '' : ` (${asClause(why)})`
+    const reasonText = why === undefined ? '' : ` (${stripFinalPeriod(why)})`
     const sentence = `Stage "${name}" of the power failure plan would reset ${formatList(fencingNodes)}: shutting down ${formatList(stoppedNodes)} leaves cluster ${cluster} without quorum, and HA cannot be disarmed first${reasonText}. This stage will therefore be delayed until the last stage.`
     const remedy = 'Allow the watchdog to disarm HA. Run proxmox-watchdog proxmox check to see what is missing.'
     return [createFinding('ups-phase-fences', sentence, remedy, { cluster })]

@@ -51,35 +51,35 @@ export function evaluateBootStart(
   const startallTask = findStartallTask(guest.node, boot, tasks)
   const sinceS = startallTask?.startS ?? boot.bootedAtS
   if (guest.createdS !== undefined && guest.createdS >= sinceS)
-    return unwantedVerdict('it was created after the node booted')
+    return doNotStartVerdict('it was created after the node booted')
   const guestTasks = tasks.filter(
     (task) => isTaskForGuest(task, guest.vmid) && (task.endS ?? Number.POSITIVE_INFINITY) >= sinceS,
   )
   const startTasks = guestTasks.filter((task) => isBootStartTask(task, guest.node, startallTask))
   const otherTask = guestTasks.find((task) => !startTasks.includes(task) && !CONSOLE_AND_BACKUP_TASKS.has(task.type))
   if (otherTask !== undefined)
-    return unwantedVerdict(`another task (${otherTask.type}) has run on it since the node booted`)
+    return doNotStartVerdict(`another task (${otherTask.type}) has run on it since the node booted`)
   if (tasks.some(({ node, type, startS }) => node === guest.node && BULK_STOP_TASKS.has(type) && startS > sinceS)) {
-    return unwantedVerdict('a bulk stop task has run since its node booted')
+    return doNotStartVerdict('a bulk stop task has run since its node booted')
   }
   if (startallTask?.log === 'unread') return { kind: 'unread' }
   const loggedResult = startallTask?.log?.guests[guest.vmid]
   if (loggedResult?.ok === false || startTasks.some((task) => !isRunning(task) && !isTaskSuccessful(task)))
     return { kind: 'missed' }
   if (loggedResult !== undefined || startTasks.length > 0)
-    return unwantedVerdict('it was started at boot and stopped later')
+    return doNotStartVerdict('it was started at boot and stopped later')
   if (startallTask !== undefined && startallTask.log?.whole !== true) {
-    return unsureVerdict(`the startall task log on ${guest.node} could not be read`)
+    return inconclusiveVerdict(`the startall task log on ${guest.node} could not be read`)
   }
   if (startallTask !== undefined && isTaskSuccessful(startallTask))
-    return unwantedVerdict('when the node booted, the guest was on another node or was not set to start at boot')
+    return doNotStartVerdict('when the node booted, the guest was on another node or was not set to start at boot')
   // The `startall` task did not run or ended early, for example because quorum was missing. Rely instead on what the
   // watchdog has observed since the node booted.
   if (!boot.onbootGuestIds.includes(guest.id))
-    return unwantedVerdict('it was moved to this node or set to start at boot after the node had already booted')
+    return doNotStartVerdict('it was moved to this node or set to start at boot after the node had already booted')
   const nodes = [...new Set(tasks.map(({ node }) => node))].filter((node) => !isComplete || node !== guest.node)
   const truncatedNode = nodes.find((node) => !isTaskListCompleteSince(node, sinceS, tasks))
-  return truncatedNode === undefined ? { kind: 'missed' } : unsureVerdict(truncatedListReason(truncatedNode))
+  return truncatedNode === undefined ? { kind: 'missed' } : inconclusiveVerdict(truncatedListReason(truncatedNode))
 }
 
 /** The task types that create a guest, which is initially stopped. Starting the guest is always a separate task. */
@@ -94,7 +94,7 @@ const STATE_PRESERVING_TASKS = new Set([...CONSOLE_AND_BACKUP_TASKS, ...CREATION
  * Returns when a guest was created or restored, as a Unix time in seconds. The tasks are checked too, because a
  * restored guest reports the creation time of the guest that was backed up.
  */
-function createdAtS({ vmid, createdS = 0 }: GuestRef, tasks: readonly Task[]): number {
+function getGuestCreationTimeS({ vmid, createdS = 0 }: GuestRef, tasks: readonly Task[]): number {
   const creationTasks = tasks.filter((task) => CREATION_TASKS.has(task.type) && isTaskForGuest(task, vmid))
   return Math.max(createdS, ...creationTasks.map(({ startS }) => startS))
 }
@@ -103,8 +103,8 @@ function createdAtS({ vmid, createdS = 0 }: GuestRef, tasks: readonly Task[]): n
  * Reports whether a guest was started, stopped or moved since `sinceS`. Tasks of an earlier guest with the same VMID
  * are ignored.
  */
-export function wasOperatedSince(guest: GuestRef, sinceS: number, tasks: readonly Task[]): boolean {
-  const fromS = Math.max(sinceS, createdAtS(guest, tasks))
+export function wasStartedStoppedOrMovedSince(guest: GuestRef, sinceS: number, tasks: readonly Task[]): boolean {
+  const fromS = Math.max(sinceS, getGuestCreationTimeS(guest, tasks))
   return tasks.some(
     (task) => task.startS >= fromS && !STATE_PRESERVING_TASKS.has(task.type) && isTaskForGuest(task, guest.vmid),
   )
@@ -118,7 +118,7 @@ export function wasOperatedSince(guest: GuestRef, sinceS: number, tasks: readonl
 export function isNewSinceBoot(guest: GuestRef, boot: NodeBoot, tasks: readonly Task[]): boolean {
   const startallTask = findStartallTask(guest.node, boot, tasks)
   const bootS = startallTask?.startS ?? boot.bootedAtS
-  const creationTimeS = createdAtS(guest, tasks)
+  const creationTimeS = getGuestCreationTimeS(guest, tasks)
   if (creationTimeS >= bootS) return isTaskListCompleteSince(guest.node, creationTimeS, tasks)
   if (
     startallTask?.log === undefined ||
@@ -176,8 +176,8 @@ function isStartedByRoot({ upid }: Task): boolean {
   return /:root@pam:$/.test(upid)
 }
 
-const unwantedVerdict = (reason: string): BootStartVerdict => ({ kind: 'unwanted', reason })
-const unsureVerdict = (reason: string): BootStartVerdict => ({ kind: 'unsure', reason })
+const doNotStartVerdict = (reason: string): BootStartVerdict => ({ kind: 'unwanted', reason })
+const inconclusiveVerdict = (reason: string): BootStartVerdict => ({ kind: 'unsure', reason })
 
 /** The information that the watchdog has collected about a node's guests since the node last booted. */
 export type NodeBoot = {

@@ -1,6 +1,6 @@
 import { elapsedMs, type Instant } from '../time.ts'
 import type { NodeBoot } from './boot-start.ts'
-import { isNewSinceBoot, wasOperatedSince } from './boot-start.ts'
+import { isNewSinceBoot, wasStartedStoppedOrMovedSince } from './boot-start.ts'
 import type { ClusterModel, GuestModel, NodeModel } from './model-types.ts'
 import { isRunning } from './tasks.ts'
 export type BootsByNode = Readonly<Record<string, NodeBoot>>
@@ -54,20 +54,20 @@ function updateBootRecord(before: BootsByNode, node: NodeModel, model: ClusterMo
     isWatchedSinceBoot,
     isStartupComplete: hasFinishedStartingGuests(node.name, uptimeS, bootedAtS, model),
     settledGuests: isWatchedSinceBoot
-      ? listGuestsNeedingNoStart(isSame ? previous.settledGuests : [], node.name, bootedAtS, model)
+      ? listGuestsExemptFromBootStart(isSame ? previous.settledGuests : [], node.name, bootedAtS, model)
       : [],
     bootedAtS,
     onbootGuestIds: listOnbootGuestsSinceBoot(isSame ? previous.onbootGuestIds : undefined, node.name, model),
     usedGuestIds: listGuestsUsedSinceBoot(isSame ? previous : undefined, node.name, bootedAtS, before, model),
   }
-  return model.sections.tasks?.fresh === true ? withoutNewGuests(boot, node.name, model) : boot
+  return model.sections.tasks?.fresh === true ? excludeGuestsAddedSinceBoot(boot, node.name, model) : boot
 }
 
 /**
  * Reports whether a stopped guest has yet to be started for the first time. This applies to guests that were added, or
  * had `onboot` enabled, after their node booted.
  */
-export function waitsForFirstStart({ id }: GuestModel, { onbootGuestIds, usedGuestIds }: NodeBoot): boolean {
+export function isFirstStartPending({ id }: GuestModel, { onbootGuestIds, usedGuestIds }: NodeBoot): boolean {
   return !onbootGuestIds.includes(id) && !usedGuestIds.includes(id)
 }
 
@@ -75,7 +75,7 @@ export function waitsForFirstStart({ id }: GuestModel, { onbootGuestIds, usedGue
  * Removes guests from `onbootGuestIds` if they were not due to start at boot, for example because they were created
  * later. This must be saved in the boot record, because Proxmox soon drops the relevant tasks from its task list.
  */
-function withoutNewGuests(boot: NodeBoot, name: string, { guests, tasks }: ClusterModel): NodeBoot {
+function excludeGuestsAddedSinceBoot(boot: NodeBoot, name: string, { guests, tasks }: ClusterModel): NodeBoot {
   const isNew = (guest: GuestModel) =>
     guest.node === name &&
     guest.running === false &&
@@ -109,7 +109,7 @@ const STOP_OR_MOVE_TASKS = new Set([
   'vzsuspend',
 ])
 
-function listGuestsNeedingNoStart(
+function listGuestsExemptFromBootStart(
   before: readonly string[],
   node: string,
   bootedS: number,
@@ -158,7 +158,7 @@ function listGuestsUsedSinceBoot(
     otherNodeBoots.some(
       ({ onbootGuestIds, usedGuestIds }) => onbootGuestIds.includes(guest.id) || usedGuestIds.includes(guest.id),
     ) ||
-    wasOperatedSince(guest, bootedS, tasks)
+    wasStartedStoppedOrMovedSince(guest, bootedS, tasks)
   const newlyUsedGuests = guests.filter(
     (guest) => guest.node === node && !retainedIds.includes(guest.id) && isInUse(guest),
   )

@@ -7,7 +7,7 @@ import { buildGuestModels } from './guest-models.ts'
 import type { ClusterModel, ReplicationModel, SectionState } from './model-types.ts'
 import { buildNodeModels } from './node-models.ts'
 import { mergeQdeviceReadings } from './qdevice.ts'
-import { marginWithPartialQdevice } from './quorum-margin.ts'
+import { computeMarginWithPartialQdevice } from './quorum-margin.ts'
 import { SECTIONS } from './sections.ts'
 import { buildStorageModels } from './storage-models.ts'
 import { mergeTaskLists } from './tasks.ts'
@@ -48,7 +48,7 @@ export function buildClusterModel(views: ClusterViews, now: Instant, pollMs = DE
   })
   const votes = newestTrustedReading(viewContext, 'votes')?.value
   const connectedCount = qdevices.filter(({ value }) => value.state === 'connected').length
-  const margin = trustedStatus && marginWithPartialQdevice(trustedStatus, votes, qdevice?.value, connectedCount)
+  const margin = trustedStatus && computeMarginWithPartialQdevice(trustedStatus, votes, qdevice?.value, connectedCount)
   return {
     cluster: views.cluster,
     ownName: views.ownName,

@@ -61,7 +61,7 @@ function buildNodeModel(name: string, sources: NodeModelInputs): NodeModel {
     lrm,
     inMaintenance: isInHaMaintenance(name, lastHa, isPresent),
     isPresent,
-    stopping: stopKindFromLrm(name, lastHa, isPresent, isLeavingMaintenance(name, viewContext)),
+    stopping: inferShutdownKindFromLrmMode(name, lastHa, isPresent, isLeavingMaintenance(name, viewContext)),
     resourceRow,
     ...selfReportedFields(viewContext, view, online, resourceRow?.uptimeS),
     errors: view?.errors ?? {},
@@ -111,7 +111,7 @@ function isInHaMaintenance(name: string, ha: HaStatus | undefined, isPresent: bo
  * If the LRM enters maintenance mode without an operator's request, the node may be either rebooting or shutting down.
  * This is treated as a reboot, because a reboot blocks recovery for a shorter time.
  */
-function stopKindFromLrm(
+function inferShutdownKindFromLrmMode(
   name: string,
   ha: HaStatus | undefined,
   isPresent: boolean | undefined,

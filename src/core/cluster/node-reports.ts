@@ -1,5 +1,5 @@
 import type { EventCode } from '../codes.ts'
-import { asClause } from '../format.ts'
+import { stripFinalPeriod } from '../format.ts'
 import { parseJournalLine } from '../reboots/journal-line.ts'
 
 const NODE_PACKAGE_NAME = 'proxmox-watchdog-node'
@@ -29,7 +29,7 @@ export function parseNodeReports(node: string, lines: readonly string[]): { code
     const code = EVENT_CODES_BY_PREFIX.find(([prefix]) => prefix.test(line.message))?.[1]
     if (code === undefined) continue
     newest.delete(code)
-    newest.set(code, `On ${node}, the ${asClause(line.message.slice(0, MAX_MESSAGE_LENGTH).replace(':', ''))}.`)
+    newest.set(code, `On ${node}, the ${stripFinalPeriod(line.message.slice(0, MAX_MESSAGE_LENGTH).replace(':', ''))}.`)
   }
   return [...newest].map(([code, sentence]) => ({ code, sentence }))
 }

@@ -13,7 +13,7 @@ export function clusterWideMargin({ margin }: { readonly margin?: QuorumMargin }
  * Computes the quorum margin, given that `connectedCount` nodes are connected to the QDevice. Each node runs its own
  * QDevice daemon, so some nodes can lose the connection while others keep it.
  */
-export function marginWithPartialQdevice(
+export function computeMarginWithPartialQdevice(
   status: ClusterStatus,
   votes: readonly NodeVotes[] | undefined,
   qdevice: QDevice | undefined,

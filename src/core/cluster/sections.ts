@@ -53,57 +53,57 @@ type SectionDeclaration = {
   readonly requiredPrivileges: readonly RequiredPrivilege[]
 }
 
-const scheduleInPolls = (lane: PollLane, polls: number, maxPolls: number) => ({
+const pollCountSchedule = (lane: PollLane, polls: number, maxPolls: number) => ({
   lane,
   interval: { polls },
   maxAge: { polls: maxPolls },
 })
-const scheduleInMinutes = (minutes: number, maxMinutes: number) =>
+const minuteBasedSchedule = (minutes: number, maxMinutes: number) =>
   ({ lane: 'slow', interval: { minutes }, maxAge: { minutes: maxMinutes } }) as const
 
 const SECTION_DECLARATIONS = {
-  version: { description: 'the version', dataScope: 'node', ...scheduleInMinutes(10, 120), requiredPrivileges: [] },
+  version: { description: 'the version', dataScope: 'node', ...minuteBasedSchedule(10, 120), requiredPrivileges: [] },
   status: {
     description: 'the membership',
     dataScope: 'cluster',
-    ...scheduleInPolls('quick', 1, 4),
+    ...pollCountSchedule('quick', 1, 4),
     requiredPrivileges: [CLUSTER_AUDIT],
   },
   votes: {
     description: 'the votes',
     dataScope: 'cluster',
-    ...scheduleInPolls('steady', 4, 16),
+    ...pollCountSchedule('steady', 4, 16),
     isPolledOnOneNode: true,
     requiredPrivileges: [CLUSTER_AUDIT],
   },
   qdevice: {
     description: 'the QDevice',
     dataScope: 'cluster',
-    ...scheduleInPolls('steady', 4, 16),
+    ...pollCountSchedule('steady', 4, 16),
     requiredPrivileges: [CLUSTER_AUDIT],
   },
   ha: {
     description: 'the HA status',
     dataScope: 'cluster',
-    ...scheduleInPolls('quick', 1, 4),
+    ...pollCountSchedule('quick', 1, 4),
     requiredPrivileges: [CLUSTER_AUDIT],
   },
   resources: {
     description: 'the guests',
     dataScope: 'cluster',
-    ...scheduleInPolls('quick', 1, 4),
+    ...pollCountSchedule('quick', 1, 4),
     requiredPrivileges: [NODE_AUDIT, GUEST_AUDIT, STORAGE_AUDIT],
   },
   tasks: {
     description: 'the tasks',
     dataScope: 'cluster',
-    ...scheduleInPolls('steady', 2, 8),
+    ...pollCountSchedule('steady', 2, 8),
     requiredPrivileges: [CLUSTER_AUDIT],
   },
   backups: {
     description: 'the backup jobs',
     dataScope: 'cluster',
-    ...scheduleInMinutes(5, 30),
+    ...minuteBasedSchedule(5, 30),
     isPolledOnOneNode: true,
     staggered: true,
     requiredPrivileges: [CLUSTER_AUDIT],
@@ -111,39 +111,39 @@ const SECTION_DECLARATIONS = {
   replication: {
     description: 'the replication jobs',
     dataScope: 'node',
-    ...scheduleInPolls('steady', 4, 16),
+    ...pollCountSchedule('steady', 4, 16),
     requiredPrivileges: [GUEST_AUDIT],
   },
   node: {
     description: 'the load and system time',
     dataScope: 'node',
-    ...scheduleInPolls('steady', 2, 8),
+    ...pollCountSchedule('steady', 2, 8),
     requiredPrivileges: [NODE_AUDIT],
   },
   storage: {
     description: 'the storage',
     dataScope: 'node',
-    ...scheduleInPolls('steady', 2, 8),
+    ...pollCountSchedule('steady', 2, 8),
     requiredPrivileges: [STORAGE_AUDIT],
   },
   services: {
     description: 'the services',
     dataScope: 'node',
-    ...scheduleInMinutes(5, 30),
+    ...minuteBasedSchedule(5, 30),
     staggered: true,
     requiredPrivileges: [NODE_AUDIT],
   },
   updates: {
     description: 'the updates',
     dataScope: 'node',
-    ...scheduleInMinutes(60, 240),
+    ...minuteBasedSchedule(60, 240),
     staggered: true,
     requiredPrivileges: [NODE_AUDIT],
   },
   certificates: {
     description: 'the certificates',
     dataScope: 'node',
-    ...scheduleInMinutes(60, 240),
+    ...minuteBasedSchedule(60, 240),
     staggered: true,
     requiredPrivileges: [],
   },
@@ -152,13 +152,13 @@ const SECTION_DECLARATIONS = {
   guests: {
     description: 'the guest settings',
     dataScope: 'node',
-    ...scheduleInMinutes(0, 120),
+    ...minuteBasedSchedule(0, 120),
     requiredPrivileges: [GUEST_AUDIT],
   },
   ceph: {
     description: 'the Ceph health status',
     dataScope: 'cluster',
-    ...scheduleInPolls('slow', 4, 16),
+    ...pollCountSchedule('slow', 4, 16),
     isPolledOnOneNode: true,
     requiredPrivileges: [CLUSTER_AUDIT],
   },

@@ -15,14 +15,15 @@ export type StorageModelInputs = {
 export function buildStorageModels(sources: StorageModelInputs): readonly StorageModel[] {
   const modelsByKey = new Map<string, StorageModel>()
   for (const row of sources.resources?.value.storages ?? []) {
-    modelsByKey.set(`${row.node}/${row.storage}`, fromResourceRow(row, sources))
+    modelsByKey.set(`${row.node}/${row.storage}`, storageModelFromResourceRow(row, sources))
   }
   for (const view of Object.values(sources.viewContext.views.views)) {
     const reading = getNodeReading(sources.viewContext, view, 'storage')
     if (reading?.fresh !== true || !sources.isOnline(view.node)) continue
     for (const status of reading.value) {
       const key = `${view.node}/${status.storage}`
-      if (status.enabled) modelsByKey.set(key, fromNodeStatus(view.node, status, reading.ageMs, modelsByKey.get(key)))
+      if (status.enabled)
+        modelsByKey.set(key, storageModelFromNodeStatus(view.node, status, reading.ageMs, modelsByKey.get(key)))
       else modelsByKey.delete(key)
     }
   }
@@ -31,7 +32,7 @@ export function buildStorageModels(sources: StorageModelInputs): readonly Storag
 
 const storageSortKey = ({ storage, node }: StorageModel) => `${storage}/${node}`
 
-function fromResourceRow(row: StorageRow, { resources, isOnline }: StorageModelInputs): StorageModel {
+function storageModelFromResourceRow(row: StorageRow, { resources, isOnline }: StorageModelInputs): StorageModel {
   const isStatusKnown = resources?.fresh === true && isOnline(row.node) && row.status !== 'unknown'
   return {
     storage: row.storage,
@@ -50,7 +51,7 @@ function fromResourceRow(row: StorageRow, { resources, isOnline }: StorageModelI
  * Builds a storage model from the status that a node reports. Proxmox reports the size of an inactive storage as 0, so
  * in that case the size is taken from `row`, the storage's entry in the cluster resource list.
  */
-function fromNodeStatus(
+function storageModelFromNodeStatus(
   node: string,
   status: StorageStatus,
   ageMs: number,

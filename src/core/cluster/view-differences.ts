@@ -39,7 +39,7 @@ type ClassifiedDifference = ViewDifference & { readonly isMembershipDisputed: bo
 
 function findMembershipDifferences(views: readonly ComparableView[], name: string): ClassifiedDifference[] {
   const [viewsWithNode, viewsWithoutNode] = partitionConflictingViews(views, memberFactKey(name), (view) =>
-    listsAsOnline(view, name),
+    reportsNodeOnline(view, name),
   )
   if (viewsWithNode.length === 0 || viewsWithoutNode.length === 0) return []
   // A node without quorum always lists itself as a member, and often lists no other node. Neither fact is a reason to
@@ -49,7 +49,7 @@ function findMembershipDifferences(views: readonly ComparableView[], name: strin
     {
       kind: 'membership',
       node: name,
-      sentence: `${formatNodeNames(viewsWithNode)} ${conjugateSee(viewsWithNode)} ${name} as a member, but ${formatNodeNames(viewsWithoutNode)} ${conjugateDoNot(viewsWithoutNode)}.`,
+      sentence: `${formatNodeNames(viewsWithNode)} ${seeOrSees(viewsWithNode)} ${name} as a member, but ${formatNodeNames(viewsWithoutNode)} ${doNotOrDoesNot(viewsWithoutNode)}.`,
       isMembershipDisputed: credibleViews.length > 0 && viewsWithoutNode.some(({ quorate }) => quorate),
     },
   ]
@@ -58,7 +58,7 @@ function findMembershipDifferences(views: readonly ComparableView[], name: strin
 function findQuorumDifferences(views: readonly ComparableView[]): ClassifiedDifference[] {
   const [quorateViews, inquorateViews] = partitionConflictingViews(views, 'quorum', ({ quorate }) => quorate)
   if (quorateViews.length === 0 || inquorateViews.length === 0) return []
-  const sentence = `${formatNodeNames(quorateViews)} ${quorateViews.length > 1 ? 'have' : 'has'} quorum, but ${formatNodeNames(inquorateViews)} ${conjugateDoNot(inquorateViews)}.`
+  const sentence = `${formatNodeNames(quorateViews)} ${quorateViews.length > 1 ? 'have' : 'has'} quorum, but ${formatNodeNames(inquorateViews)} ${doNotOrDoesNot(inquorateViews)}.`
   return [{ kind: 'quorum', sentence, isMembershipDisputed: false }]
 }
 
@@ -99,7 +99,7 @@ function partitionConflictingViews(
   return [conflictingViews.filter(predicate), conflictingViews.filter((view) => !predicate(view))]
 }
 
-function listsAsOnline({ status }: ComparableView, node: string): boolean {
+function reportsNodeOnline({ status }: ComparableView, node: string): boolean {
   return status.members.some(({ name, online }) => name === node && online)
 }
 
@@ -107,5 +107,5 @@ function formatNodeNames(views: readonly ComparableView[]): string {
   return formatList(views.map(({ node }) => node).sort())
 }
 
-const conjugateSee = (views: readonly ComparableView[]) => (views.length > 1 ? 'see' : 'sees')
-const conjugateDoNot = (views: readonly ComparableView[]) => (views.length > 1 ? 'do not' : 'does not')
+const seeOrSees = (views: readonly ComparableView[]) => (views.length > 1 ? 'see' : 'sees')
+const doNotOrDoesNot = (views: readonly ComparableView[]) => (views.length > 1 ? 'do not' : 'does not')

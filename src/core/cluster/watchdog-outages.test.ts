@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Event } from '../state/types.ts'
-import { explainWatchdogOutage } from './watchdog-outages.ts'
+import { explainDowntimeCausedByWatchdog } from './watchdog-outages.ts'
 
 const event = (minute: number, code: Event['code'], sentence = '', host = 'pve1') =>
   ({ at: { wallMs: minute * 60_000, bootId: 'b', monoMs: 0 }, code, sentence, host, severity: 'info' }) as Event
@@ -16,5 +16,5 @@ test.each<[string, Event[], number, string | undefined]>([
   ['during the reboot of an update', [REBOOT], 3, 'was rebooting pve1 for an update'],
   ['long after a reboot that no round saw', [REBOOT], 60, undefined],
 ])('a job that was due %s is explained accordingly', (_, events, minute, words) => {
-  expect(explainWatchdogOutage(events, 'pve1', minute * 60_000)).toBe(words && `the watchdog ${words}`)
+  expect(explainDowntimeCausedByWatchdog(events, 'pve1', minute * 60_000)).toBe(words && `the watchdog ${words}`)
 })

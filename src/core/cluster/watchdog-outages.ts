@@ -24,7 +24,11 @@ function describeWatchdogAction({ code, sentence, host }: Event): string | undef
  * If the watchdog caused a host to be off at `atMs`, returns an explanation such as `the watchdog was power-cycling
  * pve1`. `events` must be sorted oldest first.
  */
-export function explainWatchdogOutage(events: readonly Event[], host: string, atMs: number): string | undefined {
+export function explainDowntimeCausedByWatchdog(
+  events: readonly Event[],
+  host: string,
+  atMs: number,
+): string | undefined {
   const hostEvents = events.filter((event) => event.host === host && event.at.wallMs <= atMs)
   const startEvent = hostEvents.findLast(describeWatchdogAction)
   if (startEvent === undefined) return undefined

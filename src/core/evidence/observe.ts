@@ -1,6 +1,6 @@
 import { formatCount, formatDurationText, formatList } from '../format.ts'
 import { findTargetOperation } from '../power/arbiter.ts'
-import { knownOffPredicate } from '../power/known-off.ts'
+import { createPoweredOffPredicate } from '../power/known-off.ts'
 import { isManagedElsewhere } from '../power/managed-elsewhere.ts'
 import { isKeptOffOnRequest } from '../power/outlets.ts'
 import type { Draft } from '../state/draft.ts'
@@ -248,7 +248,7 @@ export function describeEvidence(results: readonly Evidence[]): string {
 export function observeReferences(draft: Draft, roundNumber: number, byHost: EvidenceByHost): void {
   const round = getRoundState(draft.state)
   const hasReferences = draft.state.policy.references.some(({ standsIn }) => standsIn !== true)
-  const standsIn = !hasReferences && hostsNotKnownOff(draft.state).length <= 1
+  const standsIn = !hasReferences && listPossiblyRunningHosts(draft.state).length <= 1
   const referenceResults: (readonly Evidence[])[] = []
   for (const [name, results] of byHost)
     if (standsIn || hasReferences === name.startsWith(REFERENCE_PREFIX)) referenceResults.push(results)
@@ -276,8 +276,8 @@ export function observeReferences(draft: Draft, roundNumber: number, byHost: Evi
   draft.put('liveRound', 'now', { ...round, round: roundNumber, at: draft.now, referencesAnswer, isolatedSince })
 }
 
-function hostsNotKnownOff(state: State): readonly HostPolicy[] {
-  const isKnownOff = knownOffPredicate(state)
+function listPossiblyRunningHosts(state: State): readonly HostPolicy[] {
+  const isKnownOff = createPoweredOffPredicate(state)
   return state.policy.hosts.filter((host) => !isKnownOff(host))
 }
 

@@ -1,6 +1,6 @@
 import { getUnmatchedReason } from '../cluster/host-matching.ts'
 import { formatDurationText, formatList } from '../format.ts'
-import { knownOffPredicate } from '../power/known-off.ts'
+import { createPoweredOffPredicate } from '../power/known-off.ts'
 import type { RequestPurpose } from '../state/features/power.ts'
 import { getClusterFeeds, getMeta } from '../state/initial.ts'
 import { NOT_A_NODE } from '../state/policy.ts'
@@ -21,7 +21,7 @@ const DISRUPTIVE_PURPOSES: readonly RequestPurpose[] = ['recovery', 'update']
 
 /** Guards based on what the cluster's members report. They do not apply if Proxmox is not configured. */
 export const clusterGuards: readonly Guard[] = [
-  { code: 'peers-unknown', purposes: ['recovery', 'update'], check: checkPeersUnknown },
+  { code: 'peers-unknown', purposes: ['recovery', 'update'], check: checkPeerReportsAvailable },
   // The power failure plan may cut power without knowing the cluster's membership. The exception is a host that is not
   // matched to a Proxmox node, because the watchdog cannot check whether other nodes still see that host.
   { code: 'peers-unknown', purposes: ['ups'], check: ({ state, host }) => getUnmatchedReason(state, host.name) },
@@ -49,12 +49,12 @@ export const clusterGuards: readonly Guard[] = [
   {
     code: 'task-running',
     purposes: DISRUPTIVE_PURPOSES,
-    check: withAnyView((view, { host }) => view.tasks[host.name]),
+    check: withPeerOrStandaloneView((view, { host }) => view.tasks[host.name]),
   },
   {
     code: 'rebooting',
     purposes: RECOVERY_ONLY,
-    check: withAnyView((view, { host, now }) => {
+    check: withPeerOrStandaloneView((view, { host, now }) => {
       const stop = view.cleanStops[host.name]
       if (stop?.kind !== 'rebooting') return undefined
       const remainingMs = host.bootGraceMs - elapsedMs(stop.at, now)
@@ -66,14 +66,14 @@ export const clusterGuards: readonly Guard[] = [
   {
     code: 'shut-down',
     purposes: RECOVERY_ONLY,
-    check: withAnyView((view, { host }) =>
+    check: withPeerOrStandaloneView((view, { host }) =>
       view.cleanStops[host.name]?.kind === 'shut-down' ? `${host.name} was shut down cleanly.` : undefined,
     ),
   },
   {
     code: 'maintenance',
     purposes: RECOVERY_ONLY,
-    check: withAnyView((view, { host }) =>
+    check: withPeerOrStandaloneView((view, { host }) =>
       view.inMaintenance.includes(host.name) ? `${host.name} is in maintenance mode in Proxmox.` : undefined,
     ),
   },
@@ -116,7 +116,8 @@ function findPeerView(context: GuardContext): PeerViewSource {
   }
   if (ageMs > MAX_CLUSTER_VIEW_AGE_MS)
     return { kind: 'unheard', sentence: `The latest cluster status is ${formatDurationText(ageMs)} old.` }
-  const rivalNodes = report.elsewhere === undefined ? undefined : describeRivalPartition(context, report.elsewhere)
+  const rivalNodes =
+    report.elsewhere === undefined ? undefined : describePossibleQuoratePartition(context, report.elsewhere)
   if (rivalNodes === undefined) return { kind: 'peers', view, quorate: report.quorate }
   const sentence = `None of the other responding nodes has quorum. They may be cut off from ${rivalNodes}, which could have quorum without them.`
   return { kind: 'unheard', sentence }
@@ -136,9 +137,12 @@ function isSingleNode({ state, host: { cluster } }: GuardContext): boolean {
 }
 
 /** Lists the unreachable nodes that could form a quorum of their own. Returns undefined if they have too few votes. */
-function describeRivalPartition({ state, host }: GuardContext, unreachableVotes: UnreachableVotes): string | undefined {
+function describePossibleQuoratePartition(
+  { state, host }: GuardContext,
+  unreachableVotes: UnreachableVotes,
+): string | undefined {
   const { neededVotes, hosts, awayBefore, others } = unreachableVotes
-  const isKnownOff = knownOffPredicate(state)
+  const isKnownOff = createPoweredOffPredicate(state)
   const isOff = (name: string) => {
     const other = getPolicyIndex(state.policy).host(name)
     if (name === host.name || other === undefined || state.liveHosts[name]?.verdict === 'up') return false
@@ -149,7 +153,7 @@ function describeRivalPartition({ state, host }: GuardContext, unreachableVotes:
   return votes < neededVotes ? undefined : formatList(voters.map(([name]) => name))
 }
 
-function checkPeersUnknown(context: GuardContext): string | undefined {
+function checkPeerReportsAvailable(context: GuardContext): string | undefined {
   const source = findPeerView(context)
   return source.kind === 'unheard' ? source.sentence : undefined
 }
@@ -202,7 +206,7 @@ function withQuorateView(check: ViewCheck): Guard['check'] {
  * Like `withPeerView`, but also runs `check` for a standalone node. Use it for checks that rely on what the host itself
  * reported before it stopped responding.
  */
-function withAnyView(check: ViewCheck): Guard['check'] {
+function withPeerOrStandaloneView(check: ViewCheck): Guard['check'] {
   return (context) => {
     const source = findPeerView(context)
     if (source.kind !== 'peers' && source.kind !== 'alone') return undefined

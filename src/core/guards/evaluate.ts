@@ -1,6 +1,6 @@
 import { listActiveHolds, type SwitchPurpose } from '../actions/holds.ts'
 import { GUARDS, type GuardCode, type Hold } from '../codes.ts'
-import { isRecoveryTestCut, type PowerOperation, type RequestPurpose } from '../state/features/power.ts'
+import { isRecoveryTestPowerCut, type PowerOperation, type RequestPurpose } from '../state/features/power.ts'
 import { getHostRecord } from '../state/initial.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
@@ -30,7 +30,7 @@ export const SINGLE_INSTANCE_CODES = ALL_GUARD_CODES.filter(
 )
 
 /** Maps the purpose of a power cut to the rules in actions/holds.ts that can block it. */
-const HOLD_ACTION_BY_PURPOSE: Readonly<Record<RequestPurpose, SwitchPurpose>> = {
+const SWITCH_PURPOSE_BY_REQUEST_PURPOSE: Readonly<Record<RequestPurpose, SwitchPurpose>> = {
   operator: 'switch-operator',
   maintenance: 'switch-operator',
   ups: 'switch-ups',
@@ -55,7 +55,9 @@ export function listPowerCutHolds(
 ): Hold<GuardCode>[] {
   const allHolds = evaluateBlockingGuards(buildGuardContext(state, host, purpose, now, ownOperation, unresponsive))
   const applicableHolds =
-    ownOperation !== undefined && isRecoveryTestCut(ownOperation) ? allHolds.filter(appliesToRecoveryTest) : allHolds
+    ownOperation !== undefined && isRecoveryTestPowerCut(ownOperation)
+      ? allHolds.filter(appliesToRecoveryTest)
+      : allHolds
   return applicableHolds.filter((hold, index) => applicableHolds.findIndex(({ code }) => code === hold.code) === index)
 }
 
@@ -84,7 +86,7 @@ function evaluateBlockingGuards(context: GuardContext, skippedCode?: GuardCode):
     const sentence = code !== skippedCode && purposes.includes(purpose) ? check(context) : undefined
     if (sentence !== undefined) holds.push({ code, sentence })
   }
-  return holds.concat(listActiveHolds(state, HOLD_ACTION_BY_PURPOSE[purpose], { host: host.name }, now))
+  return holds.concat(listActiveHolds(state, SWITCH_PURPOSE_BY_REQUEST_PURPOSE[purpose], { host: host.name }, now))
 }
 
 /**
@@ -129,11 +131,11 @@ function buildGuardContext(
     purpose,
     unresponsive,
     isBlockedByOtherGuard: (other) =>
-      isBlockedApartFromStorm(buildGuardContext(state, other, purpose, now, undefined, unresponsive)),
+      isBlockedByNonStormGuard(buildGuardContext(state, other, purpose, now, undefined, unresponsive)),
     ownOperation,
   }
 }
 
-function isBlockedApartFromStorm(context: GuardContext): boolean {
+function isBlockedByNonStormGuard(context: GuardContext): boolean {
   return evaluateBlockingGuards(context, 'storm').some(({ code }) => code !== 'dry-run')
 }

@@ -8,13 +8,13 @@ import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
 /** Guards based on the host's probe results and on the state of the watchdog's own network. */
 export const livenessGuards: readonly Guard[] = [
   { code: 'host-alive', purposes: ['recovery', 'ups'], check: checkHostAlive },
-  { code: 'evidence-missing', purposes: ['recovery', 'update'], check: checkEvidenceMissing },
-  { code: 'wedged', purposes: RECOVERY_ONLY, check: checkWedged },
-  { code: 'self-isolated', purposes: ['recovery', 'update'], check: checkSelfIsolated },
+  { code: 'evidence-missing', purposes: ['recovery', 'update'], check: checkFailureConfirmed },
+  { code: 'wedged', purposes: RECOVERY_ONLY, check: checkWedgedHostPolicy },
+  { code: 'self-isolated', purposes: ['recovery', 'update'], check: checkWatchdogConnectivity },
   { code: 'startup-grace', purposes: ['recovery', 'update'], check: checkStartupGrace },
   { code: 'boot-grace', purposes: RECOVERY_ONLY, check: checkBootGrace },
   { code: 'boot-grace', purposes: RECOVERY_ONLY, check: checkBootingAfterBlackout },
-  { code: 'network-rescue', purposes: RECOVERY_ONLY, check: checkNetworkRescue },
+  { code: 'network-rescue', purposes: RECOVERY_ONLY, check: checkNetworkRescueDelay },
 ]
 
 function checkHostAlive({ state, now, host, liveHostState }: GuardContext): string | undefined {
@@ -39,7 +39,7 @@ function hasUserlandProbe(host: GuardContext['host']): boolean {
  * Blocks a power cut until the host has reached the failure threshold. Every probe that could prove the host alive must
  * also have a fresh result.
  */
-function checkEvidenceMissing({ state, now, host, liveHostState }: GuardContext): string | undefined {
+function checkFailureConfirmed({ state, now, host, liveHostState }: GuardContext): string | undefined {
   const { intervalMs, failureThreshold } = state.policy
   for (const { name, proves } of host.channels) {
     if (proves === 'none') continue
@@ -53,12 +53,12 @@ function checkEvidenceMissing({ state, now, host, liveHostState }: GuardContext)
   return `${host.name} has not failed enough consecutive checks to be considered down (${rounds} of ${failureThreshold}).`
 }
 
-function checkWedged({ host, liveHostState }: GuardContext): string | undefined {
+function checkWedgedHostPolicy({ host, liveHostState }: GuardContext): string | undefined {
   if (liveHostState?.verdict !== 'wedged' || host.onWedged === 'cycle') return undefined
   return `${host.name} is wedged: its kernel still responds. To power-cycle hosts in this state, set onWedged: cycle.`
 }
 
-function checkSelfIsolated({ state }: GuardContext): string | undefined {
+function checkWatchdogConnectivity({ state }: GuardContext): string | undefined {
   const { referencesAnswer, isolatedSince, brokenProbes } = getRoundState(state)
   if (referencesAnswer === true) return undefined
   if (referencesAnswer === false && isolatedSince === undefined && brokenProbes.length > 0) {
@@ -108,7 +108,7 @@ function checkBootingAfterBlackout({ state, now, host, liveHostState }: GuardCon
  * Delays recovery so that the node's network rescue service has time to restore a lost IP address. A host whose kernel
  * replies still has its address, so its recovery is not delayed. Neither is a power cycle that has already started.
  */
-function checkNetworkRescue({ now, host, liveHostState, ownOperation }: GuardContext): string | undefined {
+function checkNetworkRescueDelay({ now, host, liveHostState, ownOperation }: GuardContext): string | undefined {
   if (host.rescueWaitMs === undefined || liveHostState?.verdict !== 'down' || ownOperation !== undefined)
     return undefined
   const remainingMs = host.rescueWaitMs - elapsedMs(liveHostState.verdictSince, now)

@@ -1,7 +1,7 @@
 import { formatDurationText } from '../format.ts'
-import { arePrimaryOutletsProven, findActiveProof } from '../queries/proofs.ts'
+import { arePrimaryOutletsProven, findActiveOutletTest } from '../queries/proofs.ts'
 import { elapsedSinceMs } from '../state/elapsed.ts'
-import { isRecoveryTestCut } from '../state/features/power.ts'
+import { isRecoveryTestPowerCut } from '../state/features/power.ts'
 import { getMeta } from '../state/initial.ts'
 import type { Guard, GuardContext } from './guard.ts'
 
@@ -11,7 +11,7 @@ const MAX_OPERATOR_REQUEST_AGE_MS = 120_000
 /** The guards that check operator requests. Pauses and maintenance are checked in actions/holds.ts. */
 export const operatorRequestGuards: readonly Guard[] = [
   { code: 'order-stale', purposes: ['operator'], check: checkRequestAge },
-  { code: 'order-stale', purposes: ['update'], check: checkRecoveryTestCut },
+  { code: 'order-stale', purposes: ['update'], check: checkRecoveryTestPreconditions },
 ]
 
 /**
@@ -30,10 +30,10 @@ function checkRequestAge({ state, ownOperation, now }: GuardContext): string | u
  * Blocks the power cut of a recovery test if the test has ended or its preconditions may no longer be met. The host had
  * no running guests when the cut was requested, but that may have changed after a watchdog restart or a delay.
  */
-function checkRecoveryTestCut(context: GuardContext): string | undefined {
+function checkRecoveryTestPreconditions(context: GuardContext): string | undefined {
   const { state, host, ownOperation } = context
-  if (ownOperation === undefined || !isRecoveryTestCut(ownOperation)) return undefined
-  const test = findActiveProof(state)
+  if (ownOperation === undefined || !isRecoveryTestPowerCut(ownOperation)) return undefined
+  const test = findActiveOutletTest(state)
   if (test?.host.host !== host.name || test.host.step !== 'booting' || test.proof.outcome !== undefined)
     return 'The recovery test has ended.'
   const { run, proof } = test

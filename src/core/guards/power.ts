@@ -1,5 +1,5 @@
 import { formatCount, formatDurationText } from '../format.ts'
-import { findLevelConflict, reachableLevels } from '../power/level.ts'
+import { findOutletConflictAtLevel, listReachableOutletLevels } from '../power/level.ts'
 import type { OutletConflict } from '../power/outlet-conflicts.ts'
 import { describeTurnOffCause } from '../power/outlet-faults.ts'
 import { findOutletPolicy } from '../power/outlets.ts'
@@ -26,7 +26,7 @@ const DAY_MS = 86_400_000
 export const powerGuards: readonly Guard[] = [
   { code: 'unmapped', purposes: ALL_PURPOSES, check: checkHasPowerDevice },
   { code: 'protected-outlet', purposes: ALL_PURPOSES, check: checkProtectedOutlet },
-  { code: 'runs-here', purposes: ALL_PURPOSES, check: checkRunsWatchdog },
+  { code: 'runs-here', purposes: ALL_PURPOSES, check: checkHostRunsWatchdog },
   {
     code: 'outlet-missing',
     purposes: ALL_PURPOSES,
@@ -35,14 +35,14 @@ export const powerGuards: readonly Guard[] = [
   { code: 'identity-mismatch', purposes: ALL_PURPOSES, check: checkDeviceIdentity },
   { code: 'power-device-unreachable', purposes: ALL_PURPOSES, check: checkDeviceReachable },
   { code: 'cycle-in-flight', purposes: ALL_PURPOSES, check: checkCycleInFlight },
-  { code: 'mapping-suspect', purposes: AUTOMATIC_PURPOSES, check: checkMappingSuspect },
+  { code: 'mapping-suspect', purposes: AUTOMATIC_PURPOSES, check: checkSuspectOutletMapping },
   {
     code: 'outlet-name-mismatch',
     purposes: AUTOMATIC_PURPOSES,
     check: (context) => outletConflictMessage(context, 'outlet-name-mismatch'),
   },
   { code: 'switched-off-by-operator', purposes: AUTOMATIC_PURPOSES, check: checkSwitchedOff },
-  { code: 'shut-down', purposes: RECOVERY_ONLY, check: checkStandbyDraw },
+  { code: 'shut-down', purposes: RECOVERY_ONLY, check: checkStandbyPowerDraw },
   { code: 'cycle-limit', purposes: RECOVERY_ONLY, check: checkCycleLimit },
   { code: 'boot-grace', purposes: ['ups'], check: checkAlreadyBooting },
 ]
@@ -80,7 +80,7 @@ function checkProtectedOutlet({ state, host, ownOperation }: GuardContext): stri
   return `Outlet ${outletKey(ref)}${label === undefined ? '' : ` (${label})`} is protected. It can only be switched manually, with --protected.`
 }
 
-function checkRunsWatchdog({ state, host, purpose }: GuardContext): string | undefined {
+function checkHostRunsWatchdog({ state, host, purpose }: GuardContext): string | undefined {
   // The watchdog may be running on any host that is not matched to a Proxmox node. The `peers-unknown` guard blocks
   // automatic power cycles of such hosts. Operator requests bypass that guard, so they are checked here.
   for (const { unmatched, ownNodeWithoutHost: node } of purpose === 'operator'
@@ -103,7 +103,8 @@ function checkDeviceIdentity({ state, host }: GuardContext): string | undefined 
 }
 
 function checkDeviceReachable({ state, host, ownOperation }: GuardContext): string | undefined {
-  if (host.levels.length === 0 || reachableLevels(state, host, ownOperation?.level ?? 0).length > 0) return undefined
+  if (host.levels.length === 0 || listReachableOutletLevels(state, host, ownOperation?.level ?? 0).length > 0)
+    return undefined
   const devices = [...new Set(listHostOutlets(host).map(({ device }) => device))]
   const reasons = devices.map((device) => {
     const error = state.liveDevices[device]?.lastError
@@ -121,7 +122,7 @@ function checkCycleInFlight({ state, now, host, ownOperation, purpose }: GuardCo
   for (const operation of listOperations(state.operations)) {
     if (operation.id === ownOperation?.id) continue
     if (isStart && allowsConcurrentStart(operation, listHostOutlets(host))) continue
-    if (hasFinishedCutting(operation) && !sharesDevice(operation, listHostOutlets(host))) continue
+    if (isPowerOffPhaseComplete(operation) && !sharesDevice(operation, listHostOutlets(host))) continue
     return `The ${OPERATION_NAMES[operation.kind]} of ${operation.target} is in progress, and only one host can be switched at a time.`
   }
   if (isStart || purpose === 'operator' || (ownOperation !== undefined && ownOperation.phase !== 'checking'))
@@ -151,7 +152,7 @@ export function allowsConcurrentStart(
  * Reports whether an unfinished operation has no more outlets to turn off. Such an operation is either repeatedly
  * failing to turn an outlet on, or still has to disarm a timer on the power device.
  */
-function hasFinishedCutting({ phase, kind }: PowerOperation): boolean {
+function isPowerOffPhaseComplete({ phase, kind }: PowerOperation): boolean {
   return phase === 'stuck' || (kind === 'off' && phase === 'holding')
 }
 
@@ -159,7 +160,7 @@ function sharesDevice(operation: PowerOperation, refs: readonly { readonly devic
   return operation.outlets.some(({ ref }) => refs.some(({ device }) => device === ref.device))
 }
 
-function checkMappingSuspect({ record }: GuardContext): string | undefined {
+function checkSuspectOutletMapping({ record }: GuardContext): string | undefined {
   return record.mappingSuspect?.sentence
 }
 
@@ -171,10 +172,10 @@ function outletConflictMessage(
   { state, host, purpose, ownOperation }: GuardContext,
   code: OutletConflict['code'],
 ): string | undefined {
-  const usableLevels = reachableLevels(state, host, 0)
+  const usableLevels = listReachableOutletLevels(state, host, 0)
   const levels =
     ownOperation !== undefined ? [ownOperation.level] : usableLevels.length > 0 ? usableLevels : [...host.levels.keys()]
-  const conflicts = levels.map((level) => findLevelConflict(state, host, level, purpose))
+  const conflicts = levels.map((level) => findOutletConflictAtLevel(state, host, level, purpose))
   return conflicts.includes(undefined) ? undefined : conflicts.find((conflict) => conflict?.code === code)?.sentence
 }
 
@@ -200,7 +201,7 @@ function checkSwitchedOff({ state, host }: GuardContext): string | undefined {
 /**
  * Blocks if the host draws only standby power, which means that it was shut down. A hung host draws its usual power.
  */
-function checkStandbyDraw({ state, host }: GuardContext): string | undefined {
+function checkStandbyPowerDraw({ state, host }: GuardContext): string | undefined {
   const limit = state.policy.standbyWatts
   const outlets = host.levels[0] ?? []
   if (limit <= 0 || outlets.length === 0) return undefined

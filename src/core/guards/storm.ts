@@ -1,5 +1,5 @@
 import { formatDurationText, formatList } from '../format.ts'
-import { knownOffPredicate } from '../power/known-off.ts'
+import { createPoweredOffPredicate } from '../power/known-off.ts'
 import { isManagedElsewhere } from '../power/managed-elsewhere.ts'
 import { isAnyUpsOnBattery, upsesInUnknownState } from '../queries/supply.ts'
 import { getRoundState } from '../state/initial.ts'
@@ -21,7 +21,7 @@ export const stormGuards: readonly Guard[] = [{ code: 'storm', purposes: RECOVER
 export function unresponsiveHostNames(state: State, cluster: string): string[] {
   const names: string[] = []
   const unresolvableNames: string[] = []
-  const isKnownOff = knownOffPredicate(state)
+  const isKnownOff = createPoweredOffPredicate(state)
   for (const host of getPolicyIndex(state.policy).clusters.get(cluster) ?? []) {
     const liveState = state.liveHosts[host.name]
     if (isAlive(liveState)) continue

@@ -1,6 +1,11 @@
 import type { GuestMonitorState, GuestRecoveryPolicy, VmSample } from '../state/features/guests.ts'
 import { elapsedMs, type Instant } from '../time.ts'
-import { type GuestMonitorUpdate, recordPageFaults, recordRunState, resetIfProcessChanged } from './resets.ts'
+import {
+  clearObservationsIfProcessChanged,
+  type GuestMonitorUpdate,
+  recordPageFaults,
+  recordRunState,
+} from './resets.ts'
 
 const MINUTE_MS = 60_000
 /**
@@ -22,7 +27,7 @@ export function recordSample(
   now: Instant,
   maxGapMs: number,
 ): GuestMonitorUpdate {
-  const current = resetIfProcessChanged(before, sample)
+  const current = clearObservationsIfProcessChanged(before, sample)
   const { sampledAt } = current.observations
   const monitor =
     sampledAt !== undefined && elapsedMs(sampledAt, now) > maxGapMs ? { ...current, observations: {} } : current

@@ -13,7 +13,7 @@ import {
 } from '../cluster/testing/lab.ts'
 import { type GuestMonitorState, INITIAL_GUEST_MONITOR_STATE } from '../state/features/guests.ts'
 import { recordAgentPing, recordSample } from './activity.ts'
-import { decideRecovery, findExternalHold } from './recover.ts'
+import { decideRecovery, findClusterResetBlocker } from './recover.ts'
 
 const policy = {
   afterMs: 300_000,
@@ -93,10 +93,10 @@ test('an untrusted view, an unknown run state and unknown storages each hold a r
     NOW,
   )
   const vm = { ...model.guests[0]!, needs: ['local'] }
-  expect(findExternalHold(vm, model)).toBeUndefined()
-  expect(findExternalHold(vm, { ...model, trusted: false })?.code).toBe('cluster-unknown')
-  expect(findExternalHold({ ...vm, running: undefined }, model)?.code).toBe('cluster-unknown')
-  expect(findExternalHold({ ...vm, needs: undefined }, { ...model, storages: [] })?.code).toBe('storage')
+  expect(findClusterResetBlocker(vm, model)).toBeUndefined()
+  expect(findClusterResetBlocker(vm, { ...model, trusted: false })?.code).toBe('cluster-unknown')
+  expect(findClusterResetBlocker({ ...vm, running: undefined }, model)?.code).toBe('cluster-unknown')
+  expect(findClusterResetBlocker({ ...vm, needs: undefined }, { ...model, storages: [] })?.code).toBe('storage')
 })
 
 test('after a gap between two samples the signs of a hang are collected anew', () => {

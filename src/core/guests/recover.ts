@@ -46,20 +46,21 @@ export function decideRecovery(context: RecoveryContext): RecoveryDecision {
     return { action: 'nothing', monitorState: before }
   }
   const stallCause =
-    findExternalHold(guest, context.model, before.observations.sample?.lock) ?? findMultipleHangsHold(context)
+    findClusterResetBlocker(guest, context.model, before.observations.sample?.lock) ??
+    findMultipleHungGuestsBlocker(context)
   const monitorState =
     stallCause === undefined
       ? before
       : { ...before, observations: { ...before.observations, inactivityExplainedAt: now } }
   if (!isHung(monitorState, policy, now)) return { action: 'nothing', monitorState }
-  const hold = stallCause ?? findGuestHold(monitorState, context) ?? context.globalHold
+  const hold = stallCause ?? findGuestResetBlocker(monitorState, context) ?? context.globalHold
   return hold === undefined
-    ? { action: 'reset', monitorState: withResetCounted(monitorState, now) }
+    ? { action: 'reset', monitorState: recordRecoveryReset(monitorState, now) }
     : { action: 'hold', monitorState, hold }
 }
 
 /** Returns an external condition that could explain why a VM is stalled, or could keep it from booting again. */
-export function findExternalHold(guest: GuestModel, model: ClusterModel, lock = guest.lock): Hold | undefined {
+export function findClusterResetBlocker(guest: GuestModel, model: ClusterModel, lock = guest.lock): Hold | undefined {
   if (!model.trusted || guest.running !== true || model.sections.tasks?.fresh !== true) {
     return {
       code: 'cluster-unknown',
@@ -99,7 +100,7 @@ export function findGuestStorageProblem(
  * Another VM is considered hung if its state is `io-error` or `unresponsive`. An inactive VM is also considered hung if
  * it has missed a guest agent ping, or has been inactive for about as long as this VM.
  */
-function findMultipleHangsHold({ guest, model, guestStates, policy, now }: RecoveryContext): Hold | undefined {
+function findMultipleHungGuestsBlocker({ guest, model, guestStates, policy, now }: RecoveryContext): Hold | undefined {
   const guestInactiveMs = Math.max(
     policy.afterMs,
     inactiveMs(guestStates.get(guest.id) ?? INITIAL_GUEST_MONITOR_STATE, now),
@@ -125,7 +126,7 @@ function findMultipleHangsHold({ guest, model, guestStates, policy, now }: Recov
   }
 }
 
-function findGuestHold(
+function findGuestResetBlocker(
   { record, observations }: GuestMonitorState,
   { policy, now }: RecoveryContext,
 ): Hold | undefined {
@@ -156,7 +157,7 @@ function findGuestHold(
   }
 }
 
-function withResetCounted({ record, observations }: GuestMonitorState, now: Instant): GuestMonitorState {
+function recordRecoveryReset({ record, observations }: GuestMonitorState, now: Instant): GuestMonitorState {
   const resets = [...record.resets.filter((at) => elapsedMs(at, now) < DAY_MS), now]
   return {
     record: { ...record, resets, outageResets: record.outageResets + 1 },
@@ -176,7 +177,7 @@ export function wasResetInLastDay({ record }: GuestMonitorState, now: Instant): 
  * Returns the reason why the watchdog may not reset a hung VM, such as a failure of its own network. Dry-run mode is
  * checked last, so that it is reported only if nothing else blocks the reset.
  */
-export function findGlobalHold(state: State, target: HoldTarget, now: Instant): Hold | undefined {
+export function findGlobalResetBlocker(state: State, target: HoldTarget, now: Instant): Hold | undefined {
   const [hold] = listActiveHolds(state, 'guest-recovery', target, now)
   if (hold !== undefined && hold.code !== 'dry-run') return hold
   const hostName = target.guestHost

@@ -53,7 +53,7 @@ export function recordQemuEvent(
   const updatedRecord = { ...record, lines: [...record.lines, line].slice(-MAX_STORED_JOURNAL_LINES) }
   const unlogged = unloggedExpiryCount({ record, observations }, now)
   if (record.last === undefined || unlogged === 0)
-    return countExpiry({ record: updatedRecord, observations }, 'journal', now)
+    return recordNewExpiry({ record: updatedRecord, observations }, 'journal', now)
   return { record: { ...updatedRecord, last: { ...record.last, unlogged: unlogged - 1 } }, observations }
 }
 
@@ -61,7 +61,7 @@ export function recordQemuEvent(
  * Clears the observations of a VM when its QEMU process changes, so that a restore, rollback or migration is not
  * mistaken for a watchdog reset.
  */
-export function resetIfProcessChanged(monitor: GuestMonitorState, sample: VmSample): GuestMonitorState {
+export function clearObservationsIfProcessChanged(monitor: GuestMonitorState, sample: VmSample): GuestMonitorState {
   const { record, observations } = monitor
   // Also compare the uptime, because the PID may be the same after the node reboots.
   if (record.run.process === sample.process && sample.uptimeS >= (observations.sample?.uptimeS ?? 0)) return monitor
@@ -158,7 +158,7 @@ export function classifyUnexplainedRestart(
 function recordExpiry(monitor: GuestMonitorState, source: ResetSource, now: Instant): GuestMonitorUpdate {
   return isAwaitingSourceReport(monitor, source)
     ? markExpiryReported(monitor, source)
-    : countExpiry(monitor, source, now)
+    : recordNewExpiry(monitor, source, now)
 }
 
 function isAwaitingSourceReport({ record }: GuestMonitorState, source: ResetSource): boolean {
@@ -179,7 +179,7 @@ function unloggedExpiryCount({ record: { last } }: GuestMonitorState, now: Insta
   return last !== undefined && elapsedMs(last.at, now) < JOURNAL_LAG_MS ? last.unlogged : 0
 }
 
-function countExpiry(monitor: GuestMonitorState, source: ResetSource, now: Instant): GuestMonitorUpdate {
+function recordNewExpiry(monitor: GuestMonitorState, source: ResetSource, now: Instant): GuestMonitorUpdate {
   const { record, observations } = monitor
   const cause = source === 'balloon' ? 'probable' : 'watchdog'
   const last = { at: now, seenBy: [source], unlogged: source === 'journal' ? 0 : unloggedExpiryCount(monitor, now) + 1 }

@@ -19,24 +19,24 @@ export type SeriesDefinition = {
   readonly readTotal?: (values: RrdPoint['values']) => number | undefined
 }
 
-const fieldReader = (key: string) => (values: RrdPoint['values']) => values[key]
+const createFieldGetter = (key: string) => (values: RrdPoint['values']) => values[key]
 const ratioSeries = (name: string, usedKey: string, totalKey: string): SeriesDefinition => ({
   name,
   unit: 'ratio',
-  value: fieldReader(usedKey),
-  readTotal: fieldReader(totalKey),
+  value: createFieldGetter(usedKey),
+  readTotal: createFieldGetter(totalKey),
 })
 /** Builds a series whose mean is weighted by the number of CPU cores. */
 const coreWeightedSeries = (name: string, unit: HistoryUnit, key: string): SeriesDefinition => ({
   name,
   unit,
   value: ({ [key]: value, maxcpu }) => (value === undefined || maxcpu === undefined ? undefined : value * maxcpu),
-  readTotal: fieldReader('maxcpu'),
+  readTotal: createFieldGetter('maxcpu'),
 })
 const byteRateSeries = (name: string, key: string): SeriesDefinition => ({
   name,
   unit: 'bytes-per-second',
-  value: fieldReader(key),
+  value: createFieldGetter(key),
 })
 
 const NETWORK_SERIES = [byteRateSeries('in', 'netin'), byteRateSeries('out', 'netout')]

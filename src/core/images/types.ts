@@ -27,14 +27,14 @@ export type CheckedImage = {
   readonly link?: string
 }
 
-export type LocatedProblem = { readonly place: string; readonly why: string }
+export type ProblemWithLocation = { readonly place: string; readonly why: string }
 
 export type ImageReport = {
   readonly images: readonly CheckedImage[]
   /** The references that were not checked, such as templates. */
-  readonly skipped: readonly LocatedProblem[]
+  readonly skipped: readonly ProblemWithLocation[]
   /** The files and folders that could not be read. */
-  readonly unread: readonly LocatedProblem[]
+  readonly unread: readonly ProblemWithLocation[]
   /** For each registry that asked the client to back off, the wall-clock time at which requests may resume. */
   readonly pausedUntilMs: Readonly<Record<string, number>>
 }

@@ -1,12 +1,12 @@
-import { decideSettingRelease } from '../actions/shared-settings.ts'
+import { decideWhetherToRevert } from '../actions/shared-settings.ts'
 import { formatList } from '../format.ts'
 import type { DisarmRow } from '../state/features/disarm.ts'
 import { elapsedMs, isReached } from '../time.ts'
 import {
+  buildMuxActionStep,
   isWatchdogMuxMasked,
   isWatchdogMuxRunning,
   MAX_INSPECTION_AGE_MS,
-  muxActionStep,
   stepPermanentDisarm,
 } from './permanent-disarm.ts'
 import { checkDisarm, isDisarmedManually, needsHaDisarm } from './preconditions.ts'
@@ -27,10 +27,10 @@ export function rearmIfExpired(row: DisarmRow, observation: Pick<DisarmObservati
   const sentence = expiredBeforeRelease
     ? `Do not start work on ${row.node}: the disarm period expired before HA had released every watchdog. The node’s watchdog is being re-armed.`
     : 'The disarm period has expired, so the node’s watchdog is being re-armed.'
-  return withGoalArmed(row, observation, sentence)
+  return markForRearming(row, observation, sentence)
 }
 
-export function withGoalArmed(row: DisarmRow, { now }: Pick<DisarmObservation, 'now'>, note: string): DisarmRow {
+export function markForRearming(row: DisarmRow, { now }: Pick<DisarmObservation, 'now'>, note: string): DisarmRow {
   const { askedAt: _, settledAt: __, ...rest } = row
   return { ...rest, goal: 'armed', since: now, note }
 }
@@ -53,7 +53,7 @@ function nextDisarmingStep(row: DisarmRow, observation: DisarmObservation): Disa
     const isHeld = observation.armedState === 'disarmed' || observation.nodesHoldingWatchdog.length > 0
     if (!isManuallyDisarmed && (needsHaDisarm(observation) || (!row.permanent && isHeld))) return { do: 'disarm-ha' }
   }
-  const waitStep = row.mustRearmHa || isManuallyDisarmed ? awaitRelease(row, observation) : undefined
+  const waitStep = row.mustRearmHa || isManuallyDisarmed ? waitForHaToReleaseWatchdogs(row, observation) : undefined
   if (waitStep !== undefined) return waitStep
   if (row.permanent) return stepPermanentDisarm(row, observation)
   const warning = 'Until HA is re-armed, nodes will not fence themselves, and HA will not start or move guests.'
@@ -70,7 +70,7 @@ function nextDisarmingStep(row: DisarmRow, observation: DisarmObservation): Disa
 }
 
 /** Returns the step to take while HA has not released the watchdogs, or undefined once it has. */
-function awaitRelease(row: DisarmRow, observation: DisarmObservation): DisarmStep | undefined {
+function waitForHaToReleaseWatchdogs(row: DisarmRow, observation: DisarmObservation): DisarmStep | undefined {
   if (row.settledAt !== undefined) return undefined
   if (observation.trusted && observation.armedState === 'disarmed' && observation.nodesHoldingWatchdog.length === 0)
     return undefined
@@ -106,30 +106,30 @@ function nextArmingStep(row: DisarmRow, observation: DisarmObservation): DisarmS
   }
   return row.mustRearmHa
     ? restoreHa(row, observation)
-    : finishedStep(row, 'The node’s watchdog has been restored to its previous state.')
+    : buildFinalStep(row, 'The node’s watchdog has been restored to its previous state.')
 }
 
 function restoreWatchdogMux({ node }: DisarmRow, { inside, now }: DisarmObservation): DisarmStep | undefined {
   if (inside === undefined || elapsedMs(inside.at, now) > MAX_INSPECTION_AGE_MS) return { do: 'look' }
   if (!inside.ok) return { do: 'wait', sentence: inside.sentence }
   const { facts } = inside
-  if (isWatchdogMuxMasked(facts)) return muxActionStep('unmask-mux', `Unmasking watchdog-mux on ${node}.`)
+  if (isWatchdogMuxMasked(facts)) return buildMuxActionStep('unmask-mux', `Unmasking watchdog-mux on ${node}.`)
   if (isWatchdogMuxRunning(facts)) return undefined
   if (facts.marker) {
     const sentence = `A stale /run/watchdog-mux.active is preventing watchdog-mux on ${node} from starting. Reboot the node.`
     return { do: 'wait', sentence }
   }
-  return muxActionStep('start-mux', `Starting watchdog-mux on ${node}.`)
+  return buildMuxActionStep('start-mux', `Starting watchdog-mux on ${node}.`)
 }
 
 function restoreHa(row: DisarmRow, observation: DisarmObservation): DisarmStep {
   const { cluster } = row
-  const next = decideSettingRelease(observation.owners)
-  if (next.action === 'leave') return finishedStep(row, staysDisarmedMessage(cluster, next.reason))
+  const next = decideWhetherToRevert(observation.owners)
+  if (next.action === 'leave') return buildFinalStep(row, formatDeferredRearmMessage(cluster, next.reason))
   if (observation.trusted && (observation.armedState === 'armed' || observation.armedState === 'standby')) {
-    return finishedStep(row, `HA in cluster ${cluster} is armed again.`)
+    return buildFinalStep(row, `HA in cluster ${cluster} is armed again.`)
   }
-  if (next.action === 'wait') return { do: 'wait', sentence: staysDisarmedMessage(cluster, next.reason) }
+  if (next.action === 'wait') return { do: 'wait', sentence: formatDeferredRearmMessage(cluster, next.reason) }
   if (mayRepeatRequest(row, observation)) return { do: 'arm-ha' }
   const stateText = observation.trusted
     ? `its state is ${observation.armedState}`
@@ -137,10 +137,10 @@ function restoreHa(row: DisarmRow, observation: DisarmObservation): DisarmStep {
   return { do: 'wait', sentence: `Waiting for HA in cluster ${cluster} to be armed; ${stateText}.` }
 }
 
-export function staysDisarmedMessage(cluster: string, reason: string): string {
+export function formatDeferredRearmMessage(cluster: string, reason: string): string {
   return `HA in cluster ${cluster} will stay disarmed for ${reason} and be re-armed afterwards.`
 }
 
-function finishedStep({ node }: DisarmRow, sentence: string): DisarmStep {
+function buildFinalStep({ node }: DisarmRow, sentence: string): DisarmStep {
   return { do: 'forget', sentence: `${node}: ${sentence}` }
 }

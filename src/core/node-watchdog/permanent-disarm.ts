@@ -41,13 +41,13 @@ function stopWatchdogMux(row: DisarmRow, observation: DisarmObservation, facts: 
   if (facts.marker)
     return { do: 'wait', sentence: `watchdog-mux on ${node} still has clients. Waiting for them to disconnect.` }
   if (!isWatchdogMuxMasked(facts))
-    return muxActionStep('mask-mux', `Masking watchdog-mux on ${node}, so that it stays off after a reboot.`)
-  return muxActionStep('stop-mux', `Stopping watchdog-mux on ${node} now that it has no clients.`)
+    return buildMuxActionStep('mask-mux', `Masking watchdog-mux on ${node}, so that it stays off after a reboot.`)
+  return buildMuxActionStep('stop-mux', `Stopping watchdog-mux on ${node} now that it has no clients.`)
 }
 
 function verifyDeviceClosed({ node }: DisarmRow, facts: NodeWatchdogFacts): DisarmStep {
   if (!isWatchdogMuxMasked(facts))
-    return muxActionStep('mask-mux', `Masking watchdog-mux on ${node}, so that it stays off after a reboot.`)
+    return buildMuxActionStep('mask-mux', `Masking watchdog-mux on ${node}, so that it stays off after a reboot.`)
   const [holder] = facts.holders
   if (holder !== undefined) {
     const sentence = `watchdog-mux on ${node} is stopped, but ${holder.command} (PID ${holder.pid}) has ${holder.device} open.`
@@ -59,7 +59,7 @@ function verifyDeviceClosed({ node }: DisarmRow, facts: NodeWatchdogFacts): Disa
     return { do: 'wait', sentence }
   }
   if (facts.modules.some(({ name }) => name === 'softdog')) {
-    return muxActionStep('unload-softdog', `Unloading softdog on ${node} now that the watchdog device is closed.`)
+    return buildMuxActionStep('unload-softdog', `Unloading softdog on ${node} now that the watchdog device is closed.`)
   }
   const deviceState = facts.deviceNode ? 'closed and inactive; its driver stays loaded' : 'closed and removed'
   return { do: 'settle', sentence: `watchdog-mux on ${node} is stopped and masked, and the device is ${deviceState}.` }
@@ -73,6 +73,6 @@ export function isWatchdogMuxMasked({ units }: NodeWatchdogFacts): boolean {
   return /^masked/.test(units['watchdog-mux']?.enabled ?? '')
 }
 
-export function muxActionStep(action: MuxAction, sentence: string): DisarmStep {
+export function buildMuxActionStep(action: MuxAction, sentence: string): DisarmStep {
   return { do: 'act', muxAction: action, sentence }
 }

@@ -25,38 +25,38 @@ export function isDisarmedManually({ armedState, owners }: DisarmObservation): b
 export function checkDisarm(request: DisarmTarget, observation: DisarmObservation): Hold<DisarmRefusal> | undefined {
   const { node, cluster } = request
   if (!observation.trusted) {
-    return disarmRefusal(
+    return buildDisarmRefusal(
       'not-trusted',
       `Cannot disarm: no node with quorum has recently reported the status of cluster ${cluster}.`,
     )
   }
   if (!observation.isClusterMember)
-    return disarmRefusal('no-such-node', `Cluster ${cluster} has no node called ${node}.`)
+    return buildDisarmRefusal('no-such-node', `Cluster ${cluster} has no node called ${node}.`)
   if (observation.haActivity !== undefined)
-    return disarmRefusal('ha-transition', `${observation.haActivity} Try again when HA has finished.`)
+    return buildDisarmRefusal('ha-transition', `${observation.haActivity} Try again when HA has finished.`)
   if (observation.armedState === 'unknown' && observation.services.length > 0)
-    return haTooOldRefusal(observation.services)
+    return buildUnsupportedHaVersionRefusal(observation.services)
   if (request.permanent) return checkPermanentDisarm(request, observation)
   if (needsHaDisarm(observation) || observation.armedState === 'disarmed') return undefined
   if (observation.nodesHoldingWatchdog.length > 0)
-    return observation.armedState === 'unknown' ? stillHeldRefusal(cluster, observation) : undefined
+    return observation.armedState === 'unknown' ? buildWatchdogInUseRefusal(cluster, observation) : undefined
   const sentence = `HA in cluster ${cluster} manages no services, so the nodes will not fence themselves and there is nothing to disarm.`
-  return disarmRefusal('nothing-to-disarm', sentence)
+  return buildDisarmRefusal('nothing-to-disarm', sentence)
 }
 
 function checkPermanentDisarm(request: DisarmTarget, observation: DisarmObservation): Hold<DisarmRefusal> | undefined {
   const { node } = request
   if (!observation.isReachable) {
-    return disarmRefusal(
+    return buildDisarmRefusal(
       'no-inside',
       `SSH access is required to permanently stop watchdog-mux on ${node}. Configure ssh for its cluster.`,
     )
   }
-  if (!observation.online) return disarmRefusal('node-away', `${node} is offline in cluster ${request.cluster}.`)
+  if (!observation.online) return buildDisarmRefusal('node-away', `${node} is offline in cluster ${request.cluster}.`)
   if (observation.costsQuorum !== false && !request.acceptsQuorumLoss) {
     const verb = observation.costsQuorum ? 'would' : 'might'
     const sentence = `The cluster ${verb} lose quorum if ${node} were reset by accident. Nothing was changed. Use --accept-quorum-loss to proceed anyway.`
-    return disarmRefusal('quorum-cost', sentence)
+    return buildDisarmRefusal('quorum-cost', sentence)
   }
   return observation.inside?.ok === true ? checkMuxCanStop(node, observation.inside.facts) : undefined
 }
@@ -67,14 +67,14 @@ function checkPermanentDisarm(request: DisarmTarget, observation: DisarmObservat
  */
 export function checkMuxCanStop(node: string, facts: NodeWatchdogFacts): Hold<DisarmRefusal> | undefined {
   if (!facts.root)
-    return disarmRefusal(
+    return buildDisarmRefusal(
       'not-root',
       `The SSH user on ${node} is not root and cannot see which process has the watchdog device open.`,
     )
   const otherHolder = facts.holders.find((holder) => !isWatchdogMux(holder))
   if (otherHolder !== undefined) {
     const sentence = `${otherHolder.command} (PID ${otherHolder.pid}) also has ${otherHolder.device} open on ${node}, so the device would keep running.`
-    return disarmRefusal('device-held', sentence)
+    return buildDisarmRefusal('device-held', sentence)
   }
   if (facts.holders.length === 0) return undefined
   const unstoppableDevices = facts.devices.filter(({ state, nowayout }) => state !== 'inactive' && nowayout !== false)
@@ -83,7 +83,7 @@ export function checkMuxCanStop(node: string, facts: NodeWatchdogFacts): Hold<Di
     const sentence = isCertain
       ? `The watchdog device on ${node} cannot be stopped once it has started (nowayout), so stopping watchdog-mux would reset the node.`
       : `Could not determine whether the watchdog device on ${node} can be stopped, so stopping watchdog-mux might reset the node.`
-    return disarmRefusal('nowayout', sentence)
+    return buildDisarmRefusal('nowayout', sentence)
   }
   return undefined
 }
@@ -92,12 +92,12 @@ export function checkMuxCanStop(node: string, facts: NodeWatchdogFacts): Hold<Di
  * Refuses the disarm while an LRM without services still holds its watchdog, because the LRM's idle timeout cannot be
  * shortened.
  */
-function stillHeldRefusal(cluster: string, { nodesHoldingWatchdog }: DisarmObservation): Hold<DisarmRefusal> {
+function buildWatchdogInUseRefusal(cluster: string, { nodesHoldingWatchdog }: DisarmObservation): Hold<DisarmRefusal> {
   const verbPhrase = nodesHoldingWatchdog.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'
   const sentence =
     `HA in cluster ${cluster} no longer manages any services, but ${formatList(nodesHoldingWatchdog)} still ${verbPhrase}. An LRM releases its watchdog after ` +
     `${formatDurationText(LRM_IDLE_MS)} with no services to run. Until then, losing quorum would reset the node. Try again before you start work.`
-  return disarmRefusal('not-released', sentence)
+  return buildDisarmRefusal('not-released', sentence)
 }
 
 /**
@@ -105,15 +105,15 @@ function stillHeldRefusal(cluster: string, { nodesHoldingWatchdog }: DisarmObser
  * setting every service to `ignored`. This works because the HA manager drops ignored services, and an LRM without
  * services releases its watchdog.
  */
-function haTooOldRefusal(services: readonly string[]): Hold<DisarmRefusal> {
+function buildUnsupportedHaVersionRefusal(services: readonly string[]): Hold<DisarmRefusal> {
   const commands = services.map((sid) => `ha-manager set ${sid} --state ignored`)
   const sentence =
     'Disarming HA through the API requires pve-ha-manager 5.1.3 (Proxmox VE 9.2) or later. Instead, run on any node: ' +
     `${commands.join('; ')}. Each LRM releases its watchdog about 10 min later and logs "watchdog closed (disabled)". ` +
     `To arm HA again, set ${formatList(services)} back to started.`
-  return disarmRefusal('too-old', sentence)
+  return buildDisarmRefusal('too-old', sentence)
 }
 
-function disarmRefusal(code: DisarmRefusal, sentence: string): Hold<DisarmRefusal> {
+function buildDisarmRefusal(code: DisarmRefusal, sentence: string): Hold<DisarmRefusal> {
   return { code, sentence }
 }

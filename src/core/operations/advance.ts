@@ -3,10 +3,10 @@ import type { PowerOperation } from '../state/features/power.ts'
 import { listOperations } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
 import { isReached } from '../time.ts'
-import { stepOffPeriod } from './off-period.ts'
+import { advanceOffPeriod } from './off-period.ts'
 import { runChecksBeforePowerCut } from './prechecks.ts'
-import { startTurningOn, stepTurningOff } from './turning-off.ts'
-import { stepTurningOn } from './turning-on.ts'
+import { advancePowerOffPhase, startTurningOn } from './turning-off.ts'
+import { advancePowerOnPhase } from './turning-on.ts'
 
 /**
  * Advances each running power operation by one step. An operation that was just created is skipped until it has been
@@ -25,12 +25,12 @@ function advanceOperation(draft: Draft, operation: PowerOperation): void {
     case 'checking':
       return runChecksBeforePowerCut(draft, operation)
     case 'all-off':
-      return stepTurningOff(draft, operation)
+      return advancePowerOffPhase(draft, operation)
     case 'holding':
-      return stepOffPeriod(draft, operation)
+      return advanceOffPeriod(draft, operation)
     case 'all-on':
     case 'stuck':
-      return stepTurningOn(draft, operation)
+      return advancePowerOnPhase(draft, operation)
   }
 }
 

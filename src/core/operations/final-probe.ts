@@ -2,7 +2,7 @@ import { describeEvidence } from '../evidence/observe.ts'
 import { findHostPolicy } from '../power/arbiter.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Evidence } from '../state/features/evidence.ts'
-import { OFF_SEND_DEADLINE_MS, type PowerOperation } from '../state/features/power.ts'
+import { OFF_COMMAND_SEND_DEADLINE_MS, type PowerOperation } from '../state/features/power.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import { addMs, elapsedMs, type Instant, isReached } from '../time.ts'
 import { autoOnTimerSeconds, issueCommand, updateOperation } from './command.ts'
@@ -15,8 +15,8 @@ const FINAL_PROBE_PREFIX = 'last look: '
  * Returns the time limit for sending an OFF command, measured from the final probe or the operator's request. The
  * policy overrides the default only when the watchdog runs on an accelerated clock but the devices run in real time.
  */
-function offSendDeadlineMs({ state }: Draft): number {
-  return state.policy.offLeavesWithinMs ?? OFF_SEND_DEADLINE_MS
+function getOffCommandDeadlineMs({ state }: Draft): number {
+  return state.policy.offLeavesWithinMs ?? OFF_COMMAND_SEND_DEADLINE_MS
 }
 
 /**
@@ -30,7 +30,8 @@ export function ensureFreshFinalProbe(draft: Draft, operation: PowerOperation): 
   const { answeredAt } = probe
   if (answeredAt === undefined) return waitForFinalProbe(draft, operation, probe.askedAt)
   const wallAgeMs = draft.now.wallMs - answeredAt.wallMs
-  const isFresh = elapsedMs(answeredAt, draft.now) < offSendDeadlineMs(draft) && wallAgeMs < offSendDeadlineMs(draft)
+  const isFresh =
+    elapsedMs(answeredAt, draft.now) < getOffCommandDeadlineMs(draft) && wallAgeMs < getOffCommandDeadlineMs(draft)
   if (isFresh && probe.spent !== true && answeredAt.bootId === draft.now.bootId) return true
   repeatFinalProbe(draft, operation)
   return false
@@ -57,23 +58,26 @@ export function issueOffCommand(draft: Draft, operation: PowerOperation, index: 
   const baseTime = operation.finalProbe?.answeredAt ?? draft.now
   const hasTimer = operation.kind === 'cycle' && operation.outlets[index]?.deviceTimerAt !== undefined
   const timer = hasTimer ? { armSeconds: autoOnTimerSeconds(operation) } : {}
-  issueCommand(draft, operation, index, 'off', { sendBefore: addMs(baseTime, offSendDeadlineMs(draft)), ...timer })
+  issueCommand(draft, operation, index, 'off', {
+    sendBefore: addMs(baseTime, getOffCommandDeadlineMs(draft)),
+    ...timer,
+  })
 }
 
 /**
  * Reports whether a probe reply from the host should cancel the operation. This applies to operations that were started
  * because the host appeared to be dead.
  */
-const isCancelledByReply = ({ finalProbe, verifiesMapping }: PowerOperation): boolean =>
+const shouldCancelOnProbeReply = ({ finalProbe, verifiesMapping }: PowerOperation): boolean =>
   finalProbe !== undefined && verifiesMapping !== true
 
 /**
  * Keeps probing the host while an OFF command is in flight, which can take a minute. If the host replies, the operation
  * is cancelled.
  */
-export function keepProbingDuringOff(draft: Draft, operation: PowerOperation): void {
+export function keepProbingDuringPowerOff(draft: Draft, operation: PowerOperation): void {
   const probe = operation.finalProbe
-  if (probe === undefined || !isCancelledByReply(operation)) return
+  if (probe === undefined || !shouldCancelOnProbeReply(operation)) return
   if (!operation.outlets.some(({ offCommittedAt }) => offCommittedAt !== undefined)) return
   if (probe.answeredAt === undefined) return void waitForFinalProbe(draft, operation, probe.askedAt)
   const retryAt = addMs(probe.answeredAt, PROBE_INTERVAL_MS)
@@ -96,7 +100,7 @@ export function applyProbeResults(
     ({ sentAt }) => operation.allOffAt === undefined || !isReached(operation.allOffAt, sentAt),
   )
   const aliveResults = resultsBeforeOff.filter((result) => provesAlive(operation, host, result))
-  if (isCancelledByReply(operation) && aliveResults.length > 0 && operation.aborted === undefined) {
+  if (shouldCancelOnProbeReply(operation) && aliveResults.length > 0 && operation.aborted === undefined) {
     const sentence = `${operation.target} responded again before its power was cut (${describeEvidence(aliveResults)}).`
     return updateOperation(draft, operation.id, { aborted: { code: 'host-alive', sentence } })
   }

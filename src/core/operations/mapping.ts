@@ -2,7 +2,7 @@ import { findHostPolicy } from '../power/arbiter.ts'
 import { markMappingSuspect } from '../power/outlets.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Evidence, EvidenceByHost } from '../state/features/evidence.ts'
-import { isRecoveryTestCut, outletKey, type PowerOperation } from '../state/features/power.ts'
+import { isRecoveryTestPowerCut, outletKey, type PowerOperation } from '../state/features/power.ts'
 import { getClusterFeeds } from '../state/initial.ts'
 import { listOperations } from '../state/rows.ts'
 import { addMs, isReached } from '../time.ts'
@@ -12,7 +12,7 @@ import { applyProbeResults } from './final-probe.ts'
 /**
  * If a host still replies to probes this long after its outlet was confirmed off, another outlet must be powering it.
  */
-const STILL_ALIVE_AFTER_MS = 10_000
+const MAX_REPLY_AFTER_POWER_OFF_MS = 10_000
 /**
  * If another host stops responding within this time after an outlet is turned off, the outlet is assumed to power that
  * host.
@@ -39,7 +39,7 @@ function checkMapping(draft: Draft, operation: PowerOperation, evidenceByHost: E
   const offAt = operation.allOffAt
   if (offAt === undefined) return
   const formatOutlets = () => operation.outlets.map(({ ref }) => outletKey(ref)).join(', ')
-  const expectedDownAt = addMs(offAt, STILL_ALIVE_AFTER_MS)
+  const expectedDownAt = addMs(offAt, MAX_REPLY_AFTER_POWER_OFF_MS)
   const targetResults = (evidenceByHost.get(operation.target) ?? []).filter(({ sentAt }) =>
     isReached(expectedDownAt, sentAt),
   )
@@ -64,7 +64,7 @@ function checkMapping(draft: Draft, operation: PowerOperation, evidenceByHost: E
       if (mayHaveFencedItself(draft, operation, name)) return abortForUncertainMapping(draft, operation, sentence)
       // The other host lost power and will be down until it has booted. Mark its outlet mapping as suspect too, so that
       // recovery does not try to power-cycle it through the wrong outlet in the meantime.
-      if (isRecoveryTestCut(operation)) markMappingSuspect(draft, name, sentence)
+      if (isRecoveryTestPowerCut(operation)) markMappingSuspect(draft, name, sentence)
       return abortForWrongMapping(draft, operation, sentence)
     }
   }

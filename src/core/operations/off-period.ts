@@ -1,11 +1,11 @@
 import { formatDurationText } from '../format.ts'
 import { formatOutletSubject } from '../power/arbiter.ts'
 import type { Draft } from '../state/draft.ts'
-import { isRecoveryTestCut, outletKey, type PowerOperation } from '../state/features/power.ts'
+import { isRecoveryTestPowerCut, outletKey, type PowerOperation } from '../state/features/power.ts'
 import { getRoundState } from '../state/initial.ts'
 import { addMs, type Instant, isReached } from '../time.ts'
 import { issueCommand, updateOperation } from './command.ts'
-import { abortAndRestorePower, abortReasonIfBackOn, startTurningOn } from './turning-off.ts'
+import { abortAndRestorePower, detectUnexpectedPowerOn, startTurningOn } from './turning-off.ts'
 
 /**
  * The delays after a power cut at which the host is probed. A host that still replies is not powered by the outlet that
@@ -19,14 +19,14 @@ const RECOVERY_TEST_PROBE_DELAYS_MS: readonly number[] = [1_000, 5_000, ...MAPPI
  * Handles an operation whose outlets are confirmed to be off. A power cycle waits for its off time to pass, and a
  * power-off operation finishes.
  */
-export function stepOffPeriod(draft: Draft, operation: PowerOperation): void {
+export function advanceOffPeriod(draft: Draft, operation: PowerOperation): void {
   if (operation.aborted !== undefined) return abortAndRestorePower(draft, operation)
-  if (operation.kind === 'off') return finishRequestedOff(draft, operation)
-  const aborted = abortReasonIfBackOn(draft, operation)
+  if (operation.kind === 'off') return finishPowerOffOperation(draft, operation)
+  const aborted = detectUnexpectedPowerOn(draft, operation)
   if (aborted !== undefined) return abortAndRestorePower(draft, { ...operation, aborted })
   const end = offPeriodEnd(draft, operation)
   if (isReached(end, draft.now)) return endOffPeriod(draft, operation)
-  probeForMapping(draft, operation)
+  probeToVerifyOutletMapping(draft, operation)
   draft.scheduleWakeAt(end)
 }
 
@@ -57,8 +57,8 @@ export function offPeriodEnd(draft: Draft, operation: PowerOperation): Instant {
   return endByWallClock.monoMs < endAfterRestart.monoMs ? endByWallClock : endAfterRestart
 }
 
-function probeForMapping(draft: Draft, operation: PowerOperation): void {
-  const delaysMs = isRecoveryTestCut(operation) ? RECOVERY_TEST_PROBE_DELAYS_MS : MAPPING_PROBE_DELAYS_MS
+function probeToVerifyOutletMapping(draft: Draft, operation: PowerOperation): void {
+  const delaysMs = isRecoveryTestPowerCut(operation) ? RECOVERY_TEST_PROBE_DELAYS_MS : MAPPING_PROBE_DELAYS_MS
   const probesSent = operation.mappingProbes ?? delaysMs.length
   const delayMs = delaysMs[probesSent]
   if (delayMs === undefined || operation.allOffAt === undefined) return
@@ -74,7 +74,7 @@ function probeForMapping(draft: Draft, operation: PowerOperation): void {
  * Completes a power-off operation. The device's auto-on timer is disarmed first, because it would otherwise turn the
  * outlet back on.
  */
-function finishRequestedOff(draft: Draft, operation: PowerOperation): void {
+function finishPowerOffOperation(draft: Draft, operation: PowerOperation): void {
   for (const [index, outlet] of operation.outlets.entries()) {
     if (outlet.timerArmed !== 'yes') continue
     if (outlet.nextAt !== undefined && !isReached(outlet.nextAt, draft.now)) draft.scheduleWakeAt(outlet.nextAt)

@@ -8,7 +8,7 @@ import { endRequest } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
 import {
   formatOutletList,
-  isRecoveryTestCut,
+  isRecoveryTestPowerCut,
   OPERATION_NAMES,
   outletKey,
   type PowerOperation,
@@ -17,7 +17,7 @@ import { getHostRecord } from '../state/initial.ts'
 import { addMs, isReached } from '../time.ts'
 import { getSlowestCommandMs, issueCommand, updateOperation } from './command.ts'
 import { ensureFreshFinalProbe } from './final-probe.ts'
-import { recordRecoveryTestCut } from './recovery-test.ts'
+import { recordTestPowerCutProgress } from './recovery-test.ts'
 
 /** The number of attempts to reach a power device before the host's fallback device is used. */
 const MAX_IDENTIFY_ATTEMPTS = 3
@@ -120,7 +120,7 @@ export function blockingGuards(draft: Draft, operation: PowerOperation): Hold<Gu
 function beginPowerCut(draft: Draft, operation: PowerOperation): void {
   const slowestCommandMs = Math.max(...operation.outlets.map((outlet) => getSlowestCommandMs(draft, outlet)))
   const cycleSuffix = countCycle(draft, operation)
-  recordRecoveryTestCut(draft, operation, { hasBegun: true })
+  recordTestPowerCutProgress(draft, operation, { hasBegun: true })
   const liveState = draft.state.liveHosts[operation.target]
   if (liveState !== undefined) {
     draft.put('liveHosts', operation.target, {
@@ -197,7 +197,7 @@ export function cancelOperation(
 ): void {
   draft.put('operations', operation.id, undefined)
   endRequest(draft, operation.request.id)
-  recordRecoveryTestCut(draft, operation, { failure: { code, sentence } })
+  recordTestPowerCutProgress(draft, operation, { failure: { code, sentence } })
   const liveState = draft.state.liveHosts[operation.target]
   if (liveState !== undefined && operation.purpose === 'recovery') {
     const times = (liveState.abandoned?.times ?? 0) + 1
@@ -234,7 +234,8 @@ export function tryFallbackDevice(draft: Draft, operation: PowerOperation, reaso
     host === undefined ? undefined : firstUsableDeviceLevel(draft.state, host, operation.level + 1, operation.purpose)
   const refs = level === undefined ? undefined : host?.levels[level]
   // A recovery test never uses a fallback device, because it has checked only the outlets of the primary device.
-  if (request === undefined || level === undefined || refs === undefined || isRecoveryTestCut(operation)) return false
+  if (request === undefined || level === undefined || refs === undefined || isRecoveryTestPowerCut(operation))
+    return false
   draft.put('operations', operation.id, undefined)
   draft.report(
     'cycle-fallback',

@@ -1,14 +1,18 @@
-import { findActiveProof } from '../queries/proofs.ts'
+import { findActiveOutletTest } from '../queries/proofs.ts'
 import type { Draft } from '../state/draft.ts'
-import { isRecoveryTestCut, type PowerOperation } from '../state/features/power.ts'
-import type { RecoveryTestCut } from '../state/features/proofs.ts'
+import { isRecoveryTestPowerCut, type PowerOperation } from '../state/features/power.ts'
+import type { RecoveryTestPowerCut } from '../state/features/proofs.ts'
 
 /**
  * Copies the progress of a power operation into the state of its recovery test, because operations are deleted when
  * they finish. Does nothing if the operation is not part of a test.
  */
-export function recordRecoveryTestCut(draft: Draft, operation: PowerOperation, patch: Partial<RecoveryTestCut>): void {
-  const test = isRecoveryTestCut(operation) ? findActiveProof(draft.state) : undefined
+export function recordTestPowerCutProgress(
+  draft: Draft,
+  operation: PowerOperation,
+  patch: Partial<RecoveryTestPowerCut>,
+): void {
+  const test = isRecoveryTestPowerCut(operation) ? findActiveOutletTest(draft.state) : undefined
   if (test?.host.host !== operation.target || test.proof.cut === undefined) return
   const { run, host, proof } = test
   const updatedHost = { ...host, since: draft.now, proof: { ...proof, cut: { ...test.proof.cut, ...patch } } }

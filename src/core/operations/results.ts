@@ -10,8 +10,13 @@ import type {
 import { getMeta } from '../state/initial.ts'
 import { addMs, isReached } from '../time.ts'
 import { backoffMs, getSlowestCommandMs, updateOperation, updateOutletProgress } from './command.ts'
-import { handleIneffectiveOff, handleReadDuringOff, REREAD_INTERVAL_MS, recordOffConfirmed } from './turning-off.ts'
-import { handlePowerOnAcknowledged, handlePowerOnFailure, handleReadAfterOn } from './turning-on.ts'
+import {
+  handleIneffectiveOffCommand,
+  handleReadingDuringPowerOff,
+  REREAD_INTERVAL_MS,
+  recordPowerOffConfirmed,
+} from './turning-off.ts'
+import { handlePowerOnAcknowledged, handlePowerOnFailure, handleReadingAfterPowerOn } from './turning-on.ts'
 
 const IDENTIFY_BACKOFF_MAX_MS = 8_000
 const POWER_ON_IDENTIFY_MAX_BACKOFF_MS = 60_000
@@ -38,9 +43,9 @@ export function handleCommandResult(draft: Draft, id: string, result: CommandRes
     case 'identify':
       return handleIdentifyResult(draft, current, command, result)
     case 'arm':
-      return handleArmResult(draft, current, command, result)
+      return handleTimerArmResult(draft, current, command, result)
     case 'disarm':
-      return handleDisarmResult(draft, current, command, result)
+      return handleTimerDisarmResult(draft, current, command, result)
     case 'off':
       return handlePowerOffResult(draft, current, command, result)
     case 'on':
@@ -91,7 +96,7 @@ function handleIdentifyResult(draft: Draft, operation: PowerOperation, command: 
  * Records the result of arming the device's auto-on timer. The timer is only a backup, so the power cycle continues
  * even if arming failed.
  */
-function handleArmResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
+function handleTimerArmResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
   const ok = result.outcome === 'ok'
   // A command that timed out may still have armed the device's timer, so the timer has to be disarmed later.
   const mayBeArmed = ok || result.outcome === 'ambiguous'
@@ -103,7 +108,12 @@ function handleArmResult(draft: Draft, operation: PowerOperation, command: Comma
   draft.scheduleWakeIn(0)
 }
 
-function handleDisarmResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
+function handleTimerDisarmResult(
+  draft: Draft,
+  operation: PowerOperation,
+  command: Command,
+  result: CommandResult,
+): void {
   // A device without a timer has nothing to disarm.
   const done = result.outcome === 'ok' || (result.outcome === 'failed' && result.code === 'not-supported')
   updateOutletProgress(draft, operation.id, command.outletIndex, {
@@ -124,7 +134,7 @@ function handlePowerOffResult(draft: Draft, operation: PowerOperation, command: 
     return
   }
   if (result.outcome === 'ok' && result.reading?.state === 'off')
-    return recordOffConfirmed(draft, operation, command.outletIndex)
+    return recordPowerOffConfirmed(draft, operation, command.outletIndex)
   if (sent) {
     updateOutletProgress(draft, operation.id, command.outletIndex, {
       offMayLandUntil: mayApplyUntil,
@@ -132,7 +142,7 @@ function handlePowerOffResult(draft: Draft, operation: PowerOperation, command: 
     })
     return draft.scheduleWakeIn(REREAD_INTERVAL_MS)
   }
-  handleIneffectiveOff(
+  handleIneffectiveOffCommand(
     draft,
     operation,
     command.outletIndex,
@@ -152,7 +162,7 @@ function handlePowerOnResult(draft: Draft, operation: PowerOperation, command: C
 function handleReadResult(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
   const progress = operation.outlets[command.outletIndex] as OutletProgress
   const state = result.outcome === 'ok' ? (result.reading?.state ?? 'unknown') : 'unknown'
-  if (progress.step === 'settling') return handleReadAfterOn(draft, operation, command.outletIndex, state)
+  if (progress.step === 'settling') return handleReadingAfterPowerOn(draft, operation, command.outletIndex, state)
   if (progress.step !== 'turning-off') return
   const isOffPending = progress.offMayLandUntil !== undefined && !isReached(progress.offMayLandUntil, draft.now)
   if (state === 'unknown' && !isOffPending) {
@@ -160,5 +170,5 @@ function handleReadResult(draft: Draft, operation: PowerOperation, command: Comm
     updateOperation(draft, operation.id, { aborted: { code: 'off-unverified', sentence } })
     return draft.scheduleWakeIn(0)
   }
-  handleReadDuringOff(draft, operation, command.outletIndex, state)
+  handleReadingDuringPowerOff(draft, operation, command.outletIndex, state)
 }

@@ -10,7 +10,7 @@ import {
   updateOperation,
   updateOutletProgress,
 } from './command.ts'
-import { ensureFreshFinalProbe, issueOffCommand, keepProbingDuringOff } from './final-probe.ts'
+import { ensureFreshFinalProbe, issueOffCommand, keepProbingDuringPowerOff } from './final-probe.ts'
 import { blockingGuards } from './prechecks.ts'
 
 const MAX_POWER_OFF_ATTEMPTS = 3
@@ -20,24 +20,24 @@ export const REREAD_INTERVAL_MS = 2_000
 /**
  * Turns off the operation's outlets and verifies their state. The safety guards are rechecked before each OFF command.
  */
-export function stepTurningOff(draft: Draft, operation: PowerOperation): void {
+export function advancePowerOffPhase(draft: Draft, operation: PowerOperation): void {
   if (operation.aborted !== undefined) return abortAndRestorePower(draft, operation)
   for (const index of operation.outlets.keys()) {
     const current = draft.state.operations[operation.id]
     if (current === undefined || current.aborted !== undefined) break
-    stepOutletOff(draft, current, index)
+    advanceOutletPowerOff(draft, current, index)
   }
   const current = draft.state.operations[operation.id]
   if (current === undefined) return
-  const aborted = current.aborted ?? abortReasonIfBackOn(draft, current)
+  const aborted = current.aborted ?? detectUnexpectedPowerOn(draft, current)
   if (aborted !== undefined) return abortAndRestorePower(draft, { ...current, aborted })
   if (current.outlets.every(({ step, command }) => step === 'off' && command === undefined))
     beginOffPeriod(draft, current)
-  else keepProbingDuringOff(draft, current)
+  else keepProbingDuringPowerOff(draft, current)
 }
 
 /** Returns a reason to abort if a user or the device itself has turned an outlet back on after it was confirmed off. */
-export function abortReasonIfBackOn(draft: Draft, { outlets }: PowerOperation): PowerOperation['aborted'] {
+export function detectUnexpectedPowerOn(draft: Draft, { outlets }: PowerOperation): PowerOperation['aborted'] {
   for (const { ref, step, offConfirmedAt } of outlets) {
     const device = draft.state.liveDevices[ref.device]
     const reading = device?.identityOk === false ? undefined : device?.readings[ref.outlet]
@@ -48,7 +48,7 @@ export function abortReasonIfBackOn(draft: Draft, { outlets }: PowerOperation): 
   return undefined
 }
 
-function stepOutletOff(draft: Draft, operation: PowerOperation, index: number): void {
+function advanceOutletPowerOff(draft: Draft, operation: PowerOperation, index: number): void {
   const outlet = operation.outlets[index] as OutletProgress
   if (outlet.command !== undefined || outlet.step === 'off') return
   if (outlet.nextAt !== undefined && !isReached(outlet.nextAt, draft.now)) return draft.scheduleWakeAt(outlet.nextAt)
@@ -66,7 +66,7 @@ function stepOutletOff(draft: Draft, operation: PowerOperation, index: number): 
   if (outlet.offMayLandUntil !== undefined) return issueCommand(draft, operation, index, 'read')
   // A single final probe of the host is used for all outlets, so wait until every device is ready to switch off before
   // probing.
-  if (operation.outlets.some(isPreparingForOff) || !ensureFreshFinalProbe(draft, operation)) return
+  if (operation.outlets.some(isPreparingForPowerOff) || !ensureFreshFinalProbe(draft, operation)) return
   const refusals = blockingGuards(draft, operation)
   if (refusals.length > 0) {
     const sentence = refusals.map((refusal) => refusal.sentence).join(' ')
@@ -79,7 +79,7 @@ function stepOutletOff(draft: Draft, operation: PowerOperation, index: number): 
   issueOffCommand(draft, operation, index)
 }
 
-function isPreparingForOff({ step, identityOk }: OutletProgress): boolean {
+function isPreparingForPowerOff({ step, identityOk }: OutletProgress): boolean {
   return step === 'arming' || (step === 'turning-off' && identityOk !== true)
 }
 
@@ -87,7 +87,7 @@ function isPreparingForOff({ step, identityOk }: OutletProgress): boolean {
  * Handles an OFF command that is known to have had no effect. Before the command is retried, the device's identity is
  * verified and the host is probed again.
  */
-export function handleIneffectiveOff(
+export function handleIneffectiveOffCommand(
   draft: Draft,
   operation: PowerOperation,
   index: number,
@@ -117,14 +117,14 @@ export function handleIneffectiveOff(
  * Handles the result of reading an outlet that is being turned off. If the outlet is off, the power cut is confirmed.
  * If it is still on, it is read again until the OFF command can no longer take effect.
  */
-export function handleReadDuringOff(
+export function handleReadingDuringPowerOff(
   draft: Draft,
   operation: PowerOperation,
   index: number,
   state: 'on' | 'off' | 'unknown',
 ): void {
   const outlet = operation.outlets[index] as OutletProgress
-  if (state === 'off') return recordOffConfirmed(draft, operation, index)
+  if (state === 'off') return recordPowerOffConfirmed(draft, operation, index)
   const isOffPending = outlet.offMayLandUntil !== undefined && !isReached(outlet.offMayLandUntil, draft.now)
   // Reading the outlet does not count as an attempt to turn it off.
   updateOutletProgress(draft, operation.id, index, {
@@ -132,7 +132,7 @@ export function handleReadDuringOff(
     nextAt: addMs(draft.now, REREAD_INTERVAL_MS),
   })
   if (isOffPending || state === 'unknown') return draft.scheduleWakeIn(REREAD_INTERVAL_MS)
-  handleIneffectiveOff(
+  handleIneffectiveOffCommand(
     draft,
     operation,
     index,
@@ -141,7 +141,7 @@ export function handleReadDuringOff(
   )
 }
 
-export function recordOffConfirmed(draft: Draft, operation: PowerOperation, index: number): void {
+export function recordPowerOffConfirmed(draft: Draft, operation: PowerOperation, index: number): void {
   updateOutletProgress(draft, operation.id, index, {
     step: 'off',
     offConfirmedAt: draft.now,

@@ -6,7 +6,7 @@ import { endRequest } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
 import {
   formatOutletList,
-  isRecoveryTestCut,
+  isRecoveryTestPowerCut,
   OPERATION_NAMES,
   type OutletProgress,
   outletKey,
@@ -17,7 +17,7 @@ import type { HostRecord } from '../state/types.ts'
 import { addMs, elapsedMs, type Instant, isReached } from '../time.ts'
 import { AUTO_ON_TIMER_MARGIN_MS, backoffMs, issueCommand, updateOperation, updateOutletProgress } from './command.ts'
 import { tryFallbackDevice } from './prechecks.ts'
-import { recordRecoveryTestCut } from './recovery-test.ts'
+import { recordTestPowerCutProgress } from './recovery-test.ts'
 import { startWakeOnLan } from './wake-on-lan.ts'
 
 /**
@@ -34,12 +34,12 @@ const MAX_TIMER_DISARM_ATTEMPTS = 2
  * Turns on the operation's outlets and verifies their state, retrying indefinitely. It checks the device's identity
  * first, but does not check the safety guards.
  */
-export function stepTurningOn(draft: Draft, operation: PowerOperation): void {
+export function advancePowerOnPhase(draft: Draft, operation: PowerOperation): void {
   const since = operation.turningOnSince ?? draft.now
   if (operation.turningOnSince === undefined) updateOperation(draft, operation.id, { turningOnSince: since })
   for (const index of operation.outlets.keys()) {
     const current = draft.state.operations[operation.id]
-    if (current !== undefined) stepOutletOn(draft, current, index)
+    if (current !== undefined) advanceOutletPowerOn(draft, current, index)
   }
   const current = draft.state.operations[operation.id]
   if (current === undefined) return
@@ -55,7 +55,7 @@ function needsTimerDisarm({ timerArmed, attempts }: OutletProgress): boolean {
   return timerArmed === 'yes' && attempts < MAX_TIMER_DISARM_ATTEMPTS
 }
 
-function stepOutletOn(draft: Draft, operation: PowerOperation, index: number): void {
+function advanceOutletPowerOn(draft: Draft, operation: PowerOperation, index: number): void {
   const outlet = operation.outlets[index] as OutletProgress
   if (outlet.command !== undefined) return
   if (outlet.nextAt !== undefined && !isReached(outlet.nextAt, draft.now)) return draft.scheduleWakeAt(outlet.nextAt)
@@ -86,7 +86,7 @@ function computeReadBackTime(offPendingUntil: Instant, fallback: Instant): Insta
   return offPendingUntil.bootId === fallback.bootId ? addMs(offPendingUntil, READ_BACK_DELAY_MS) : fallback
 }
 
-export function handleReadAfterOn(
+export function handleReadingAfterPowerOn(
   draft: Draft,
   operation: PowerOperation,
   index: number,
@@ -157,7 +157,11 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
   }
   reportOperationResult(draft, operation, eventContext)
   const { aborted: failure, allOffAt: offAt } = operation
-  recordRecoveryTestCut(draft, operation, failure ? { failure } : { offAt, onAt: poweredOnAt(operation) ?? draft.now })
+  recordTestPowerCutProgress(
+    draft,
+    operation,
+    failure ? { failure } : { offAt, onAt: poweredOnAt(operation) ?? draft.now },
+  )
   draft.scheduleWakeIn(0)
   // If the outlet never went off, the host was not affected, so its fallback power device may be tried at once.
   if (operation.aborted?.code === 'off-failed' && tryFallbackDevice(draft, operation, operation.aborted.sentence))
@@ -175,7 +179,7 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
     draft.updateHostRecord(host.name, {
       bootGraceUntil: addMs(draft.now, host.bootGraceMs),
       ...outageWithCycledOutlets(draft, operation),
-      ...(operation.verifiesMapping === true && !isRecoveryTestCut(operation) && operation.aborted === undefined
+      ...(operation.verifiesMapping === true && !isRecoveryTestPowerCut(operation) && operation.aborted === undefined
         ? {
             verifying: {
               operation: operation.id,
@@ -194,7 +198,7 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
     startWakeOnLan(
       draft,
       host,
-      isRecoveryTestCut(operation) && host.wakeOnLan !== undefined ? 'operator' : operation.purpose,
+      isRecoveryTestPowerCut(operation) && host.wakeOnLan !== undefined ? 'operator' : operation.purpose,
     )
   }
   if (operation.kind === 'cycle' && wasPowerCut) draft.updateMeta({ lastCycleEndedAt: draft.now })

@@ -7,7 +7,7 @@ import { getHostRecord } from '../state/initial.ts'
 import { getPolicyIndex } from '../state/policy-index.ts'
 import type { OperatorRequest } from '../state/types.ts'
 import { addMs } from '../time.ts'
-import { handlePostponeRequest, pauseDuringOutageWarning } from './postpone-order.ts'
+import { handlePostponeRequest, listPauseWarnings } from './postpone-order.ts'
 import { refuseOperatorRequest, respondToOperator, unknownHostMessage } from './respond.ts'
 import { handleSwitchRequest } from './switch-order.ts'
 
@@ -55,7 +55,7 @@ function pauseRecovery(draft: Draft, order: Extract<OperatorRequest, { order: 'p
   const durationPhrase = order.forMs === undefined ? 'until resumed' : `for ${formatDurationText(order.forMs)}`
   const sentence = `Recovery of ${targetLabel} is paused ${durationPhrase}. A power cycle already in progress will finish.`
   draft.report('claim-made', `${order.by}: ${sentence}`, order.target === '*' ? {} : { host: order.target })
-  respondToOperator(draft, true, 'paused', [sentence, ...pauseDuringOutageWarning(draft.state)].join(' '))
+  respondToOperator(draft, true, 'paused', [sentence, ...listPauseWarnings(draft.state)].join(' '))
 }
 
 function resumeRecovery(draft: Draft, order: Extract<OperatorRequest, { order: 'resume' }>): void {

@@ -31,7 +31,7 @@ export function handlePostponeRequest(draft: Draft, order: Extract<OperatorReque
  * Returns a warning that pausing recovery does not prevent a shutdown during a power failure. The warning appears in
  * the preview of a pause request and in the response.
  */
-export function pauseDuringOutageWarning({ policy }: State): string[] {
+export function listPauseWarnings({ policy }: State): string[] {
   if (policy.ups === undefined) return []
   return [
     'Pausing does not prevent hosts from being shut down during a power failure. To delay the shutdown, use Postpone on the web page or `proxmox-watchdog ups postpone DURATION`.',

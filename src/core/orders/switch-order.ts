@@ -1,5 +1,5 @@
 import type { GuardCode, Hold } from '../codes.ts'
-import { asClause, formatDurationText } from '../format.ts'
+import { formatDurationText, stripFinalPeriod } from '../format.ts'
 import { listPowerCutHolds } from '../guards/evaluate.ts'
 import { resolveWakeOnLan, startWakeOnLan } from '../operations/wake-on-lan.ts'
 import {
@@ -54,8 +54,8 @@ export function handleSwitchRequest(draft: Draft, order: SwitchOrder): void {
   if (order.goal === 'on' && missingOutletRefusal !== undefined && !isTurnedOffByWatchdog(draft, target)) {
     return refuseOperatorRequest(draft, order, missingOutletRefusal.code, missingOutletRefusal.sentence, target)
   }
-  if (order.goal === 'on' && host !== undefined && isDownWithPower(draft, host))
-    return startPoweredHost(draft, order, host)
+  if (order.goal === 'on' && host !== undefined && isPoweredButDown(draft, host))
+    return wakePoweredHost(draft, order, host)
   if (order.goal === 'on') return turnOn(draft, order, target)
   if (refusals.length > 0) {
     const [first] = refusals as [Hold<GuardCode>]
@@ -143,7 +143,7 @@ function isTurnedOffByWatchdog({ state }: Draft, target: string): boolean {
  * Outlet readings from before the host stopped responding are ignored, because the outlet may have been turned off
  * since. They are accepted if the host is known to have shut down cleanly.
  */
-function isDownWithPower(draft: Draft, host: HostPolicy): boolean {
+function isPoweredButDown(draft: Draft, host: HostPolicy): boolean {
   const { state, now } = draft
   const liveState = state.liveHosts[host.name]
   if (liveState === undefined || isTurnedOffByWatchdog(draft, host.name)) return false
@@ -166,7 +166,7 @@ function isDownWithPower(draft: Draft, host: HostPolicy): boolean {
  * Uses Wake-on-LAN to start a host whose outlets are already on. Refuses the request if Wake-on-LAN is not configured.
  * The alternative would be a power cycle, which the operator must request explicitly.
  */
-function startPoweredHost(draft: Draft, order: SwitchOrder, host: HostPolicy): void {
+function wakePoweredHost(draft: Draft, order: SwitchOrder, host: HostPolicy): void {
   const { name } = host
   if (resolveWakeOnLan(draft.state.policy, host) !== undefined) {
     draft.updateHostRecord(name, { bootGraceUntil: addMs(draft.now, host.bootGraceMs) })
@@ -194,7 +194,7 @@ function wakeHostOnRequest(draft: Draft, order: SwitchOrder, host: HostPolicy): 
     )
   }
   startWakeOnLan(draft, host, 'operator')
-  draft.report('claim-made', `${order.by} asked for ${name} to be turned on: ${asClause(order.reason)}.`, {
+  draft.report('claim-made', `${order.by} asked for ${name} to be turned on: ${stripFinalPeriod(order.reason)}.`, {
     host: name,
   })
   respondToOperator(draft, true, 'turning-on', `${name} is being started with Wake-on-LAN.`)
@@ -280,5 +280,5 @@ function createOperatorRequest(
   // Emit an event with the operator's name, because the power operation's own events do not include it.
   const action =
     order.goal === 'cycle' ? `a power cycle of ${order.target}` : `${order.target} to be turned ${order.goal}`
-  draft.report('claim-made', `${order.by} asked for ${action}: ${asClause(order.reason)}.`, { host: target })
+  draft.report('claim-made', `${order.by} asked for ${action}: ${stripFinalPeriod(order.reason)}.`, { host: target })
 }

@@ -1,7 +1,7 @@
 import { elapsedSinceMs } from '../state/elapsed.ts'
 import { outletKey } from '../state/features/power.ts'
 import { getMeta } from '../state/initial.ts'
-import type { FoundBreadcrumb, State } from '../state/types.ts'
+import type { LoadedBreadcrumb, State } from '../state/types.ts'
 import { type Instant, isReached } from '../time.ts'
 
 export type LeadershipStatus = {
@@ -20,7 +20,7 @@ export type LeadershipStatus = {
  */
 export function decideBreadcrumbAction(
   state: State,
-  breadcrumb: FoundBreadcrumb,
+  breadcrumb: LoadedBreadcrumb,
   leadership: LeadershipStatus,
   now: Instant,
 ): 'wait' | 'pay' | 'forget' {

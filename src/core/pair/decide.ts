@@ -5,10 +5,10 @@ import { discardEvidenceAfterStall } from '../evidence/observe.ts'
 import { countWitnesses } from '../guards/instances.ts'
 import { Draft } from '../state/draft.ts'
 import { getRoundState } from '../state/initial.ts'
-import type { Decision, Input, PairInput, State } from '../state/types.ts'
+import type { Decision, Input, MultiInstanceInput, State } from '../state/types.ts'
 import type { Instant } from '../time.ts'
 import { decideAsNonLeader } from './non-leader.ts'
-import { extendPendingOffDeadlines, recordTakeover } from './takeover.ts'
+import { extendOffCommandDeadlines, recordTakeover } from './takeover.ts'
 
 /**
  * The variant of `decide` for deployments with multiple instances. The leader runs the same logic as a standalone
@@ -16,13 +16,13 @@ import { extendPendingOffDeadlines, recordTakeover } from './takeover.ts'
  */
 export function decideWithMultipleInstances(state: State, input: Input, now: Instant, step?: DecisionStep): Decision {
   const draftBefore = new Draft(state, now)
-  if (input.kind === 'pair') applyPairInput(draftBefore, input)
+  if (input.kind === 'pair') applyMultiInstanceInput(draftBefore, input)
   if (getRoundState(draftBefore.state).pair?.role !== 'leader')
     return mergeDecisions(draftBefore.toDecision(), decideAsNonLeader(draftBefore.state, input, now))
   const takeover = input.kind === 'pair' ? input.takeover : undefined
   const decision = decide(draftBefore.state, asSingleInstanceInput(input), now, step)
   const draftAfter = new Draft(decision.state, now)
-  if (takeover !== undefined) extendPendingOffDeadlines(draftAfter)
+  if (takeover !== undefined) extendOffCommandDeadlines(draftAfter)
   if (input.kind === 'pair' || input.kind === 'round') trackMissingWitnesses(draftAfter)
   const events = decision.events.filter(({ code }) => code !== 'watchdog-started')
   return mergeDecisions(mergeDecisions(draftBefore.toDecision(), { ...decision, events }), draftAfter.toDecision())
@@ -37,7 +37,10 @@ function asSingleInstanceInput(input: Input): Input {
   return { kind: 'started', breadcrumbs: input.takeover.breadcrumbs }
 }
 
-function applyPairInput(draft: Draft, { pair, rows = [], takeover, uncertaintyReason, wasStalled }: PairInput): void {
+function applyMultiInstanceInput(
+  draft: Draft,
+  { pair, rows = [], takeover, uncertaintyReason, wasStalled }: MultiInstanceInput,
+): void {
   const previousPair = getRoundState(draft.state).pair
   const isSameRole = previousPair?.role === pair.role
   draft.updateProbeRound({ pair: { ...pair, aloneSince: isSameRole ? previousPair.aloneSince : undefined } })

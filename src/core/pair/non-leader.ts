@@ -1,7 +1,7 @@
 import { updateBuiltInAlerts } from '../alerts/own/update-alerts.ts'
 import { BUILT_IN_ALERTS } from '../checks/catalog.ts'
 import type { EventCode } from '../codes.ts'
-import { observe } from '../decide.ts'
+import { recordInput } from '../decide.ts'
 import { discardEvidenceAfterStall } from '../evidence/observe.ts'
 import { append } from '../large-arrays.ts'
 import { respondToOperator } from '../orders/respond.ts'
@@ -55,7 +55,7 @@ export function decideAsNonLeader(state: State, input: Input, now: Instant): Dec
 
 function recordLocalObservations(draft: Draft, input: Input, isDetached: boolean): void {
   const scratchDraft = new Draft(draft.state, draft.now)
-  observe(scratchDraft, input)
+  recordInput(scratchDraft, input)
   for (const change of scratchDraft.changes) {
     const shouldKeep = !isDurable(change) || (isDetached && change.collection === 'upsUnits')
     if (shouldKeep) draft.put(change.collection, change.key, change.value)

@@ -22,7 +22,7 @@ export type SharedClockMapping = {
 
 const EARLIER_BOOT_ID = 'before-this-boot'
 
-export function sharedClockMsAt({ pairMs, at }: SharedClockMapping, now: Instant): number {
+export function toSharedClockMs({ pairMs, at }: SharedClockMapping, now: Instant): number {
   return pairMs + elapsedMs(at, now)
 }
 
@@ -42,10 +42,10 @@ export function updateClockMapping(
   const measured = { pairMs: head.pairMs, at: now, isGuess: false }
   if (current === undefined || current.at.bootId !== now.bootId) {
     if (maxAgeMs !== undefined) return measured
-    const estimateMs = current === undefined ? head.pairMs + now.wallMs - head.wallMs : sharedClockMsAt(current, now)
+    const estimateMs = current === undefined ? head.pairMs + now.wallMs - head.wallMs : toSharedClockMs(current, now)
     return { pairMs: Math.max(head.pairMs, estimateMs), at: now, isGuess: true }
   }
-  const ageMs = sharedClockMsAt(current, now) - head.pairMs
+  const ageMs = toSharedClockMs(current, now) - head.pairMs
   if (maxAgeMs !== undefined && (current.isGuess || ageMs > maxAgeMs)) return measured
   // A negative age means that the local clock is slow or was stopped.
   return ageMs < -CLOCK_TOLERANCE_MS ? { ...measured, isGuess: current.isGuess } : current
@@ -58,7 +58,7 @@ const CLOCK_TOLERANCE_MS = 1_000
 
 /** Serializes a row for etcd, converting its timestamps to the clock that the instances share. */
 export function encodeRow(row: unknown, mapping: SharedClockMapping, now: Instant): string {
-  const nowMs = sharedClockMsAt(mapping, now)
+  const nowMs = toSharedClockMs(mapping, now)
   return JSON.stringify(row, (_field, value: unknown) => {
     if (!isInstant(value)) return value
     const offsetMs = value.bootId === now.bootId ? value.monoMs - now.monoMs : value.wallMs - now.wallMs
@@ -82,7 +82,7 @@ export function decodeRow(text: string, mapping: SharedClockMapping, now: Instan
  * or the time predates this machine's boot. It is then treated like any timestamp from before a reboot.
  */
 export function toLocalInstant(pairMs: number, mapping: SharedClockMapping, now: Instant): Instant {
-  const at = addMs(now, pairMs - sharedClockMsAt(mapping, now))
+  const at = addMs(now, pairMs - toSharedClockMs(mapping, now))
   return mapping.isGuess || at.monoMs < 0 ? { ...at, bootId: EARLIER_BOOT_ID, monoMs: pairMs } : at
 }
 

@@ -3,7 +3,7 @@ import { getSlowestCommandMs, updateOutletProgress } from '../operations/command
 import type { Draft } from '../state/draft.ts'
 import { elapsedSinceMs } from '../state/elapsed.ts'
 import {
-  OFF_SEND_DEADLINE_MS,
+  OFF_COMMAND_SEND_DEADLINE_MS,
   OPERATION_NAMES,
   type OutletProgress,
   outletKey,
@@ -29,7 +29,7 @@ export function recordTakeover(draft: Draft, { name, from, leaseMs }: Takeover):
   const pendingRestores = Object.fromEntries(
     Object.entries(inheritedPowerOns).filter(([, { until }]) => !isReached(until, draft.now)),
   )
-  for (const { operation, outlet } of outletsPossiblyOff(draft.state)) {
+  for (const { operation, outlet } of listPossiblyOffOutlets(draft.state)) {
     const offElapsedMs =
       outlet.offConfirmedAt === undefined ? 0 : elapsedSinceMs(draft.state, outlet.offConfirmedAt, draft.now)
     // The former leader may take one etcd lease period to notice that it has lost leadership. After that, allow time
@@ -50,7 +50,7 @@ export function recordTakeover(draft: Draft, { name, from, leaseMs }: Takeover):
 }
 
 /** Returns the outlets that a running power cycle may have turned off. */
-export function outletsPossiblyOff(state: State): { operation: PowerOperation; outlet: OutletProgress }[] {
+export function listPossiblyOffOutlets(state: State): { operation: PowerOperation; outlet: OutletProgress }[] {
   return Object.values(state.operations)
     .filter(({ kind }) => kind === 'cycle')
     .flatMap((operation) =>
@@ -75,8 +75,8 @@ function discardReading(draft: Draft, { ref }: OutletProgress): void {
  * Extends the deadlines by which pending OFF commands may still take effect. The former leader may still be running, so
  * it may yet send the last command that it committed to etcd.
  */
-export function extendPendingOffDeadlines(draft: Draft): void {
-  const sendDeadlineMs = draft.state.policy.offLeavesWithinMs ?? OFF_SEND_DEADLINE_MS
+export function extendOffCommandDeadlines(draft: Draft): void {
+  const sendDeadlineMs = draft.state.policy.offLeavesWithinMs ?? OFF_COMMAND_SEND_DEADLINE_MS
   for (const { id, outlets } of Object.values(draft.state.operations)) {
     for (const [index, { offMayLandUntil }] of outlets.entries()) {
       if (offMayLandUntil !== undefined)

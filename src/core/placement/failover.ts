@@ -138,7 +138,9 @@ class HaRecoverySimulation {
     const replica = findReplicaJob(this.#site, guest, firstChoice)
     const risk = this.#reserveMemoryAndFindRisk(guest, commonObstacles, result.target ?? firstChoice)
     const isUncertain = result.outcome === 'restarts' && risk !== undefined
-    const conclusion = summarizeAttempt(isUncertain ? { ...obstacleToAttempt(risk), target: result.target } : result)
+    const conclusion = summarizeAttempt(
+      isUncertain ? { ...obstacleToStartAttempt(risk), target: result.target } : result,
+    )
     return { guest, ...conclusion, replica, findLatentRisk }
   }
 
@@ -203,7 +205,7 @@ class HaRecoverySimulation {
     const constraints = this.#getConstraints(guest)
     const others = preferredCandidates.filter((other) => other !== node)
     const canRelocate = constraints.maxRelocate > 0 && obstacle.blocksRelocation !== true && others.length > 0
-    if (obstacle.kind !== 'fails' || !canRelocate) return obstacleToAttempt(obstacle)
+    if (obstacle.kind !== 'fails' || !canRelocate) return obstacleToStartAttempt(obstacle)
     // The node that HA tries next depends on the order in which guests fail to start. The outcome is therefore certain
     // only if it is the same on all remaining nodes.
     const next = mergeAttempts(
@@ -211,7 +213,7 @@ class HaRecoverySimulation {
         const retryObstacle = this.#worstObstacle(guest, other, true)
         return retryObstacle === undefined
           ? { outcome: 'restarts', target: other, reasons: [] }
-          : obstacleToAttempt(retryObstacle)
+          : obstacleToStartAttempt(retryObstacle)
       }),
     )
     if (next.outcome === 'restarts' && !hasAffinity(constraints)) return next
@@ -250,7 +252,7 @@ function hasAffinity({ affinitySids, antiAffinitySids }: HaConstraints): boolean
   return affinitySids.length + antiAffinitySids.length > 0
 }
 
-function obstacleToAttempt({ kind, reason }: Obstacle): StartAttempt {
+function obstacleToStartAttempt({ kind, reason }: Obstacle): StartAttempt {
   return { outcome: kind === 'doubt' ? 'uncertain' : kind, reasons: [reason] }
 }
 

@@ -1,11 +1,11 @@
 import type { ClusterModel } from '../cluster/model-types.ts'
 import { formatList } from '../format.ts'
-import type { UpdateNode } from '../state/features/update-observation.ts'
+import type { NodeForUpdate } from '../state/features/update-observation.ts'
 
 // These functions check whether a node can host a guest. They are shared by rolling updates and failover prediction.
 
 export type PlacementNode = Pick<
-  UpdateNode,
+  NodeForUpdate,
   'node' | 'online' | 'inMaintenance' | 'stopping' | 'memoryBytes' | 'overheadMemoryBytes' | 'storages'
 >
 

@@ -6,7 +6,7 @@ const DISK_KEY = /^(?:(?:ide|sata|scsi|virtio|efidisk|tpmstate|mp)\d+|rootfs)$/
  * The guest configuration keys that can refer to a resource mapping. `property` names the option that holds the
  * mapping's ID.
  */
-const MAPPED_KEYS: readonly (readonly [key: RegExp, kind: MappingKind, property: string])[] = [
+const RESOURCE_MAPPING_KEYS: readonly (readonly [key: RegExp, kind: MappingKind, property: string])[] = [
   [/^hostpci\d+$/, 'pci', 'mapping'],
   [/^usb\d+$/, 'usb', 'mapping'],
   [/^virtiofs\d+$/, 'dir', 'dirid'],
@@ -16,7 +16,7 @@ const MAPPED_KEYS: readonly (readonly [key: RegExp, kind: MappingKind, property:
  * Extracts the disks, bridges and devices that a guest needs in order to start on a node. `config` is the response of
  * `GET /nodes/{node}/qemu|lxc/{vmid}/config`.
  */
-export function readGuestNeeds(config: Row): GuestRequirements {
+export function parseGuestRequirements(config: Row): GuestRequirements {
   const disks: GuestRequirements['disks'][number][] = []
   const mappings: GuestRequirements['mappings'][number][] = []
   const bridges = new Set<string>()
@@ -27,7 +27,7 @@ export function readGuestNeeds(config: Row): GuestRequirements {
     const properties = parsePropertyString(asText(value), 'value')
     const { file, volume, host, value: unnamedValue = '', bridge, replicate = 1, shared } = properties
     const source = file ?? volume ?? host ?? unnamedValue
-    const mappingRule = MAPPED_KEYS.find(([pattern]) => pattern.test(key))
+    const mappingRule = RESOURCE_MAPPING_KEYS.find(([pattern]) => pattern.test(key))
     const id = mappingRule && (properties[mappingRule[2]] ?? (mappingRule[1] === 'dir' ? unnamedValue : undefined))
     if (mappingRule !== undefined && id !== undefined) mappings.push({ kind: mappingRule[1], id })
     else if (/^net\d+$/.test(key) && bridge !== undefined) bridges.add(bridge)

@@ -29,7 +29,7 @@ const uncertainObstacle = (reason: string): Obstacle => ({ kind: 'doubt', reason
 export const missingDataObstacle = (reason: string): Obstacle => ({ kind: 'unread', reason })
 
 /** The storage types that support replication. */
-const REPLICATING_TYPES = ['zfspool', 'btrfs']
+const REPLICABLE_STORAGE_TYPES = ['zfspool', 'btrfs']
 
 /**
  * Lists the obstacles that do not depend on the node that HA chooses. `lostStorages` holds an obstacle for each storage
@@ -64,10 +64,10 @@ function findDiskObstacle(
   if (source.shared || kind === 'cloud-init') return undefined
   if (kind === 'iso')
     return uncertainObstacle(`it would start only if the other node has the same ISO image on ${storage}`)
-  if (!replicates && REPLICATING_TYPES.includes(source.type)) {
+  if (!replicates && REPLICABLE_STORAGE_TYPES.includes(source.type)) {
     return fatalObstacle(`one of its disks on ${storage} is excluded from replication`, true)
   }
-  const jobs = REPLICATING_TYPES.includes(source.type) ? getReplicationJobs(site, guest) : []
+  const jobs = REPLICABLE_STORAGE_TYPES.includes(source.type) ? getReplicationJobs(site, guest) : []
   if (jobs === undefined) return missingDataObstacle('its replication jobs have not been fetched')
   if (jobs.length === 0) return fatalObstacle(`its disk is on ${storage} and is not replicated`, true)
   return jobs.some(hasReplica) ? undefined : fatalObstacle('its first replication has not finished', true)

@@ -24,6 +24,6 @@ export function createStateSnapshot(state: State, at: Instant): StateSnapshot {
  * Returns a snapshot in the format that `state export` writes. The state is converted to the field names used in
  * storage, so that every version can read it.
  */
-export function toExportedSituation(state: State, at: Instant): object {
+export function toExportedSnapshot(state: State, at: Instant): object {
   return { ...createStateSnapshot(state, at), state: toStoredState(state) }
 }

@@ -3,7 +3,7 @@ import type { Draft } from '../state/draft.ts'
 import {
   type DeviceRef,
   formatOutletList,
-  isRecoveryTestCut,
+  isRecoveryTestPowerCut,
   type OutletProgress,
   outletKey,
   type PowerOperation,
@@ -16,7 +16,7 @@ import { listOperations, listRequests } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
 import { addMs, elapsedMs } from '../time.ts'
 import { firstUsableDeviceLevel } from './level.ts'
-import { findDevicePolicy, outletsOffOnRequest } from './outlets.ts'
+import { findDevicePolicy, listIntentionallyOffOutlets } from './outlets.ts'
 import { describeRequest, endRequest, findWinningRequest } from './requests.ts'
 
 /** Marks a target as an outlet rather than a host, as in `outlet:strip/1`. */
@@ -48,11 +48,11 @@ export function arbitrateTarget(draft: Draft, target: string): void {
   const winner = findWinningRequest(draft.state, target)
   const operation = findTargetOperation(draft.state, target)
   if (operation !== undefined) {
-    followWinningRequest(draft, operation, winner)
+    adaptOperationToWinningRequest(draft, operation, winner)
     return
   }
   if (winner === undefined) return
-  if (winner.goal === 'off' && isOffForRequest(draft.state, winner)) return
+  if (winner.goal === 'off' && hasRequestTurnedOutletOff(draft.state, winner)) return
   beginOperation(draft, winner)
 }
 
@@ -60,7 +60,11 @@ export function arbitrateTarget(draft: Draft, target: string): void {
  * Converts or aborts a running power operation if another request now has priority or its own request has ended. The
  * host is never left with only some of its outlets switched.
  */
-function followWinningRequest(draft: Draft, operation: PowerOperation, winner: PowerRequest | undefined): void {
+function adaptOperationToWinningRequest(
+  draft: Draft,
+  operation: PowerOperation,
+  winner: PowerRequest | undefined,
+): void {
   if (winner?.id === operation.request.id) return
   const currentRequest = draft.state.requests[operation.request.id]
   if (
@@ -164,18 +168,18 @@ export function resolveTargetPolicy(state: State, target: string): HostPolicy | 
   }
 }
 
-function isOffForRequest(state: State, request: PowerRequest): boolean {
-  return outletsOffOnRequest(state.outlets).some(({ offOnPurpose }) => offOnPurpose?.request === request.id)
+function hasRequestTurnedOutletOff(state: State, request: PowerRequest): boolean {
+  return listIntentionallyOffOutlets(state.outlets).some(({ offOnPurpose }) => offOnPurpose?.request === request.id)
 }
 
 /** Records a new power operation. Nothing is sent to a device in this step. */
 function beginOperation(draft: Draft, request: PowerRequest): void {
   const host = resolveTargetPolicy(draft.state, request.target)
   const level =
-    host === undefined || isRecoveryTestCut(request)
+    host === undefined || isRecoveryTestPowerCut(request)
       ? 0
       : (firstUsableDeviceLevel(draft.state, host, 0, request.purpose) ?? 0)
-  const offRefs = request.goal === 'on' ? listOffOutlets(draft.state, request.target, host) : []
+  const offRefs = request.goal === 'on' ? listPoweredOffOutlets(draft.state, request.target, host) : []
   const refs = offRefs.length > 0 ? offRefs : (host?.levels[level] ?? [])
   if (refs.length === 0) {
     endRequest(draft, request.id)
@@ -189,7 +193,7 @@ function beginOperation(draft: Draft, request: PowerRequest): void {
  * Returns the outlets that a power-on request has to turn on. These are the target's outlets that were turned off on
  * request or manually.
  */
-function listOffOutlets(state: State, target: string, host: HostPolicy | undefined): DeviceRef[] {
+function listPoweredOffOutlets(state: State, target: string, host: HostPolicy | undefined): DeviceRef[] {
   const hostOutletKeys = new Set(host?.levels.flat().map(outletKey))
   return Object.values(state.outlets)
     .filter(
@@ -267,7 +271,7 @@ function newOutletProgress(draft: Draft, { goal }: PowerRequest, ref: DeviceRef)
 
 /** Turns outlets back on once the request that kept them off has ended. */
 function restorePowerAfterExpiredRequests(draft: Draft): void {
-  for (const outlet of outletsOffOnRequest(draft.state.outlets)) {
+  for (const outlet of listIntentionallyOffOutlets(draft.state.outlets)) {
     const offRecord = outlet.offOnPurpose
     if (offRecord === undefined || draft.state.requests[offRecord.request] !== undefined) continue
     if (

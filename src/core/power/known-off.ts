@@ -3,14 +3,14 @@ import { getClusterFeeds } from '../state/initial.ts'
 import { memoizeByCollection } from '../state/memoize.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
-import { intentionallyOffPredicate } from './outlets.ts'
+import { createIntentionallyOffPredicate } from './outlets.ts'
 
 /**
  * Returns a predicate for hosts that are known to be off: turned off on request, switched off manually, or shut down
  * cleanly.
  */
-export function knownOffPredicate(state: State): (host: HostPolicy) => boolean {
-  const isOffOnPurpose = intentionallyOffPredicate(state)
+export function createPoweredOffPredicate(state: State): (host: HostPolicy) => boolean {
+  const isOffOnPurpose = createIntentionallyOffPredicate(state)
   const { peers } = getClusterFeeds(state)
   return (host) =>
     isOffOnPurpose(host) ||

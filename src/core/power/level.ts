@@ -8,7 +8,7 @@ import { findOutletConflict, type OutletConflict } from './outlet-conflicts.ts'
  * Returns the indexes of the host's reachable outlet levels, starting at `from`. Level 0 holds the primary outlets, and
  * higher levels are fallbacks. A level is reachable if all its power devices responded to their last poll.
  */
-export function reachableLevels(state: State, host: HostPolicy, from: number): number[] {
+export function listReachableOutletLevels(state: State, host: HostPolicy, from: number): number[] {
   const levels: number[] = []
   for (let level = from; level < host.levels.length; level += 1) {
     if (host.levels[level]?.every(({ device }) => state.liveDevices[device]?.reachable === true)) levels.push(level)
@@ -26,8 +26,8 @@ export function firstUsableDeviceLevel(
   from: number,
   purpose: RequestPurpose,
 ): number | undefined {
-  return reachableLevels(state, host, from).find(
-    (level) => findLevelConflict(state, host, level, purpose) === undefined,
+  return listReachableOutletLevels(state, host, from).find(
+    (level) => findOutletConflictAtLevel(state, host, level, purpose) === undefined,
   )
 }
 
@@ -35,7 +35,7 @@ export function firstUsableDeviceLevel(
  * Returns an outlet conflict on the given fallback level, if there is one. A name mismatch blocks only automatic
  * requests, because an operator may have checked the cabling.
  */
-export function findLevelConflict(
+export function findOutletConflictAtLevel(
   state: State,
   host: HostPolicy,
   level: number,

@@ -4,7 +4,7 @@ import type { HostPolicy } from '../state/policy.ts'
 import { listRequests } from '../state/rows.ts'
 import type { State } from '../state/types.ts'
 import { OUTLET_PREFIX } from './arbiter.ts'
-import { intentionallyOffPredicate } from './outlets.ts'
+import { createIntentionallyOffPredicate } from './outlets.ts'
 
 /**
  * Reports whether the host is controlled by maintenance, an update, a power-off request or the power failure plan,
@@ -13,7 +13,8 @@ import { intentionallyOffPredicate } from './outlets.ts'
 export function isManagedElsewhere(state: State, host: HostPolicy): boolean {
   const managedTargets = targetsManagedElsewhere(state.requests)
   return (
-    (managedTargets !== undefined && isHostTargeted(host, managedTargets)) || intentionallyOffPredicate(state)(host)
+    (managedTargets !== undefined && isHostTargeted(host, managedTargets)) ||
+    createIntentionallyOffPredicate(state)(host)
   )
 }
 

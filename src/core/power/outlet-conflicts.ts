@@ -38,7 +38,10 @@ export function findOutletConflict(facts: OutletFacts, host: HostPolicy, ref: De
   const pin = facts.pins[ref.device]
   if (pin === undefined) return undefined
   if (pin.outlets !== undefined && !pin.outlets.includes(ref.outlet)) {
-    const availableOutlets = [`${ref.device} has ${describeOutletRange(pin.outlets)}`, ...zeroBasedHint(pin)].join('; ')
+    const availableOutlets = [
+      `${ref.device} has ${describeOutletRange(pin.outlets)}`,
+      ...zeroBasedNumberingHint(pin),
+    ].join('; ')
     const sentence = `Outlet ${outletKey(ref)} is configured for ${host.name} but does not exist: ${availableOutlets}.`
     return { code: 'outlet-missing', ref, sentence }
   }
@@ -66,7 +69,7 @@ function describeNameConflict(
     ([outlet, hosts]) => hosts.includes(host.name) && !hostOutletKeys.has(outletKey({ device: ref.device, outlet })),
   ) ?? [undefined]
   const hints = [
-    ...zeroBasedHint(pin),
+    ...zeroBasedNumberingHint(pin),
     ...(suggestedOutlet === undefined ? [] : [`“${pin.aliases[suggestedOutlet]}” is ${ref.device}/${suggestedOutlet}`]),
   ]
   const hint = hints.length === 0 ? '' : `; ${hints.join(', and ')}`
@@ -78,7 +81,7 @@ function describeNameConflict(
 }
 
 /** Returns a hint if the device numbers its outlets from 0, because the labels printed on a strip start at 1. */
-function zeroBasedHint({ aliases, outlets }: PinnedDeviceIdentity): string[] {
+function zeroBasedNumberingHint({ aliases, outlets }: PinnedDeviceIdentity): string[] {
   return outlets?.includes('0') === true || aliases['0'] !== undefined ? ['outlets are numbered from 0'] : []
 }
 

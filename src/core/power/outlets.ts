@@ -50,43 +50,43 @@ export function getLiveDeviceState(draft: Draft, device: string): LiveDeviceStat
 
 /** Reports whether the watchdog has turned a host off on request. */
 export function isKeptOffOnRequest(state: State, host: HostPolicy): boolean {
-  return isHostOffOnRequest(offTargets(state.outlets), host)
+  return isHostOffOnRequest(getIntentionallyOffTargets(state.outlets), host)
 }
 
 const alwaysFalse = () => false
 
 /** Returns a predicate for hosts that are off on request or were shut down by the power failure plan. */
-export function intentionallyOffPredicate(state: State): (host: HostPolicy) => boolean {
-  const off = offTargets(state.outlets)
+export function createIntentionallyOffPredicate(state: State): (host: HostPolicy) => boolean {
+  const off = getIntentionallyOffTargets(state.outlets)
   const shutDownHosts = hostsShutDownByPlan(state)
   if (off === undefined && shutDownHosts === undefined) return alwaysFalse
   return (host) => shutDownHosts?.has(host.name) === true || isHostOffOnRequest(off, host)
 }
 
 /** Returns the outlets that the watchdog keeps off on request. */
-export const outletsOffOnRequest = memoizeByCollection((outlets: State['outlets']): readonly OutletRecord[] => {
+export const listIntentionallyOffOutlets = memoizeByCollection((outlets: State['outlets']): readonly OutletRecord[] => {
   return Object.values(outlets).filter(({ offOnPurpose }) => offOnPurpose !== undefined)
 })
 
 /** Returns the targets and keys of the outlets that are off on request, or undefined if there are none. */
-const offTargets = memoizeByCollection((outlets: State['outlets']) => {
-  const off = outletsOffOnRequest(outlets)
+const getIntentionallyOffTargets = memoizeByCollection((outlets: State['outlets']) => {
+  const off = listIntentionallyOffOutlets(outlets)
   if (off.length === 0) return undefined
   const keys = Object.keys(outlets).filter((key) => outlets[key]?.offOnPurpose !== undefined)
   return { targets: new Set(off.map(({ offOnPurpose }) => offOnPurpose?.target)), keys: new Set(keys) }
 })
 
-function isHostOffOnRequest(off: ReturnType<typeof offTargets>, { name, levels }: HostPolicy): boolean {
+function isHostOffOnRequest(off: ReturnType<typeof getIntentionallyOffTargets>, { name, levels }: HostPolicy): boolean {
   if (off === undefined) return false
   return off.targets.has(name) || levels.some((level) => level.some((ref) => off.keys.has(outletKey(ref))))
 }
 
 /** Reports whether a power operation is switching the outlet. */
 export function isBeingSwitched(state: State, key: string): boolean {
-  return switchedOutlets(state.operations).has(key)
+  return getOutletsBeingSwitched(state.operations).has(key)
 }
 
-const switchedOutlets = memoizeByCollection((operations: State['operations']) => {
+const getOutletsBeingSwitched = memoizeByCollection((operations: State['operations']) => {
   return new Set(listOperations(operations).flatMap(({ outlets }) => outlets.map(({ ref }) => outletKey(ref))))
 })
 
@@ -124,7 +124,7 @@ export function observeDevice(
   if (identityOk === false) return
   for (const [outlet, reading] of Object.entries(readings)) recordExternalSwitch(draft, { device, outlet }, reading)
   for (const host of getPolicyIndex(draft.state.policy).hostsOnDevice(device))
-    observeMapping(draft, host, device, before, readings)
+    detectWrongOutletMapping(draft, host, device, before, readings)
 }
 
 /**
@@ -334,7 +334,7 @@ function startBootGrace(draft: Draft, ref: DeviceRef): void {
  * Flags the host's outlet mapping as suspect if the host replied while its outlet had no power. The readings before and
  * after the reply must both show no power.
  */
-function observeMapping(
+function detectWrongOutletMapping(
   draft: Draft,
   host: HostPolicy,
   device: string,
@@ -350,7 +350,7 @@ function observeMapping(
     const newer = readingIfUnpowered(readings[ref.outlet])
     if (!earlier || !newer || lastResponseAt.monoMs <= earlier.at.monoMs || lastResponseAt.monoMs >= newer.at.monoMs)
       return
-    if ((earlier.state !== 'off' || newer.state !== 'off') && meterMayLag(draft, host)) return
+    if ((earlier.state !== 'off' || newer.state !== 'off') && isMeterPossiblyStale(draft, host)) return
   }
   if (outlets.some((ref) => isBeingSwitched(draft.state, outletKey(ref)))) return
   const keys = outlets.map(outletKey).join(', ')
@@ -361,7 +361,7 @@ function observeMapping(
  * Reports whether a power meter may still show a value from before the host started. It is safe to wait for a newer
  * value. If the configured outlet is wrong, it draws no power, so switching it would affect no other machine.
  */
-function meterMayLag({ state, now }: Draft, { name }: HostPolicy): boolean {
+function isMeterPossiblyStale({ state, now }: Draft, { name }: HostPolicy): boolean {
   const { bootGraceUntil, backAt, outage } = getHostRecord(state, name)
   const liveHost = state.liveHosts[name]
   if (bootGraceUntil !== undefined || liveHost?.verdict === 'down') return true

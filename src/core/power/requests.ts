@@ -78,7 +78,7 @@ export function expireRequests(draft: Draft): void {
   for (const request of listRequests(draft.state.requests)) {
     const end = getRequestExpiry(request.until)
     if (end === undefined || hasRunningCycle(draft.state, request.id)) continue
-    if (!isReached(end, draft.now) && !hasOutlivedDuration(draft, request, end)) {
+    if (!isReached(end, draft.now) && !hasUptimeExceededRequestDuration(draft, request, end)) {
       draft.scheduleWakeAt(end)
       continue
     }
@@ -91,7 +91,7 @@ export function expireRequests(draft: Draft): void {
  * Reports whether a request from before the last reboot must have expired, because this process has run longer than the
  * request's duration. This check works even if the wall clock was set back.
  */
-function hasOutlivedDuration(draft: Draft, request: PowerRequest, end: Instant): boolean {
+function hasUptimeExceededRequestDuration(draft: Draft, request: PowerRequest, end: Instant): boolean {
   if (end.bootId === draft.now.bootId) return false
   const from = request.until !== 'release' && 'renewedAt' in request.until ? request.until.renewedAt : request.madeAt
   const remainingMs = end.wallMs - from.wallMs - processUptimeMs(draft.state, draft.now)
@@ -101,10 +101,10 @@ function hasOutlivedDuration(draft: Draft, request: PowerRequest, end: Instant):
 
 /** Reports whether a power cycle is running for the request. The request must not expire until that cycle ends. */
 function hasRunningCycle(state: State, request: string): boolean {
-  return cyclingRequests(state.operations).has(request)
+  return getRequestIdsWithRunningCycle(state.operations).has(request)
 }
 
-const cyclingRequests = memoizeByCollection((operations: State['operations']) => {
+const getRequestIdsWithRunningCycle = memoizeByCollection((operations: State['operations']) => {
   const cycles = listOperations(operations).filter(({ kind }) => kind === 'cycle')
   return new Set(cycles.map(({ request }) => request.id))
 })

@@ -18,7 +18,7 @@ import type { ProblemAlert, ProblemContext } from './types.ts'
 const MAX_PENDING_MS = 5 * 60_000
 
 /** The approximate time that a recovered host needs to rejoin its cluster and start its guests. */
-const REJOIN_MS = 3 * 60_000
+const CLUSTER_REJOIN_TIME_MS = 3 * 60_000
 
 /** Shortens the guest names in a built-in alert's text, and omits the cluster name if the site has only one cluster. */
 function shortenAlertText(text: string, site: ProblemContext | undefined): string {
@@ -46,7 +46,7 @@ export function toProblemAlert(incident: Incident, site: ProblemContext | undefi
  */
 export function listCurrentAlerts(site: ProblemContext, firing: readonly Incident[]): readonly ProblemAlert[] {
   const context = new AlertContext(new Draft(site.state, site.now), site.state, false)
-  const clearedFingerprints = findClearedFiringAlerts(site.state)
+  const clearedFingerprints = findLingeringAlerts(site.state)
   const alerts = new Map<string, ProblemAlert>()
   for (const record of listAlertRecords(site.state.alerts)) {
     const alert = recordToProblemAlert(site, context, record)
@@ -71,7 +71,9 @@ function isTransientAfterRecovery(site: ProblemContext, { isPending, name, label
 export function hasRecentlyRecovered({ state, now }: ProblemContext, host: string): boolean {
   const { outage, backAt } = state.hosts[host] ?? {}
   const liveHost = state.liveHosts[host]
-  const isRecent = [outage?.recoveredAt, backAt].some((at) => at !== undefined && elapsedMs(at, now) < REJOIN_MS)
+  const isRecent = [outage?.recoveredAt, backAt].some(
+    (at) => at !== undefined && elapsedMs(at, now) < CLUSTER_REJOIN_TIME_MS,
+  )
   return isRecent && liveHost?.verdict === 'up' && liveHost.failures === 0
 }
 
@@ -79,7 +81,7 @@ export function hasRecentlyRecovered({ state, now }: ProblemContext, host: strin
  * Returns the fingerprints of alerts that are still firing although their condition has cleared. Alerts keep firing for
  * a while in case the condition returns.
  */
-export function findClearedFiringAlerts({ alerts }: State): ReadonlySet<string> {
+export function findLingeringAlerts({ alerts }: State): ReadonlySet<string> {
   const lingering = listAlertRecords(alerts).filter(
     ({ state, overSince }) => state === 'firing' && overSince !== undefined,
   )

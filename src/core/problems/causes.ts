@@ -21,7 +21,7 @@ import { findUpdateCause } from './update.ts'
  * How much earlier than its cause an alert may start and still be attributed to that cause. The margin is needed
  * because detecting the cause takes time.
  */
-const MAX_ALERT_LEAD_MS = 10 * 60_000
+const MAX_ALERT_LEAD_TIME_MS = 10 * 60_000
 
 /** Marks a shared storage failure that has spread to all nodes. Reaching this milestone triggers a new notification. */
 const ALL_NODES_MILESTONES = ['everywhere']
@@ -135,7 +135,7 @@ function findCause(
     const allowedLeadMs = ({ kind }: Cause) => {
       // The start time of a power failure or an update is known exactly, so no margin for detection delay is needed.
       const isExact = (kind === 'power' || kind === 'update') && selector !== kind
-      return isExact || (selector === 'host' && showsHostAlive) ? 0 : MAX_ALERT_LEAD_MS
+      return isExact || (selector === 'host' && showsHostAlive) ? 0 : MAX_ALERT_LEAD_TIME_MS
     }
     // A reboot alert (role `why`) can be grouped only with a host failure. If no host failed, the reboot is reported
     // separately.
@@ -242,7 +242,7 @@ function findReportedCause(site: ProblemContext, alert: ProblemAlert): Cause | u
         id,
         title,
         milestones: labels.node === undefined ? ALL_NODES_MILESTONES : undefined,
-        effects: dependentGuestEffects(site, { cluster, storage: storage ?? '', ...(node && { node }) }),
+        effects: describeDependentGuests(site, { cluster, storage: storage ?? '', ...(node && { node }) }),
       }
     }
     default:
@@ -262,7 +262,7 @@ function describeUnconfirmedFailure(site: ProblemContext, host: string): Partial
 }
 
 /** Returns a line for the problem's list of consequences, naming the running guests that depend on a storage. */
-function dependentGuestEffects(site: ProblemContext, { cluster, storage = '', node }: Labels): Cause['effects'] {
+function describeDependentGuests(site: ProblemContext, { cluster, storage = '', node }: Labels): Cause['effects'] {
   const guests = (findClusterModel(site, cluster)?.guests ?? []).filter(
     (guest) => guest.running === true && guest.needs?.includes(storage) === true && (node ?? guest.node) === guest.node,
   )

@@ -4,7 +4,7 @@ import { formatGuestName, isManagedByHa, shouldRun } from '../cluster/guest-stat
 import type { GuestModel } from '../cluster/model-types.ts'
 import type { GuardCode } from '../codes.ts'
 import { describeEvidence } from '../evidence/observe.ts'
-import { asClause, formatList } from '../format.ts'
+import { formatList, stripFinalPeriod } from '../format.ts'
 import { GUARD_REASON_CLAUSES } from '../guards/reasons.ts'
 import { findTargetOperation, OUTLET_PREFIX } from '../power/arbiter.ts'
 import { isKeptOffOnRequest } from '../power/outlets.ts'
@@ -57,7 +57,7 @@ function describeHostState(
 ): CauseDetails | undefined {
   const { state } = site
   const liveHost = state.liveHosts[host.name]
-  const requestedState = describeMaintenance(host, requests) ?? describeOffRequest(host.name, requests)
+  const requestedState = describeMaintenance(host, requests) ?? describePowerOffRequest(host.name, requests)
   if (requestedState !== undefined) return requestedState
   const hasFailed = liveHost?.verdict === 'down' || liveHost?.verdict === 'wedged'
   // A failure that is already alerting stays a failure. It is not reclassified as planned work if an operator then
@@ -172,7 +172,7 @@ function toExpectedEvent(what: ExpectedEvent['what'], at: Instant, now: Instant)
 function describeRequest({ by, reason, madeAt, until }: PowerRequest, what: ExpectedEvent['what']) {
   return {
     ...PLANNED_WORK,
-    detail: `Requested by ${by}${reason === '' ? '' : `: ${asClause(reason)}`}.`,
+    detail: `Requested by ${by}${reason === '' ? '' : `: ${stripFinalPeriod(reason)}`}.`,
     sinceMs: madeAt.wallMs,
     due: until !== 'release' && 'at' in until ? { what, atMs: until.at.wallMs } : undefined,
   }
@@ -188,7 +188,7 @@ function describeMaintenance({ name }: HostPolicy, requests: readonly PowerReque
   }
 }
 
-function describeOffRequest(target: string, requests: readonly PowerRequest[]): CauseDetails | undefined {
+function describePowerOffRequest(target: string, requests: readonly PowerRequest[]): CauseDetails | undefined {
   const request = requests.find(({ goal }) => goal === 'off')
   if (request === undefined) return undefined
   const requestDetails = describeRequest(request, 'ends')
@@ -278,7 +278,7 @@ function listOutletCauses(
     if (!target.startsWith(OUTLET_PREFIX)) return []
     const targetRequests = requests.get(target) ?? []
     const details =
-      describeOffRequest(target, targetRequests) ?? describeRunningOperation(site, target, targetRequests, 0)
+      describePowerOffRequest(target, targetRequests) ?? describeRunningOperation(site, target, targetRequests, 0)
     return details === undefined ? [] : [{ id: `host/${target}`, kind: 'host', hosts: [target], ...details }]
   })
 }

@@ -14,14 +14,18 @@ import type { Problem, ProblemMember } from './types.ts'
  * An alert event that has been routed to the notification channel. `isUnmuted` marks the reminder that is sent when a
  * silence expires.
  */
-export type MemberEvent = { readonly incident: number; readonly kind: AlertEventKind; readonly isUnmuted?: boolean }
+export type RoutedAlertEvent = {
+  readonly incident: number
+  readonly kind: AlertEventKind
+  readonly isUnmuted?: boolean
+}
 
 export type NotificationContext = {
   readonly record: ProblemRecord
   /** The problem's alerts that are routed to this channel and are not silenced. */
   readonly members: readonly ProblemMember[]
   /** The alert events to notify the channel about. Empty if an existing message is only being refreshed. */
-  readonly events: readonly MemberEvent[]
+  readonly events: readonly RoutedAlertEvent[]
   readonly channelRecord: ChannelRecord | undefined
   readonly editSupport: boolean | 'end'
   /** The number of alerts inhibited by this problem's alerts. */
@@ -77,7 +81,7 @@ export function nextProblemMessage(context: NotificationContext): ProblemMessage
   const { record, events, channelRecord, editSupport } = context
   if (record.ending !== undefined) return buildFinalMessage(context, record.ending)
   const text = buildProblemText(context)
-  const news = listDevelopmentKeys(context)
+  const news = listSignificantChangeKeys(context)
   const ref = channelRecord?.refs.at(-1)
   // Record that this message already shows the acknowledgement. Otherwise a later update would treat the
   // acknowledgement as new, and withdraw the message on channels that cannot edit.
@@ -88,7 +92,7 @@ export function nextProblemMessage(context: NotificationContext): ProblemMessage
     shown: computeMessageDigest(context, text),
     isEnd: false,
   }
-  if (mustPost(context, text, news))
+  if (shouldPostNewMessage(context, text, news))
     return { text, sendOptions: { ...sending, how: 'post', ref: editSupport === 'end' ? ref : undefined } }
   if (channelRecord === undefined || ref === undefined || editSupport === false) return undefined
   const isDeescalated =
@@ -110,7 +114,11 @@ export function nextProblemMessage(context: NotificationContext): ProblemMessage
   }
 }
 
-function mustPost(context: NotificationContext, text: ProblemText, developmentKeys: readonly string[]): boolean {
+function shouldPostNewMessage(
+  context: NotificationContext,
+  text: ProblemText,
+  developmentKeys: readonly string[],
+): boolean {
   const { record, events, channelRecord, editSupport } = context
   // The channel has had no message about this problem yet. Post one, unless the cause has cleared and all events are
   // `resolved`. In that case, the channel receives only the final summary.
@@ -134,7 +142,7 @@ function isCauseHidden({ record, members }: NotificationContext): boolean {
  * Returns a key for each significant change in the problem, such as a new urgent alert. A new message is posted if the
  * channel has not been notified of one of these keys.
  */
-function listDevelopmentKeys(context: NotificationContext): readonly string[] {
+function listSignificantChangeKeys(context: NotificationContext): readonly string[] {
   const { record, members } = context
   const isHidden = isCauseHidden(context)
   const notableMembers = members.filter(
@@ -244,7 +252,7 @@ function buildFinalMessage(
   const { members, events, channelRecord, editSupport } = context
   const { cause } = context.record
   const ref = channelRecord?.refs.at(-1)
-  const news = listDevelopmentKeys(context).filter((key) => key.startsWith('#'))
+  const news = listSignificantChangeKeys(context).filter((key) => key.startsWith('#'))
   const hasNewInformation =
     !isClean || (channelRecord !== undefined && news.some((key) => !channelRecord.news.includes(key)))
   const shouldNotify =

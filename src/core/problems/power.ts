@@ -6,7 +6,7 @@ import { listRequests } from '../state/rows.ts'
 import type { StagePolicy } from '../state/ups-policy.ts'
 import { elapsedMs } from '../time.ts'
 import { upcomingStages } from '../ups/timing/due.ts'
-import { bootDurationKey, measuredMs } from '../ups/timing/measured-durations.ts'
+import { bootDurationKey, longestRecentDurationMs } from '../ups/timing/measured-durations.ts'
 import { formatNameList, formatNamesWithState, formatRoundedDuration } from './format.ts'
 import type { Cause, Consequence, ProblemContext } from './types.ts'
 
@@ -112,7 +112,7 @@ function describeRestartProgress({ state, now }: ProblemContext, outage: PowerOu
     }
   }
   const remainingTimesMs = starting.map((host) => {
-    const bootMs = measuredMs(state, bootDurationKey(host)) ?? bootPatienceMs
+    const bootMs = longestRecentDurationMs(state, bootDurationKey(host)) ?? bootPatienceMs
     return bootMs - elapsedMs(outage.hosts[host]?.startBegunAt ?? now, now)
   })
   const atMs = now.wallMs + remainingTimesMs.reduce((a, b) => Math.max(a, b))

@@ -47,7 +47,7 @@ export function buildResolutionSummary(
   }
   const isShort = firstSentence.length <= MAX_TITLE_LENGTH
   const lines = [...(isShort ? [] : [`${firstSentence}.`]), ...rest.split(/(?<=\.) /)].filter((line) => line !== '')
-  return { atMs, title: isShort ? firstSentence : cause.title, lines, isClean: isCleanEnd(site, cause, members) }
+  return { atMs, title: isShort ? firstSentence : cause.title, lines, isClean: hasEndedCleanly(site, cause, members) }
 }
 
 /**
@@ -73,7 +73,7 @@ function isCauseFiring(members: readonly ProblemMember[]): boolean {
   return members.some(({ alert, role }) => role === 'cause' && alert.status === 'firing')
 }
 
-function isCleanEnd(
+function hasEndedCleanly(
   { state }: ProblemContext,
   { kind, planned, sinceMs }: Cause,
   members: readonly ProblemMember[],

@@ -1,6 +1,6 @@
 import { formatCount } from '../format.ts'
 import { activeUpdateRun, currentHost, estimateRemainingMs, hasUpdateStopped } from '../queries/active-update.ts'
-import { describeProofStage, getRunDisplayName } from '../queries/proofs.ts'
+import { describeOutletTestStage, getRunDisplayName } from '../queries/proofs.ts'
 import type { HostStep } from '../state/features/updates.ts'
 import { listRequests } from '../state/rows.ts'
 import type { Cause, ProblemContext } from './types.ts'
@@ -55,7 +55,7 @@ export function findUpdateCause({ state, now }: ProblemContext): Cause | undefin
   const rebootDeadlineAtMs = (current?.since.wallMs ?? 0) + (state.policy.updates?.rebootDeadlineMs ?? 0)
   const expectedReturn = current?.step === 'booting' ? ({ what: 'back', atMs: rebootDeadlineAtMs } as const) : undefined
   const remainingMs = estimateRemainingMs(run, state.policy.updates?.canary?.host, now)
-  const stage = current && describeProofStage(current)
+  const stage = current && describeOutletTestStage(current)
   if (stage !== undefined) {
     const due = { what: 'done', atMs: current?.proof?.expectedEndAt.wallMs ?? 0 } as const
     return {

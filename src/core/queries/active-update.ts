@@ -19,7 +19,7 @@ export function currentHost(run: UpdateRun): HostUpdate | undefined {
 }
 
 /** Returns the active update if dpkg may be running on this host. */
-export function findInstallingUpdate(state: State, host: string): UpdateRun | undefined {
+export function findUpdateInstallingPackages(state: State, host: string): UpdateRun | undefined {
   const run = activeUpdateRun(state)
   return run?.hosts.some((hostUpdate) => hostUpdate.host === host && hostUpdate.upgrade?.state === 'running')
     ? run

@@ -32,7 +32,7 @@ export function powerPlanActiveMessage(state: State, cluster: string): string | 
  * Reports whether the power failure plan needs HA to stay disarmed. On battery, the plan may shut down enough nodes to
  * lose quorum. After mains power returns, HA stays disarmed while the plan restarts the nodes.
  */
-export function planNeedsHaDisarmed(state: State, cluster: string): boolean {
+export function mustKeepHaDisarmed(state: State, cluster: string): boolean {
   const outage = activePowerOutage(state)
   if (outage === undefined || outage.dryRun) return false
   const hosts = Object.values(outage.hosts).filter((host) => host.cluster === cluster)

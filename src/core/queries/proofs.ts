@@ -1,5 +1,5 @@
 import { outletKey } from '../state/features/power.ts'
-import type { ProofKind, ProofProgress, RecoveryProof, RecoveryTimes } from '../state/features/proofs.ts'
+import type { OutletTestKind, OutletTestProgress, RecoveryProof, RecoveryTimes } from '../state/features/proofs.ts'
 import type { HostUpdate, UpdateRun } from '../state/features/updates.ts'
 import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
@@ -25,7 +25,7 @@ function areOutletsProven(state: State, { name }: HostPolicy, outlets: readonly 
  * Returns the newest valid proof, which is a record that a power cycle recovered the host. A proof becomes invalid when
  * the host is moved to other outlets, its outlet mapping is marked as suspect, or its power device is replaced.
  */
-export function findLatestProof(state: State, host: HostPolicy): RecoveryProof | undefined {
+export function findLatestRecoveryProof(state: State, host: HostPolicy): RecoveryProof | undefined {
   const { proofs, mappingVerifiedAt } = state.hosts[host.name] ?? {}
   if (proofs === undefined && mappingVerifiedAt === undefined) return undefined
   const applies = ({ outlets }: RecoveryProof) =>
@@ -58,13 +58,15 @@ export function lastMeasuredMs(state: State, host: string, time: keyof RecoveryT
  * Returns the recovery test or load test that is in progress, if any, with its update run and host. A finished test is
  * still returned until the host is back in service.
  */
-export function findActiveProof(state: State): { run: UpdateRun; host: HostUpdate; proof: ProofProgress } | undefined {
+export function findActiveOutletTest(
+  state: State,
+): { run: UpdateRun; host: HostUpdate; proof: OutletTestProgress } | undefined {
   const run = activeUpdateRun(state)
   const host = run && currentHost(run)
   return run && host?.proof && { run, host, proof: host.proof }
 }
 
-export function getRunKind({ isProof, hosts }: UpdateRun): 'update' | ProofKind {
+export function getRunKind({ isProof, hosts }: UpdateRun): 'update' | OutletTestKind {
   return (isProof && hosts[0]?.proof?.kind) || 'update'
 }
 
@@ -77,17 +79,19 @@ export function getRunDisplayName(run: UpdateRun): string {
  * Describes the current stage of a host's recovery test or load test. Returns undefined if the host is at an ordinary
  * update step.
  */
-export function describeProofStage({ step, proof }: HostUpdate): string | undefined {
+export function describeOutletTestStage({ step, proof }: HostUpdate): string | undefined {
   if (proof === undefined) return undefined
   if (step === 'booting') return proof.cut?.onAt === undefined && !proof.outcome ? 'cutting the power' : 'booting'
   if (proof.outcome !== undefined || (step !== 'rebooting' && step !== 'observing')) return undefined
   return proof.load === undefined ? 'preparing the power cut' : 'load-testing the outlet'
 }
 
-const LOAD_TEST_CHECK_MS = 10_000
+const LOAD_TEST_POLL_INTERVAL_MS = 10_000
 
 /** Returns the interval at which power devices are polled. It is shorter during a load test, which reads the meters. */
 export function deviceCheckIntervalMs(state: State): number {
   const { deviceCheckMs } = state.policy
-  return findActiveProof(state)?.proof.load === undefined ? deviceCheckMs : Math.min(deviceCheckMs, LOAD_TEST_CHECK_MS)
+  return findActiveOutletTest(state)?.proof.load === undefined
+    ? deviceCheckMs
+    : Math.min(deviceCheckMs, LOAD_TEST_POLL_INTERVAL_MS)
 }

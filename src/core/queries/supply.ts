@@ -9,16 +9,16 @@ import { elapsedMs, type Instant } from '../time.ts'
  * How long host recovery is blocked after a UPS on mains power stops responding. A real power failure would be evident
  * by then. The block must expire, because upsd may be running on the host that needs to be recovered.
  */
-export const UNRESPONSIVE_UPS_BLOCK_MS = 10 * 60_000
+export const UNRESPONSIVE_UPS_RECOVERY_DELAY_MS = 10 * 60_000
 
 /**
  * These constants estimate when the battery of an unresponsive UPS is empty. The estimate is twice the last reported
- * runtime plus `EMPTY_MARGIN_MS`, and at least `MIN_EMPTY_AFTER_MS`. If the UPS reported no runtime, the estimate is
- * `DEFAULT_EMPTY_AFTER_MS`.
+ * runtime plus `BATTERY_RUNTIME_MARGIN_MS`, and at least `MIN_ASSUMED_BATTERY_RUNTIME_MS`. If the UPS reported no
+ * runtime, the estimate is `DEFAULT_ASSUMED_BATTERY_RUNTIME_MS`.
  */
-const MIN_EMPTY_AFTER_MS = 30 * 60_000
-const DEFAULT_EMPTY_AFTER_MS = 2 * 3_600_000
-const EMPTY_MARGIN_MS = 10 * 60_000
+const MIN_ASSUMED_BATTERY_RUNTIME_MS = 30 * 60_000
+const DEFAULT_ASSUMED_BATTERY_RUNTIME_MS = 2 * 3_600_000
+const BATTERY_RUNTIME_MARGIN_MS = 10 * 60_000
 /**
  * How long host recovery stays blocked after the battery of an unresponsive UPS is presumed empty. This wait is skipped
  * if another UPS reports mains power.
@@ -63,7 +63,7 @@ export function reportsOutputOff(liveUps: LiveUpsState | undefined): boolean {
  *
  * If the UPS stops responding, the result depends on its last known source:
  * - On battery: `battery` until the battery is presumed empty, and then `unknown`.
- * - On mains: `unknown` for `UNRESPONSIVE_UPS_BLOCK_MS`, in case a power failure is starting, and then `mains`.
+ * - On mains: `unknown` for `UNRESPONSIVE_UPS_RECOVERY_DELAY_MS`, in case a power failure is starting, and then `mains`.
  */
 export function getPowerSource(state: State, unit: UpsUnitPolicy, now: Instant): UpsPowerSource {
   const row = state.upsUnits[unit.name]
@@ -73,9 +73,9 @@ export function getPowerSource(state: State, unit: UpsUnitPolicy, now: Instant):
   const silentSince = state.liveUps[unit.name]?.silentSince ?? row.lastReplyAt
   if (row.supply === 'battery') {
     const noReplyMs = Math.max(elapsedMs(row.lastReplyAt, now), elapsedMs(silentSince, now))
-    return noReplyMs <= batteryEmptyAfterMs(row) ? 'battery' : 'unknown'
+    return noReplyMs <= estimateMaxBatteryRuntimeMs(row) ? 'battery' : 'unknown'
   }
-  return elapsedMs(silentSince, now) <= UNRESPONSIVE_UPS_BLOCK_MS ? 'unknown' : 'mains'
+  return elapsedMs(silentSince, now) <= UNRESPONSIVE_UPS_RECOVERY_DELAY_MS ? 'unknown' : 'mains'
 }
 
 /**
@@ -86,16 +86,17 @@ export function getPowerSource(state: State, unit: UpsUnitPolicy, now: Instant):
  * still running has to be on mains power. From then on, the block is lifted as soon as another UPS reports mains power,
  * or after `UNCONFIRMED_MAINS_WAIT_MS` at the latest.
  *
- * To guard against clock jumps, this process must also have seen the UPS unresponsive for `UNRESPONSIVE_UPS_BLOCK_MS`.
+ * To guard against clock jumps, this process must also have seen the UPS unresponsive for
+ * `UNRESPONSIVE_UPS_RECOVERY_DELAY_MS`.
  */
-export function getUpsUnblockReason(state: State, unit: UpsUnitPolicy, now: Instant): string | undefined {
+export function getReasonToIgnoreUps(state: State, unit: UpsUnitPolicy, now: Instant): string | undefined {
   const silentSince = state.liveUps[unit.name]?.silentSince
   if (silentSince === undefined || getPowerSource(state, unit, now) !== 'unknown') return undefined
   const row = state.upsUnits[unit.name]
   const observedSilenceMs = elapsedMs(silentSince, now)
   const noReplyMs = Math.max(observedSilenceMs, row === undefined ? 0 : elapsedMs(row.lastReplyAt, now))
-  const emptyMs = batteryEmptyAfterMs(row)
-  if (observedSilenceMs <= UNRESPONSIVE_UPS_BLOCK_MS || noReplyMs <= emptyMs) return undefined
+  const emptyMs = estimateMaxBatteryRuntimeMs(row)
+  if (observedSilenceMs <= UNRESPONSIVE_UPS_RECOVERY_DELAY_MS || noReplyMs <= emptyMs) return undefined
   const others = state.policy.ups?.units ?? []
   const upsOnMains = others.find(
     (other) => hasFreshStatus(state, other, now) && getPowerSource(state, other, now) === 'mains',
@@ -104,16 +105,16 @@ export function getUpsUnblockReason(state: State, unit: UpsUnitPolicy, now: Inst
   return noReplyMs > emptyMs + UNCONFIRMED_MAINS_WAIT_MS ? 'nothing indicates a power failure' : undefined
 }
 
-function batteryEmptyAfterMs({ runtimeMs }: Partial<StoredUpsState> = {}): number {
-  if (runtimeMs === undefined) return DEFAULT_EMPTY_AFTER_MS
-  return Math.max(MIN_EMPTY_AFTER_MS, 2 * runtimeMs + EMPTY_MARGIN_MS)
+function estimateMaxBatteryRuntimeMs({ runtimeMs }: Partial<StoredUpsState> = {}): number {
+  if (runtimeMs === undefined) return DEFAULT_ASSUMED_BATTERY_RUNTIME_MS
+  return Math.max(MIN_ASSUMED_BATTERY_RUNTIME_MS, 2 * runtimeMs + BATTERY_RUNTIME_MARGIN_MS)
 }
 
 /**
  * Reports whether a UPS delivers mains power, which is enough to keep a host with redundant power supplies running.
  * Returns false if the UPS is off or has not responded within its `deadMs`.
  */
-function deliversMains(state: State, policy: UpsPolicy, name: string, now: Instant): boolean {
+function isSupplyingMainsPower(state: State, policy: UpsPolicy, name: string, now: Instant): boolean {
   const unit = findUpsUnitPolicy(policy, name)
   const liveUps = state.liveUps[name]
   if (unit === undefined || getStatusReading(liveUps)?.status.includes('OFF') === true) return false
@@ -140,7 +141,7 @@ export function listUpsesOnBattery(
     if (unit !== undefined && row !== undefined && getPowerSource(state, unit, now) === 'battery') rows.push(row)
   }
   const hasRedundantMains =
-    host.onBatteryWhen === 'all' && host.units.some((name) => deliversMains(state, policy, name, now))
+    host.onBatteryWhen === 'all' && host.units.some((name) => isSupplyingMainsPower(state, policy, name, now))
   return hasRedundantMains ? [] : rows
 }
 
@@ -162,7 +163,7 @@ export function upsesInUnknownState(state: State, now: Instant): readonly string
   const units = state.policy.ups?.units ?? []
   return units
     .filter((unit) => getPowerSource(state, unit, now) === 'unknown' && !reportsOutputOff(state.liveUps[unit.name]))
-    .filter((unit) => getUpsUnblockReason(state, unit, now) === undefined)
+    .filter((unit) => getReasonToIgnoreUps(state, unit, now) === undefined)
     .map(({ name }) => name)
 }
 

@@ -7,7 +7,7 @@ import {
   findEarlyBootMatches,
   findPeerFenceLine,
 } from './external-evidence.ts'
-import { detectHungCard } from './hung-card.ts'
+import { detectHungNetworkCard } from './hung-card.ts'
 import { JOURNAL_RULES, wasWatchdogOpen } from './journal-rules.ts'
 import { findLastMatch, findLogMatches } from './log-matches.ts'
 import {
@@ -27,9 +27,9 @@ import {
 export function classifyReboot(rawEvidence: RebootEvidence): RebootVerdict {
   const tail = mergeBootLogTail(rawEvidence)
   const evidence = withInferredHaState(rawEvidence, tail)
-  const hungCard = tail && detectHungCard(tail)
+  const hungCard = tail && detectHungNetworkCard(tail)
   const hang = hungCard?.diagnosis
-  const findings = withHungCard(listCandidateDiagnoses(evidence, tail), hang)
+  const findings = addNicHangDiagnosis(listCandidateDiagnoses(evidence, tail), hang)
   // Prefer a cause that is certain to one that is only probable, regardless of its source.
   const best = findings.find(({ confidence }) => confidence === 'certain') ?? findings[0]
   // A hung network card does not reset a node by itself, so the reboot may have another cause. The verdict then
@@ -65,7 +65,7 @@ export function classifyReboot(rawEvidence: RebootEvidence): RebootVerdict {
  * Appends the diagnosis of a hung network card as the last candidate cause. If the hang is probable, `host-stall` is
  * removed from the candidates, because tasks that wait for a hung network card also show up as blocked.
  */
-function withHungCard(findings: readonly RebootDiagnosis[], hang: RebootDiagnosis | undefined) {
+function addNicHangDiagnosis(findings: readonly RebootDiagnosis[], hang: RebootDiagnosis | undefined) {
   if (hang === undefined) return findings
   return [...findings.filter(({ cause }) => cause !== 'host-stall' || hang.confidence === 'possible'), hang]
 }

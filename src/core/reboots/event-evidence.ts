@@ -22,8 +22,8 @@ const MARGIN_AFTER_REBOOT_MS = 60_000
  */
 const SIMULTANEOUS_FAILURE_MS = 30_000
 
-const WATCHDOG_OFF_EVENTS: readonly EventCode[] = ['cycle-begun', 'outlets-off']
-const MANUAL_OFF_EVENTS: readonly EventCode[] = ['switched-off', 'person-switched-off']
+const AUTOMATIC_POWER_OFF_EVENTS: readonly EventCode[] = ['cycle-begun', 'outlets-off']
+const MANUAL_POWER_OFF_EVENTS: readonly EventCode[] = ['switched-off', 'person-switched-off']
 
 /** Returns the time range of the event history that is relevant to a reboot. */
 export function getRebootHistoryWindow({ fromMs, untilMs }: RebootWindow): RebootWindow {
@@ -38,9 +38,13 @@ export function extractEventEvidence(
 ): Pick<ExternalEvidence, 'ownCycle' | 'outletOff' | 'diedTogether'> {
   const { fromMs, untilMs } = getRebootHistoryWindow(window)
   const nearbyEvents = events.filter(({ at }) => at.wallMs >= fromMs && at.wallMs <= untilMs)
-  const cycleEvent = nearbyEvents.findLast((event) => event.host === host && WATCHDOG_OFF_EVENTS.includes(event.code))
-  const manualOffEvent = nearbyEvents.findLast((event) => event.host === host && MANUAL_OFF_EVENTS.includes(event.code))
-  const otherDownHosts = findHostsDownTogether(host, nearbyEvents)
+  const cycleEvent = nearbyEvents.findLast(
+    (event) => event.host === host && AUTOMATIC_POWER_OFF_EVENTS.includes(event.code),
+  )
+  const manualOffEvent = nearbyEvents.findLast(
+    (event) => event.host === host && MANUAL_POWER_OFF_EVENTS.includes(event.code),
+  )
+  const otherDownHosts = findSimultaneouslyFailedHosts(host, nearbyEvents)
   return {
     ...(cycleEvent === undefined
       ? {}
@@ -50,7 +54,7 @@ export function extractEventEvidence(
   }
 }
 
-function findHostsDownTogether(host: string, events: readonly Event[]): readonly string[] {
+function findSimultaneouslyFailedHosts(host: string, events: readonly Event[]): readonly string[] {
   const downEvents = events.filter(({ code }) => code === 'host-down')
   const hostDownEvent = downEvents.findLast((event) => event.host === host)
   if (hostDownEvent === undefined) return []

@@ -20,7 +20,7 @@ const HANG_RECURRENCE_WINDOW_MS = 30_000
 const MIN_PERSISTENT_HANG_REPORTS = 3
 
 /** Detects a network card that was hung when the boot ended. `sentence` names the card. */
-export function detectHungCard(tail: BootLogTail): { diagnosis: RebootDiagnosis; sentence: string } | undefined {
+export function detectHungNetworkCard(tail: BootLogTail): { diagnosis: RebootDiagnosis; sentence: string } | undefined {
   const lastHang = findLastMatch(tail.evidence, 'card-hang')
   if (lastHang === undefined) return undefined
   const { port, driver } = parseNetworkCard(lastHang)

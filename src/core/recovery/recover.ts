@@ -7,7 +7,7 @@ import { countCyclesInLastDay } from '../guards/power.ts'
 import { createUnresponsiveHostLookup, isAlive } from '../guards/storm.ts'
 import { resendWakeOnLan } from '../operations/wake-on-lan.ts'
 import { arbitrateTarget, findTargetOperation } from '../power/arbiter.ts'
-import { intentionallyOffPredicate, markMappingSuspect } from '../power/outlets.ts'
+import { createIntentionallyOffPredicate, markMappingSuspect } from '../power/outlets.ts'
 import { createRequest, requestsForTarget } from '../power/requests.ts'
 import type { Draft } from '../state/draft.ts'
 import { elapsedSinceMs } from '../state/elapsed.ts'
@@ -36,7 +36,7 @@ export function recoverHosts(draft: Draft): void {
   const unresponsive = createUnresponsiveHostLookup(state)
   trackStorms(draft, hosts.length, unresponsive)
   if (hosts.length === 0) return
-  const isOffOnPurpose = intentionallyOffPredicate(draft.state)
+  const isOffOnPurpose = createIntentionallyOffPredicate(draft.state)
   for (const host of hosts) {
     const liveState = draft.state.liveHosts[host.name]
     if (liveState === undefined) continue
@@ -147,7 +147,7 @@ function handleDeadHost(
   openOutage(draft, host, liveState)
   if (findTargetOperation(draft.state, host.name) !== undefined) return
   resolveUncertainMapping(draft, host, unresponsive)
-  const refusals = lockOutAtLimit(
+  const refusals = lockOutIfCycleLimitReached(
     draft,
     host,
     listPowerCutHolds(draft.state, host, 'recovery', draft.now, undefined, unresponsive),
@@ -209,7 +209,7 @@ function computeDetectionMs({
  * further power cycles and raises an alert. Returns `refusals`. If a lockout was set, its message replaces that of the
  * `cycle-limit` entry.
  */
-function lockOutAtLimit(
+function lockOutIfCycleLimitReached(
   draft: Draft,
   host: HostPolicy,
   refusals: readonly Hold<GuardCode>[],

@@ -63,7 +63,7 @@ function removeStaleProvenOutlets(draft: Draft, provenHost: string, outlets: rea
 }
 
 /** Stores a proof that a power cycle recovers the host, and marks the outlets that were switched as proven. */
-export function recordProof(draft: Draft, host: string, proof: RecoveryProof): void {
+export function storeRecoveryProof(draft: Draft, host: string, proof: RecoveryProof): void {
   removeStaleProvenOutlets(draft, host, proof.outlets)
   markOutletsProven(draft, host, proof.outlets)
   const { proofs = [] } = getHostRecord(draft.state, host)
@@ -82,7 +82,7 @@ export function recordRecoveryProof(draft: Draft, host: string, outage: Outage):
   const deadMs = measureElapsedMs(draft, relapsedAt ?? startedAt)
   const downMs = deadMs === undefined ? undefined : deadMs + (noticeMs ?? 0)
   const bootMs = measureElapsedMs(draft, onAt)
-  recordProof(draft, host, { at: draft.now, by: 'recovery', outlets, noticeMs, bootMs, downMs })
+  storeRecoveryProof(draft, host, { at: draft.now, by: 'recovery', outlets, noticeMs, bootMs, downMs })
 }
 
 /**
@@ -126,7 +126,7 @@ function finishVerification(draft: Draft, host: HostPolicy, verifying: MappingVe
     // Older versions did not store the outlets of a verification, and always used the host's primary outlets.
     const { outlets = getPrimaryOutletKeys(host), onAt, offAt } = verifying
     const times = { bootMs: measureElapsedMs(draft, onAt), downMs: measureElapsedMs(draft, offAt) }
-    recordProof(draft, host.name, { at: draft.now, by: 'test', outlets, ...times })
+    storeRecoveryProof(draft, host.name, { at: draft.now, by: 'test', outlets, ...times })
     const outcomeText = verifying.stoppedResponding
       ? 'went down and came back when its outlet was power-cycled'
       : 'booted when its outlet was turned on'

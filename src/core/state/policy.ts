@@ -36,8 +36,8 @@ export type Policy = {
   /** The interval at which power devices are polled, so that a broken device is detected before it is needed. */
   readonly deviceCheckMs: number
   /**
-   * Overrides `OFF_SEND_DEADLINE_MS`. A longer deadline is needed if the watchdog runs on an accelerated clock while
-   * the devices run in real time.
+   * Overrides `OFF_COMMAND_SEND_DEADLINE_MS`. A longer deadline is needed if the watchdog runs on an accelerated clock
+   * while the devices run in real time.
    */
   readonly offLeavesWithinMs?: number
   readonly hosts: readonly HostPolicy[]

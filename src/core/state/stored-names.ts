@@ -107,7 +107,7 @@ function buildRenames(storedNames: Readonly<Record<string, string>>): Renames {
   return root
 }
 
-const COLLECTION_SWAPS = buildRenames(STORED_COLLECTION_NAMES).swaps
+const COLLECTION_RENAMES = buildRenames(STORED_COLLECTION_NAMES).swaps
 const ROW_RENAMES = new Map(Object.entries(STORED_FIELD_NAMES).map(([name, fields]) => [name, buildRenames(fields)]))
 const BREADCRUMB_RENAMES = buildRenames({ operation: 'intent' })
 
@@ -132,7 +132,7 @@ function translate(value: unknown, renames: Renames | undefined, direction: Dire
 }
 
 export function toStoredCollection(collection: string): string {
-  return COLLECTION_SWAPS.get(collection) ?? collection
+  return COLLECTION_RENAMES.get(collection) ?? collection
 }
 
 /**
@@ -140,7 +140,7 @@ export function toStoredCollection(collection: string): string {
  * collection cannot collide with a renamed one.
  */
 export function fromStoredCollection(storedName: string): string {
-  return COLLECTION_SWAPS.get(storedName) ?? storedName
+  return COLLECTION_RENAMES.get(storedName) ?? storedName
 }
 
 /** Converts a row to its stored form. `collection` is the name used in the code, not the stored name. */

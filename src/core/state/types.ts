@@ -441,7 +441,7 @@ export type Input =
    */
   | {
       readonly kind: 'started'
-      readonly breadcrumbs: readonly FoundBreadcrumb[]
+      readonly breadcrumbs: readonly LoadedBreadcrumb[]
       readonly stateLossReason?: string
       readonly unreadBreadcrumbs?: { readonly lastId: number }
     }
@@ -450,7 +450,7 @@ export type Input =
    * files to read at start-up. The files are then scanned in the background, and batches start to arrive once the scan
    * is complete.
    */
-  | { readonly kind: 'marks-found'; readonly breadcrumbs: readonly FoundBreadcrumb[] }
+  | { readonly kind: 'marks-found'; readonly breadcrumbs: readonly LoadedBreadcrumb[] }
   /** A new configuration. `readdressedHosts` lists the hosts whose address or probes have changed. */
   | { readonly kind: 'configured'; readonly policy: Policy; readonly readdressedHosts?: readonly string[] }
   | { readonly kind: 'round'; readonly round: number; readonly evidence: readonly Evidence[] }
@@ -509,11 +509,11 @@ export type Input =
       readonly sentence: string
     }
   | { readonly kind: 'service-changes'; readonly changes: readonly ServiceChange[] }
-  | PairInput
+  | MultiInstanceInput
   | { readonly kind: 'stopping' }
   | { readonly kind: 'wake' }
 
-export type FoundBreadcrumb = {
+export type LoadedBreadcrumb = {
   readonly operation: string
   readonly target: string
   readonly device: string
@@ -587,10 +587,10 @@ export type Takeover = {
   /** The name of the previous leader, or undefined if this instance is the first leader. */
   readonly from?: string
   readonly leaseMs: number
-  readonly breadcrumbs: readonly FoundBreadcrumb[]
+  readonly breadcrumbs: readonly LoadedBreadcrumb[]
 }
 
-export type PairInput = {
+export type MultiInstanceInput = {
   readonly kind: 'pair'
   readonly pair: Omit<MultiInstanceStatus, 'aloneSince'>
   /** The changes that make the local rows equal to those in etcd. */

@@ -3,18 +3,18 @@ import type { Hold } from '../codes.ts'
 import { formatList } from '../format.ts'
 import { activeUpdateRun } from '../queries/active-update.ts'
 import type { HostFacts, HostProblem } from '../state/features/update-host.ts'
-import type { UpdateClusterState } from '../state/features/update-observation.ts'
+import type { ClusterStateForUpdate } from '../state/features/update-observation.ts'
 import type { UpdatesPolicy } from '../state/features/updates.ts'
 import type { State } from '../state/types.ts'
 import type { Instant } from '../time.ts'
 import { findTwoNodePeer, runningGuestsOnNode } from './cluster-state.ts'
 import type { HostContext, InspectedHostContext } from './host-context.ts'
 
-function waitIf(condition: boolean, code: string, sentence: string): Hold[] {
+function temporaryBlockerIf(condition: boolean, code: string, sentence: string): Hold[] {
   return condition ? [{ code, sentence }] : []
 }
 
-export function stopIf(condition: boolean, code: string, sentence: string): Hold[] {
+export function permanentBlockerIf(condition: boolean, code: string, sentence: string): Hold[] {
   return condition ? [{ code, sentence, lasting: true }] : []
 }
 
@@ -37,9 +37,9 @@ export function clusterBlockers(state: State, context: HostContext, now: Instant
   return [
     ...nodeBlockers(state, context),
     ...quorumBlockers(state, context),
-    ...waitIf(uncertaintyReason !== undefined, 'split-brain-risk', uncertaintyReason ?? ''),
-    ...waitIf(ha.busy !== undefined, 'ha-transition', ha.busy ?? ''),
-    ...waitIf(
+    ...temporaryBlockerIf(uncertaintyReason !== undefined, 'split-brain-risk', uncertaintyReason ?? ''),
+    ...temporaryBlockerIf(ha.busy !== undefined, 'ha-transition', ha.busy ?? ''),
+    ...temporaryBlockerIf(
       ha.disarmed && !isDisarmedByUpdate(state),
       'ha-disarmed',
       'HA is disarmed and will ignore maintenance commands until it is re-armed.',
@@ -57,14 +57,18 @@ function nodeBlockers(state: State, { clusterState, node: ownNode }: HostContext
     if (!online) return [{ code: 'node-offline', sentence: `${node} is offline.` }]
     return [
       // Corosync takes seconds to notice a failed node, so the probes may detect it first.
-      ...waitIf((state.liveHosts[host]?.failures ?? 0) > 0, 'node-offline', `${node} is not responding to probes.`),
-      ...waitIf(stopping, 'node-stopping', `${node} is shutting down, or is restarting its HA service.`),
-      ...waitIf(
+      ...temporaryBlockerIf(
+        (state.liveHosts[host]?.failures ?? 0) > 0,
+        'node-offline',
+        `${node} is not responding to probes.`,
+      ),
+      ...temporaryBlockerIf(stopping, 'node-stopping', `${node} is shutting down, or is restarting its HA service.`),
+      ...temporaryBlockerIf(
         switchingTargets.includes(host),
         'cycle-in-flight',
         `${node} is being turned on, turned off or power-cycled.`,
       ),
-      ...waitIf(inMaintenance && node !== ownNode.node, 'maintenance', `${node} is in HA maintenance.`),
+      ...temporaryBlockerIf(inMaintenance && node !== ownNode.node, 'maintenance', `${node} is in HA maintenance.`),
     ]
   })
 }
@@ -83,7 +87,7 @@ function quorumBlockers(state: State, { clusterState, node: { node } }: HostCont
   const isTwoNodeCluster = findTwoNodePeer(clusterState, node) !== undefined
   if (isTwoNodeCluster && state.policy.updates?.twoNodes === 'disarm-ha') {
     const needsDisarm = ha.inUse || ha.nodesHoldingWatchdog.length > 0
-    return stopIf(
+    return permanentBlockerIf(
       needsDisarm && ha.disarmBlocker !== undefined,
       'privileges',
       `HA cannot be disarmed: ${ha.disarmBlocker}.`,
@@ -105,16 +109,16 @@ function quorumBlockers(state: State, { clusterState, node: { node } }: HostCont
     const sentence = `${node} runs the cluster’s QDevice, so the cluster would lose quorum while the node is down. Move the QDevice to another machine.`
     return [{ code: 'quorum-cost', sentence, lasting: true }]
   }
-  return waitIf(
+  return temporaryBlockerIf(
     !nodes.some((other) => other.node !== node && other.isResponding),
     'single-endpoint',
     `Only ${node} responds to API calls, so the cluster could not be monitored while it reboots. Add more endpoints to the proxmox section of the configuration.`,
   )
 }
 
-export function cephBlockers({ ceph }: UpdateClusterState): Hold[] {
+export function cephBlockers({ ceph }: ClusterStateForUpdate): Hold[] {
   const healthIssues = ceph?.failingChecks ?? []
-  return waitIf(healthIssues.length > 0, 'ceph', `Ceph is not healthy: ${formatList(healthIssues)}.`)
+  return temporaryBlockerIf(healthIssues.length > 0, 'ceph', `Ceph is not healthy: ${formatList(healthIssues)}.`)
 }
 
 /**
@@ -132,26 +136,30 @@ export function updateStartBlockers(state: State, policy: UpdatesPolicy, context
     .map(({ name }) => name)
     .filter((name) => (state.liveUps[name]?.heard?.chargePercent ?? 100) < policy.minChargePercent)
   return [
-    ...stopIf(missing.length > 0, 'privileges', `The API token lacks ${formatList(missing)}.`),
-    ...waitIf(node.inMaintenance, 'maintenance', `${node.node} is in HA maintenance.`),
-    ...waitIf(staleJobs.length > 0, 'replication', `Replication is failing or overdue: ${formatList(staleJobs)}.`),
-    ...waitIf(
+    ...permanentBlockerIf(missing.length > 0, 'privileges', `The API token lacks ${formatList(missing)}.`),
+    ...temporaryBlockerIf(node.inMaintenance, 'maintenance', `${node.node} is in HA maintenance.`),
+    ...temporaryBlockerIf(
+      staleJobs.length > 0,
+      'replication',
+      `Replication is failing or overdue: ${formatList(staleJobs)}.`,
+    ),
+    ...temporaryBlockerIf(
       lowChargeUnits.length > 0,
       'ups-charge',
       `UPS ${formatList(lowChargeUnits)} has less than ${policy.minChargePercent} % charge.`,
     ),
-    ...waitIf(isDegraded, 'pair-degraded', 'Not all watchdog instances are healthy.'),
+    ...temporaryBlockerIf(isDegraded, 'pair-degraded', 'Not all watchdog instances are healthy.'),
     ...listActiveHolds(state, 'update-take-out', { patching: isPatching }, now, ['work']),
-    ...waitIf(alerts.length > 0, 'blocking-alert', `A blocking alert is firing: ${formatList(alerts)}.`),
+    ...temporaryBlockerIf(alerts.length > 0, 'blocking-alert', `A blocking alert is firing: ${formatList(alerts)}.`),
   ]
 }
 
 export function packageManagerBlockers({ host, facts }: InspectedHostContext): Hold[] {
-  return waitIf(facts.packagesBusy, 'packages-busy', `apt or dpkg is already running on ${host}.`)
+  return temporaryBlockerIf(facts.packagesBusy, 'packages-busy', `apt or dpkg is already running on ${host}.`)
 }
 
 export function serviceBlockers({ host, facts: { servicesDown } }: InspectedHostContext): Hold[] {
-  return waitIf(
+  return temporaryBlockerIf(
     servicesDown.length > 0,
     'services',
     `These services are not running on ${host}: ${formatList(servicesDown)}.`,
@@ -160,7 +168,7 @@ export function serviceBlockers({ host, facts: { servicesDown } }: InspectedHost
 
 export function hostProblemBlockers(problems: readonly HostProblem[], reboots: boolean): Hold[] {
   return problems.flatMap(({ code, sentence, blocks }) =>
-    stopIf(blocks === 'upgrade' || (reboots && blocks === 'reboot'), code, sentence),
+    permanentBlockerIf(blocks === 'upgrade' || (reboots && blocks === 'reboot'), code, sentence),
   )
 }
 

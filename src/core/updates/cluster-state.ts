@@ -7,12 +7,12 @@ import { isRunning, isTaskSuccessful } from '../cluster/tasks.ts'
 import type { Section, StorageStatus, Task } from '../cluster/types.ts'
 import { runsQdevice, toServer } from '../placement/failover-context.ts'
 import { toPlacementNodes } from '../placement/fit.ts'
-import type { UpdateClusterState, UpdateGuest, UpdateNode } from '../state/features/update-observation.ts'
+import type { ClusterStateForUpdate, GuestForUpdate, NodeForUpdate } from '../state/features/update-observation.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
 import { elapsedMs, type Instant } from '../time.ts'
 import { toPowerPlanCluster } from '../ups/site.ts'
 
-export type UpdateClusterSources = {
+export type ClusterStateSources = {
   readonly findHostName: (node: string) => string | undefined
   readonly ownAddresses: readonly string[]
   readonly permissions?: Permissions
@@ -39,10 +39,10 @@ const REPLICATION_GRACE_S = 600
  * Returns the cluster state on which update decisions are based. Returns undefined unless a node with quorum has
  * reported every required status section since `sources.freshnessCutoff`.
  */
-export function buildUpdateClusterState(
+export function buildClusterStateForUpdate(
   model: ClusterModel,
-  sources: UpdateClusterSources,
-): UpdateClusterState | undefined {
+  sources: ClusterStateSources,
+): ClusterStateForUpdate | undefined {
   const { margin, sections } = model
   const maxAgeMs = elapsedMs(sources.freshnessCutoff, model.at)
   const isFresh = (section: Section) => (sections[section]?.ageMs ?? Number.POSITIVE_INFINITY) <= maxAgeMs
@@ -63,7 +63,7 @@ export function buildUpdateClusterState(
     margin,
     qdeviceNode: model.nodes.find((node) => runsQdevice(model, toServer(node)))?.name,
     uncertaintyReason: model.viewComparison.uncertaintyReason,
-    nodes: buildUpdateNodes(model, sources),
+    nodes: buildNodesForUpdate(model, sources),
     guests: guests.map((guest) => {
       const found = guestModels.get(guest.guest) as GuestModel
       const guestJobs = jobsByGuest.get(found.vmid) ?? []
@@ -114,7 +114,10 @@ export function findFailedHaTasks({ tasks, ha, at }: ClusterModel): ReadonlyMap<
   return new Map([...lastTaskByGuest].filter(([, task]) => !isTaskSuccessful(task) && (task.endS ?? 0) >= sinceS))
 }
 
-function buildUpdateNodes(model: ClusterModel, { findHostName, storagesByNode }: UpdateClusterSources): UpdateNode[] {
+function buildNodesForUpdate(
+  model: ClusterModel,
+  { findHostName, storagesByNode }: ClusterStateSources,
+): NodeForUpdate[] {
   return toPlacementNodes(model).map((placementNode, index) => {
     const { name, viewQuality, resourceRow } = model.nodes[index] as NodeModel
     return {
@@ -156,27 +159,27 @@ function listMissingPrivileges(
  * Returns the other node of a two-node cluster. Returns undefined if the cluster has a different size, has a QDevice,
  * or keeps quorum without `node`.
  */
-export function findTwoNodePeer({ nodes, margin }: UpdateClusterState, node: string): string | undefined {
+export function findTwoNodePeer({ nodes, margin }: ClusterStateForUpdate, node: string): string | undefined {
   if (nodes.length !== 2 || margin.qdevice !== 'none' || margin.isQuorumCritical[node] !== true) return undefined
   return nodes.find((candidate) => candidate.node !== node)?.node
 }
 
-const indexGuestsByNode = memoizeByIdentity((guests: UpdateClusterState['guests']) =>
+const indexGuestsByNode = memoizeByIdentity((guests: ClusterStateForUpdate['guests']) =>
   Map.groupBy(guests, ({ node }) => node),
 )
 const indexGuestsById = memoizeByIdentity(
-  (guests: UpdateClusterState['guests']) => new Map(guests.map((guest) => [guest.guest, guest])),
+  (guests: ClusterStateForUpdate['guests']) => new Map(guests.map((guest) => [guest.guest, guest])),
 )
 
-export function guestsOnNode(clusterState: UpdateClusterState, node: string): readonly UpdateGuest[] {
+export function guestsOnNode(clusterState: ClusterStateForUpdate, node: string): readonly GuestForUpdate[] {
   return indexGuestsByNode(clusterState.guests).get(node) ?? []
 }
 
-export function findGuestById(clusterState: UpdateClusterState, id: string): UpdateGuest | undefined {
+export function findGuestById(clusterState: ClusterStateForUpdate, id: string): GuestForUpdate | undefined {
   return indexGuestsById(clusterState.guests).get(id)
 }
 
 /** Returns the guests that are running on a node. Guests whose state is unknown are treated as running. */
-export function runningGuestsOnNode(clusterState: UpdateClusterState, node: string): readonly UpdateGuest[] {
+export function runningGuestsOnNode(clusterState: ClusterStateForUpdate, node: string): readonly GuestForUpdate[] {
   return guestsOnNode(clusterState, node).filter((guest) => guest.running !== false)
 }

@@ -2,9 +2,9 @@ import type { Hold } from '../codes.ts'
 import type { Result } from '../result.ts'
 import type { HostFacts } from '../state/features/update-host.ts'
 import type {
+  ClusterStateForUpdate,
   HostObservation,
-  UpdateClusterState,
-  UpdateNode,
+  NodeForUpdate,
   UpdateObservation,
 } from '../state/features/update-observation.ts'
 import type { HostUpdate } from '../state/features/updates.ts'
@@ -20,8 +20,8 @@ export const MAX_OBSERVATION_AGE_MS = 2 * 60_000
 /** The part of an observation that concerns one host. */
 export type HostContext = HostObservation & {
   readonly host: string
-  readonly clusterState: UpdateClusterState
-  readonly node: UpdateNode
+  readonly clusterState: ClusterStateForUpdate
+  readonly node: NodeForUpdate
   readonly alerts: readonly string[]
   readonly isPatching: boolean
   readonly runsWatchdog: boolean

@@ -1,6 +1,6 @@
 import { formatList } from '../format.ts'
 import { getRunDisplayName } from '../queries/proofs.ts'
-import type { UpdateClusterState, UpdateNode, UpdateObservation } from '../state/features/update-observation.ts'
+import type { ClusterStateForUpdate, NodeForUpdate, UpdateObservation } from '../state/features/update-observation.ts'
 import { HOST_STEPS } from '../state/features/updates.ts'
 import type { UpdateRunEditor } from './run-editor.ts'
 
@@ -26,7 +26,7 @@ export function watchOtherNodes(editor: UpdateRunEditor, observation: UpdateObse
   const otherNodes = clusterState.nodes.filter((node) => node.host !== host)
   if (uptimes === undefined)
     editor.setHost({ uptimes: Object.fromEntries(otherNodes.map(({ node, uptimeS }) => [node, uptimeS])) })
-  const hasRebooted = ({ node, uptimeS }: UpdateNode) =>
+  const hasRebooted = ({ node, uptimeS }: NodeForUpdate) =>
     uptimeS > 0 && uptimeS + UPTIME_TOLERANCE_S < (uptimes?.[node] ?? 0)
   // An aborted update must finish its cleanup even if another node is offline. That node raises a separate alert.
   const isAborted = editor.run.abortedBy !== undefined
@@ -41,6 +41,6 @@ export function watchOtherNodes(editor: UpdateRunEditor, observation: UpdateObse
  * Reports whether all nodes except `host` appear offline. This can happen just after `host` boots, because it may gain
  * quorum through the QDevice before it sees the other nodes.
  */
-export function areOtherNodesOffline({ nodes }: UpdateClusterState, host: string): boolean {
+export function areOtherNodesOffline({ nodes }: ClusterStateForUpdate, host: string): boolean {
   return nodes.length > 1 && nodes.every((node) => node.host === host || !node.online)
 }

@@ -1,12 +1,12 @@
 import type { Hold } from '../codes.ts'
-import { asClause, formatGuestTitle, formatList } from '../format.ts'
+import { formatGuestTitle, formatList, stripFinalPeriod } from '../format.ts'
 import {
   acceptsGuests,
   availableMemoryBytes,
   describeMemoryShortage,
   describeStorageShortage,
 } from '../placement/fit.ts'
-import type { MigrationConstraints, UpdateGuest, UpdateNode } from '../state/features/update-observation.ts'
+import type { GuestForUpdate, MigrationConstraints, NodeForUpdate } from '../state/features/update-observation.ts'
 import type { GuestHandling, Placement, UpdatesPolicy } from '../state/features/updates.ts'
 import { groupByShutdownOrder } from '../ups/guests/progress.ts'
 import { guestsOnNode, runningGuestsOnNode } from './cluster-state.ts'
@@ -22,14 +22,14 @@ export type PlacementResult = { readonly placements: readonly Placement[]; reado
 export function placeGuests(policy: UpdatesPolicy, context: HostContext, willReboot: boolean): PlacementResult {
   const { clusterState, node } = context
   const guests = runningGuestsOnNode(clusterState, node.node)
-  const computeFreeBytes = (candidate: UpdateNode) =>
+  const computeFreeBytes = (candidate: NodeForUpdate) =>
     availableMemoryBytes(
       candidate,
       totalMemoryBytes(runningGuestsOnNode(clusterState, candidate.node)),
       policy.maxMemoryPercent,
     )
   const freeBytes = new Map(clusterState.nodes.map((candidate) => [candidate, computeFreeBytes(candidate)]))
-  const freeBytesOn = (target: UpdateNode) => freeBytes.get(target) ?? 0
+  const freeBytesOn = (target: NodeForUpdate) => freeBytes.get(target) ?? 0
   const haBytes = totalMemoryBytes(guests.filter(({ ha }) => ha))
   const initialFreeBytes = new Map(freeBytes)
   const haServiceCounts = new Map(
@@ -38,13 +38,14 @@ export function placeGuests(policy: UpdatesPolicy, context: HostContext, willReb
       guestsOnNode(clusterState, candidate.node).filter(({ ha }) => ha).length,
     ]),
   )
-  const countHaServices = (target: UpdateNode) => haServiceCounts.get(target) ?? 0
-  const placementByGuest = new Map<UpdateGuest, Placement>()
+  const countHaServices = (target: NodeForUpdate) => haServiceCounts.get(target) ?? 0
+  const placementByGuest = new Map<GuestForUpdate, Placement>()
   const objections: Hold[] = []
   for (const guest of guests.toSorted((a, b) => Number(b.ha) - Number(a.ha) || b.memoryBytes - a.memoryBytes)) {
     const constraints = context.migrationConstraints[guest.guest]
     if (constraints?.ok !== true) {
-      const reason = constraints === undefined ? 'Proxmox did not list it as running' : asClause(constraints.sentence)
+      const reason =
+        constraints === undefined ? 'Proxmox did not list it as running' : stripFinalPeriod(constraints.sentence)
       objections.push({
         code: 'guest-unknown',
         sentence: `The migration targets of ${guest.name} could not be determined: ${reason}.`,
@@ -52,8 +53,8 @@ export function placeGuests(policy: UpdatesPolicy, context: HostContext, willReb
       continue
     }
     const otherNodes = clusterState.nodes.filter((other) => other.node !== node.node)
-    const findRejection = (target: UpdateNode) =>
-      findTargetRejection(guest, constraints.value, target, freeBytesOn(target))
+    const findRejection = (target: NodeForUpdate) =>
+      findMigrationTargetProblem(guest, constraints.value, target, freeBytesOn(target))
     const [target] = otherNodes
       .filter((other) => findRejection(other) === undefined)
       .sort((a, b) => freeBytesOn(b) - freeBytesOn(a))
@@ -72,7 +73,7 @@ export function placeGuests(policy: UpdatesPolicy, context: HostContext, willReb
     // HA's default scheduler only counts services, and ignores memory, storage and replication. So let HA choose the
     // target only if all allowed nodes are suitable.
     const allowedNodes = otherNodes.filter((other) => constraints.value.haAllowedNodes?.includes(other.node) !== false)
-    const isSafeHaTarget = (other: UpdateNode) =>
+    const isSafeHaTarget = (other: NodeForUpdate) =>
       findRejection(other) === undefined && (initialFreeBytes.get(other) ?? 0) >= haBytes
     const byHa = guest.ha && allowedNodes.every(isSafeHaTarget)
     const chosenNode = byHa
@@ -88,7 +89,7 @@ export function placeGuests(policy: UpdatesPolicy, context: HostContext, willReb
   return { placements: orderedGuests.flatMap((guest) => placementByGuest.get(guest) ?? []), objections }
 }
 
-function totalMemoryBytes(guests: readonly UpdateGuest[]): number {
+function totalMemoryBytes(guests: readonly GuestForUpdate[]): number {
   return guests.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0)
 }
 
@@ -96,14 +97,14 @@ function listLocalStorages({ storages }: MigrationConstraints, { node }: HostCon
   return storages.filter((name) => !node.storages.some(({ storage, shared }) => storage === name && shared))
 }
 
-function findShutdownTag(policy: UpdatesPolicy, { tags }: UpdateGuest): string | undefined {
+function findShutdownTag(policy: UpdatesPolicy, { tags }: GuestForUpdate): string | undefined {
   return tags.find((tag) => policy.shutDownTags.includes(tag))
 }
 
 /** Returns why a guest cannot migrate to any node, or undefined if it can. */
 function findUnmovableReason(
   policy: UpdatesPolicy,
-  guest: UpdateGuest,
+  guest: GuestForUpdate,
   constraints: MigrationConstraints,
   context: HostContext,
 ): string | undefined {
@@ -124,10 +125,10 @@ function findUnmovableReason(
  * Returns why a guest cannot migrate to `target`, or undefined if it can. The text is meant to follow the node's name,
  * for example "is not in service".
  */
-function findTargetRejection(
-  guest: UpdateGuest,
+function findMigrationTargetProblem(
+  guest: GuestForUpdate,
   constraints: MigrationConstraints,
-  target: UpdateNode,
+  target: NodeForUpdate,
   freeBytes: number,
 ): string | undefined {
   const { replicatedTo, memoryBytes } = guest
@@ -148,11 +149,11 @@ function findTargetRejection(
   )
 }
 
-function createPlacement({ guest, name }: UpdateGuest, way: GuestHandling, description: string): Placement {
+function createPlacement({ guest, name }: GuestForUpdate, way: GuestHandling, description: string): Placement {
   return { guest, name, handling: way, sentence: `${formatGuestTitle(name, guest)} ${description}.` }
 }
 
-function createMigrationPlacement(guest: UpdateGuest, target: string, byHa: boolean): Placement {
+function createMigrationPlacement(guest: GuestForUpdate, target: string, byHa: boolean): Placement {
   const mode = guest.guest.startsWith('lxc/') ? 'with a restart' : 'live'
   if (byHa) return { ...createPlacement(guest, 'ha', `is migrated ${mode} by HA, to a node of its choice`), target }
   return { ...createPlacement(guest, 'migrate', `is migrated ${mode} to ${target}`), target }
@@ -161,7 +162,7 @@ function createMigrationPlacement(guest: UpdateGuest, target: string, byHa: bool
 function placeUnmovableGuest(
   policy: UpdatesPolicy,
   context: HostContext,
-  guest: UpdateGuest,
+  guest: GuestForUpdate,
   reason: string,
   willReboot: boolean,
 ): Placement {

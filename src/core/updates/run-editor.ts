@@ -1,12 +1,12 @@
-import { endAttempt, INITIAL_ATTEMPT, mayRetry, sendAttempt } from '../actions/attempt.ts'
+import { finishActionAttempt, INITIAL_ATTEMPT, mayRetry, startActionAttempt } from '../actions/attempt.ts'
 import type { Hold } from '../codes.ts'
-import { asClause, formatDurationText, withGuestTitles } from '../format.ts'
+import { formatDurationText, stripFinalPeriod, withGuestTitles } from '../format.ts'
 import { currentHost, hasUpdateStopped } from '../queries/active-update.ts'
 import { getRunDisplayName } from '../queries/proofs.ts'
 import type { Draft } from '../state/draft.ts'
 import { elapsedSinceMs, processUptimeMs } from '../state/elapsed.ts'
 import { type ActionResult, describeAction } from '../state/features/cluster-actions.ts'
-import type { ProofProgress } from '../state/features/proofs.ts'
+import type { OutletTestProgress } from '../state/features/proofs.ts'
 import type {
   GuestMove,
   HostStep,
@@ -94,11 +94,11 @@ export class UpdateRunEditor {
   }
 
   /** The progress of the current host's outlet test. Use it only in steps that run as part of a test. */
-  get proof(): ProofProgress {
-    return this.host.proof as ProofProgress
+  get proof(): OutletTestProgress {
+    return this.host.proof as OutletTestProgress
   }
 
-  setTestProgress(patch: Partial<ProofProgress>): void {
+  setTestProgress(patch: Partial<OutletTestProgress>): void {
     this.setHost({ proof: { ...this.proof, ...patch } })
   }
 
@@ -218,10 +218,10 @@ export class UpdateRunEditor {
       last !== undefined && (last.subject ?? last.what) === (subject ?? what) ? last : INITIAL_ATTEMPT
     if (!mayRetry(draft, previousAttempt)) return undefined
     if (previousAttempt.attempts >= MAX_ATTEMPTS) {
-      return `Could not ${withGuestTitles(last?.what ?? what, this.host.guests)}: ${asClause(previousAttempt.lastError ?? 'the request was accepted but had no effect')}.`
+      return `Could not ${withGuestTitles(last?.what ?? what, this.host.guests)}: ${stripFinalPeriod(previousAttempt.lastError ?? 'the request was accepted but had no effect')}.`
     }
     const limitMs = this.#actionTimeoutMs(work)
-    const attempt = sendAttempt(draft, previousAttempt, limitMs, (id) => ({
+    const attempt = startActionAttempt(draft, previousAttempt, limitMs, (id) => ({
       kind: 'update-action',
       action: { id, cluster, host, work, limitMs },
     }))
@@ -256,7 +256,15 @@ export class UpdateRunEditor {
 export function applyActionResult(draft: Draft, last: SentAction, result: ActionResult): SentAction {
   const { id, what, subject } = last
   const { epoch } = getMeta(draft.state)
-  return { ...endAttempt(draft, last, result, () => ACTION_SETTLE_MS), id, what, subject, epoch, at: draft.now, result }
+  return {
+    ...finishActionAttempt(draft, last, result, () => ACTION_SETTLE_MS),
+    id,
+    what,
+    subject,
+    epoch,
+    at: draft.now,
+    result,
+  }
 }
 
 /**

@@ -6,7 +6,7 @@ import { activeUpdateRun, currentHost, hasUpdateStopped } from '../queries/activ
 import { getRunDisplayName } from '../queries/proofs.ts'
 import type { Draft } from '../state/draft.ts'
 import type { ActionResult } from '../state/features/cluster-actions.ts'
-import { isRecoveryTestCut } from '../state/features/power.ts'
+import { isRecoveryTestPowerCut } from '../state/features/power.ts'
 import type { ObservationRequest, UpdateObservation } from '../state/features/update-observation.ts'
 import type { HostUpdate, UpdateRun } from '../state/features/updates.ts'
 import { getMeta, getRoundState } from '../state/initial.ts'
@@ -66,7 +66,7 @@ function superviseOutletTest(draft: Draft): void {
   const editor = new UpdateRunEditor(draft, policy, run.id)
   if (editor.isTestInProgress && powerFailureBlocker(draft.state, draft.now) !== undefined) {
     editor.finishTest(false, 'ups-on-battery', 'It was cancelled because of a power failure.')
-    for (const { id } of Object.values(draft.state.requests).filter(isRecoveryTestCut)) endRequest(draft, id)
+    for (const { id } of Object.values(draft.state.requests).filter(isRecoveryTestPowerCut)) endRequest(draft, id)
   }
   const { step } = editor.host
   const { load } = editor.proof
@@ -92,7 +92,7 @@ function stepRun(draft: Draft, run: UpdateRun, input: Input): void {
   } else if (policy?.hosts.includes(currentHost(run)?.host ?? '') !== true) {
     const sentence = `${currentHost(run)?.host} is no longer configured for updates. Configure it again, or abort with --force.`
     stopRun(draft, run, 'not-configured', sentence)
-  } else if (isHostUpAfterUpdateStopped(draft.state, run)) {
+  } else if (hasHostBootedAfterTimeout(draft.state, run)) {
     new UpdateRunEditor(draft, policy, run.id).setHost({ upSinceStop: true })
   } else if (input.kind === 'update-observation' && input.run === run.id && input.turn === run.turn) {
     const { at } = input.observation
@@ -108,7 +108,7 @@ function stepRun(draft: Draft, run: UpdateRun, input: Input): void {
  * Reports whether a host has come up after the update gave up waiting for it. The update may stay stopped for days
  * while the host runs guests, so the host's alerts and automatic recovery must be enabled again.
  */
-function isHostUpAfterUpdateStopped(state: State, run: UpdateRun): boolean {
+function hasHostBootedAfterTimeout(state: State, run: UpdateRun): boolean {
   const host = currentHost(run)
   if (!hasUpdateStopped(run) || host?.step !== 'booting' || host.upSinceStop) return false
   const hostStatus = state.liveHosts[host.host]

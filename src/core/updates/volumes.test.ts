@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
-import type { UpdateGuest, UpdateNode, UpdateStorage, Volume } from '../state/features/update-observation.ts'
+import type { GuestForUpdate, NodeForUpdate, StorageForUpdate, Volume } from '../state/features/update-observation.ts'
 import { findVolumeMigrationBlocker } from './volumes.ts'
 
-type Case = Partial<Volume> & { readonly on?: Partial<UpdateStorage>; readonly guest?: Partial<UpdateGuest> }
+type Case = Partial<Volume> & { readonly on?: Partial<StorageForUpdate>; readonly guest?: Partial<GuestForUpdate> }
 
 function refusal({ on, guest, ...volume }: Case): string | undefined {
   const storages = [{ storage: 'a', shared: false, type: 'dir', content: 'images,rootdir', ...on }]
   return findVolumeMigrationBlocker(
-    { guest: 'qemu/100', replicatedTo: [], ...guest } as UpdateGuest,
+    { guest: 'qemu/100', replicatedTo: [], ...guest } as GuestForUpdate,
     {
       id: 'a:100/vm-100-disk-0.qcow2',
       storage: 'a',
@@ -16,7 +16,7 @@ function refusal({ on, guest, ...volume }: Case): string | undefined {
       replicates: true,
       ...volume,
     },
-    { storages } as unknown as UpdateNode,
+    { storages } as unknown as NodeForUpdate,
   )
 }
 

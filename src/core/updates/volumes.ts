@@ -1,4 +1,4 @@
-import type { UpdateGuest, UpdateNode, Volume } from '../state/features/update-observation.ts'
+import type { GuestForUpdate, NodeForUpdate, Volume } from '../state/features/update-observation.ts'
 
 const COPYABLE_STORAGE_TYPES = ['dir', 'btrfs', 'zfspool', 'lvmthin', 'lvm']
 /** The storage types that can transfer a volume together with its snapshots. Only these types support replication. */
@@ -12,7 +12,11 @@ const SNAPSHOT_STORAGE_TYPES = ['zfspool', 'btrfs']
  * The rules come from `prepare` and `scan_local_volumes` in PVE/QemuMigrate.pm, and from `prepare` and `phase1` in
  * PVE/LXC/Migrate.pm.
  */
-export function findVolumeMigrationBlocker(guest: UpdateGuest, volume: Volume, source: UpdateNode): string | undefined {
+export function findVolumeMigrationBlocker(
+  guest: GuestForUpdate,
+  volume: Volume,
+  source: NodeForUpdate,
+): string | undefined {
   const { id, storage } = volume
   const found = source.storages.find((candidate) => candidate.storage === storage)
   if (found === undefined) return undefined

@@ -1,4 +1,4 @@
-import { type Backoff, endAttempt } from '../actions/attempt.ts'
+import { type Backoff, finishActionAttempt } from '../actions/attempt.ts'
 import type { ActionResult } from '../state/features/cluster-actions.ts'
 import type { ClusterProgress, GuestProgress, HostProgress } from '../state/features/ups.ts'
 import { guestKey, recordGuestBlocked } from './guests/progress.ts'
@@ -11,7 +11,7 @@ import type { OutageEditor } from './outage-editor.ts'
 const MIN_RETRY_MS = 5_000
 const MAX_RETRY_MS = 60_000
 /** An accepted shutdown command is repeated only if the host is still alive after this time. */
-const ACCEPTED_RETRY_MS = 60_000
+const SHUTDOWN_RESEND_DELAY_MS = 60_000
 
 /**
  * Stores an action's result in the record of the affected host, cluster or guest. The result is ignored if a newer
@@ -26,7 +26,7 @@ export function handleActionResult(editor: OutageEditor, action: string, result:
     if (cluster.cephAttempt.actionId === action) return handleCephResult(editor, cluster, result)
     if (cluster.replicationAttempt.actionId === action) {
       return editor.setCluster(cluster.cluster, {
-        replicationAttempt: endAttempt(editor.draft, cluster.replicationAttempt, result, backoff),
+        replicationAttempt: finishActionAttempt(editor.draft, cluster.replicationAttempt, result, backoff),
       })
     }
   }
@@ -40,7 +40,7 @@ export function handleActionResult(editor: OutageEditor, action: string, result:
  * action may have succeeded. Repeating a successful action is harmless.
  */
 const backoff: Backoff = (outcome, attempts) => {
-  if (outcome === 'done') return ACCEPTED_RETRY_MS
+  if (outcome === 'done') return SHUTDOWN_RESEND_DELAY_MS
   const waitMs = Math.min(MAX_RETRY_MS, MIN_RETRY_MS * 2 ** Math.min(attempts - 1, 6))
   return outcome === 'unclear' ? Math.max(waitMs, 2 * MIN_RETRY_MS) : waitMs
 }
@@ -48,7 +48,7 @@ const backoff: Backoff = (outcome, attempts) => {
 function handleHostResult(editor: OutageEditor, host: HostProgress, result: ActionResult): void {
   const mayBoot = host.step === 'starting' && result.outcome !== 'failed'
   editor.setHost(host.host, {
-    attempt: endAttempt(editor.draft, host.attempt, result, backoff),
+    attempt: finishActionAttempt(editor.draft, host.attempt, result, backoff),
     ...(mayBoot ? { switchedOnAt: wakePacketSentAt(host, editor.now) } : {}),
   })
 }
@@ -59,7 +59,7 @@ function handleHaResult(
   result: ActionResult,
 ): void {
   if (result.outcome !== 'done')
-    return editor.setCluster(cluster, { haAttempt: endAttempt(editor.draft, haAttempt, result, backoff) })
+    return editor.setCluster(cluster, { haAttempt: finishActionAttempt(editor.draft, haAttempt, result, backoff) })
   if (ha === 'quieting')
     haMethod === 'ignore' ? recordServicesIgnored(editor, cluster) : recordHaReleased(editor, cluster)
   else if (ha === 'arming') recordHaArmed(editor, cluster)
@@ -67,12 +67,12 @@ function handleHaResult(
 
 function handleCephResult(editor: OutageEditor, { cluster, cephAttempt }: ClusterProgress, result: ActionResult): void {
   if (result.outcome !== 'done')
-    return editor.setCluster(cluster, { cephAttempt: endAttempt(editor.draft, cephAttempt, result, backoff) })
+    return editor.setCluster(cluster, { cephAttempt: finishActionAttempt(editor.draft, cephAttempt, result, backoff) })
   recordCephFlagsChanged(editor, cluster)
 }
 
 function handleGuestResult(editor: OutageEditor, guest: GuestProgress, result: ActionResult): void {
-  const attempt = endAttempt(editor.draft, guest.attempt, result, backoff)
+  const attempt = finishActionAttempt(editor.draft, guest.attempt, result, backoff)
   const key = guestKey(guest)
   if (result.outcome !== 'done') {
     editor.setGuest(key, { ...guest, attempt })

@@ -27,11 +27,11 @@ function outageIdsToPrune(state: State): readonly string[] {
 
 /** Reports whether everything that ran before the power failure is running again. */
 export function isFullyRestored(outage: PowerOutage): boolean {
-  return listNotRestored(outage).length === 0
+  return listUnrestoredResources(outage).length === 0
 }
 
 /** Lists the hosts, guests and settings that were not restored. */
-export function listNotRestored({ hosts, guests, clusters }: PowerOutage): readonly string[] {
+export function listUnrestoredResources({ hosts, guests, clusters }: PowerOutage): readonly string[] {
   return [
     ...Object.values(clusters).flatMap((cluster) => [
       ...(mustRearmHa(cluster) ? [`HA in cluster ${cluster.cluster} (still disarmed)`] : []),
@@ -69,7 +69,7 @@ export function summarizeOutage(outage: PowerOutage): string {
         : ` and was back ${formatDurationText(elapsedMs(mainsBackAt, onAt))} after mains returned`
     return `${host} went down${delayText}${recoveryText}`
   })
-  const missing = listNotRestored(outage)
+  const missing = listUnrestoredResources(outage)
   const wh = batteryEnergyWh(outage)
   return [
     `The power failure is over${endedAt === undefined ? '' : ` after ${formatDurationText(elapsedMs(startedAt, endedAt))}`}.`,

@@ -1,5 +1,5 @@
 import type { ActionAttempt } from '../state/features/cluster-actions.ts'
-import type { HostProgress, UpsOutageUsage } from '../state/features/ups.ts'
+import type { HostProgress, OutageBatteryUsage } from '../state/features/ups.ts'
 import type { Instant } from '../time.ts'
 import type { OutageEditor } from './outage-editor.ts'
 
@@ -28,7 +28,7 @@ export function resumeOutageAfterRestart(edit: OutageEditor): void {
     const stopTimePatch = guest.stopAskedAt === undefined ? {} : { stopAskedAt: clampToNow(guest.stopAskedAt, now) }
     edit.setGuest(key, { ...guest, ...stopTimePatch, attempt: resetForRetry(guest.attempt) })
   }
-  if (isReboot) latchOldForcedShutdowns(edit)
+  if (isReboot) dismissStaleForcedShutdowns(edit)
   edit.draft.scheduleWakeIn(0)
 }
 
@@ -39,7 +39,7 @@ function hasRowsFromOtherBoot(edit: OutageEditor): boolean {
 
 function outageWithClampedTimes(edit: OutageEditor): Partial<OutageEditor['outage']> {
   const { now, outage } = edit
-  const units: Record<string, UpsOutageUsage> = {}
+  const units: Record<string, OutageBatteryUsage> = {}
   for (const unit of Object.values(outage.units)) {
     // The watchdog's own downtime counts as time on battery, unless the clock was set back in the meantime.
     const since = unit.since === undefined ? {} : { since: clampToNow(unit.since, now) }
@@ -100,7 +100,7 @@ function clampToNow(at: Instant, now: Instant): Instant {
   return at.bootId !== now.bootId && at.wallMs > now.wallMs ? now : at
 }
 
-function latchOldForcedShutdowns({ state, draft, now }: OutageEditor): void {
+function dismissStaleForcedShutdowns({ state, draft, now }: OutageEditor): void {
   for (const row of Object.values(state.upsUnits)) {
     if (row.fsd === 'ordered' && row.lastReplyAt.bootId !== now.bootId) {
       draft.put('upsUnits', row.unit, { ...row, fsd: 'latched' })

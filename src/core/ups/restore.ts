@@ -1,8 +1,8 @@
-import { INITIAL_ATTEMPT, isInFlight, sendPlanAction } from '../actions/attempt.ts'
-import { asClause, formatDurationText, formatGuestTitle, formatList } from '../format.ts'
+import { INITIAL_ATTEMPT, isInFlight, sendPowerPlanAction } from '../actions/attempt.ts'
+import { formatDurationText, formatGuestTitle, formatList, stripFinalPeriod } from '../format.ts'
 import { isShutdownOver } from '../queries/plan-progress.ts'
 import { getMainsConfirmation, isHostOnBattery } from '../queries/supply.ts'
-import type { HostProgress, UpsOutageUsage } from '../state/features/ups.ts'
+import type { HostProgress, OutageBatteryUsage } from '../state/features/ups.ts'
 import { elapsedMs } from '../time.ts'
 import { dischargingUpses, isUnderForcedShutdown } from './battery/runtime.ts'
 import { startGuests } from './guests/start.ts'
@@ -21,7 +21,7 @@ const MAX_RESTORE_MS = 24 * 3_600_000
  * Limits the wait for missing nodes to the boot timeout times this factor. After that, HA is armed and guests are
  * started anyway.
  */
-const BOOT_TIMEOUT_MULTIPLE = 3
+const BOOT_TIMEOUT_MULTIPLIER = 3
 
 const REPLICATE_TIMEOUT_MS = 20_000
 const REPLICATION_CATCH_UP_MS = 30 * 60_000
@@ -114,7 +114,7 @@ function handleRepeatedMainsFailure(edit: OutageEditor): void {
     stages: edit.outage.stages.map(({ name, plan }) => ({ name, plan })),
     units: resetTimeOnBattery(edit),
   })
-  for (const host of edit.hosts()) edit.setHost(host.host, hostProgressAfterRepeatedFailure(edit, host))
+  for (const host of edit.hosts()) edit.setHost(host.host, resetHostProgress(edit, host))
   for (const [key, guest] of Object.entries(edit.outage.guests)) {
     if (guest.step === 'to-start' || guest.step === 'starting') {
       edit.setGuest(key, { ...guest, step: 'stopped', attempt: INITIAL_ATTEMPT })
@@ -126,8 +126,8 @@ function handleRepeatedMainsFailure(edit: OutageEditor): void {
  * Resets each UPS's time on battery after mains power fails again, so that the shutdown stage timers start over. This
  * is safe because the battery has been charging, and its remaining runtime is checked separately.
  */
-function resetTimeOnBattery({ outage, state, now }: OutageEditor): Record<string, UpsOutageUsage> {
-  const units: Record<string, UpsOutageUsage> = {}
+function resetTimeOnBattery({ outage, state, now }: OutageEditor): Record<string, OutageBatteryUsage> {
+  const units: Record<string, OutageBatteryUsage> = {}
   for (const unit of Object.values(outage.units)) {
     const since = unit.since === undefined ? {} : { since: state.upsUnits[unit.unit]?.since ?? now }
     units[unit.unit] = { ...unit, ...since, onBatteryMs: 0, earlierMs: (unit.earlierMs ?? 0) + unit.onBatteryMs }
@@ -139,7 +139,7 @@ function resetTimeOnBattery({ outage, state, now }: OutageEditor): Record<string
  * Resets a host's progress after mains power fails again. A host that is up goes through its shutdown stage again, and
  * a host that was starting is treated as off until it replies.
  */
-function hostProgressAfterRepeatedFailure(edit: OutageEditor, host: HostProgress): Partial<HostProgress> {
+function resetHostProgress(edit: OutageEditor, host: HostProgress): Partial<HostProgress> {
   endUpsCycleRequests(edit, host.host)
   const resetFields = {
     since: edit.now,
@@ -162,13 +162,13 @@ export function stepRestore(edit: OutageEditor): void {
   if (!edit.outage.dryRun) restartHosts(edit)
   const since = edit.outage.returningAt ?? edit.now
   const restoreElapsedMs = elapsedMs(since, edit.now)
-  const isWithinBootTimeout = restoreElapsedMs < BOOT_TIMEOUT_MULTIPLE * edit.policy.bootPatienceMs
+  const isWithinBootTimeout = restoreElapsedMs < BOOT_TIMEOUT_MULTIPLIER * edit.policy.bootPatienceMs
   if (isWithinBootTimeout)
-    edit.draft.scheduleWakeIn(BOOT_TIMEOUT_MULTIPLE * edit.policy.bootPatienceMs - restoreElapsedMs)
+    edit.draft.scheduleWakeIn(BOOT_TIMEOUT_MULTIPLIER * edit.policy.bootPatienceMs - restoreElapsedMs)
   const missing = edit.hosts().filter(({ step }) => step !== 'on' && step !== 'running')
   // Wait for missing hosts before restoring HA and starting guests, unless all attempts to start them have timed out.
   if (isWithinBootTimeout && missing.some((host) => !hasStartTimedOut(edit, host))) return
-  if (missing.length > 0) reportStuck(edit, missing)
+  if (missing.length > 0) reportStalledRestore(edit, missing)
   const clusters = Object.keys(edit.outage.clusters)
   const areClustersRestored = clusters.map((name) =>
     [armHa(edit, name), clearCephFlags(edit, name, isWithinBootTimeout)].every(Boolean),
@@ -176,7 +176,7 @@ export function stepRestore(edit: OutageEditor): void {
   const areGuestsBack = startGuests(edit)
   const isCaughtUp = catchUpReplication(edit)
   const isHealthy = areClustersRestored.every(Boolean) && areGuestsBack && isCaughtUp && missing.length === 0
-  if (!isHealthy && !isWithinBootTimeout) reportStuck(edit, missing)
+  if (!isHealthy && !isWithinBootTimeout) reportStalledRestore(edit, missing)
   if (isHealthy || restoreElapsedMs >= MAX_RESTORE_MS) endOutage(edit)
 }
 
@@ -201,7 +201,7 @@ function catchUpReplication(edit: OutageEditor): boolean {
     const work = { do: 'replicate', cluster, node: next.node, job: next.job } as const
     edit.setCluster(cluster, {
       replicated: [...replicated, next.job],
-      replicationAttempt: sendPlanAction(edit.draft, INITIAL_ATTEMPT, work, REPLICATE_TIMEOUT_MS),
+      replicationAttempt: sendPowerPlanAction(edit.draft, INITIAL_ATTEMPT, work, REPLICATE_TIMEOUT_MS),
     })
   }
   if (!isDone) edit.draft.scheduleWakeIn(Math.max(0, REPLICATION_CATCH_UP_MS - elapsedMs(since, now)))
@@ -214,11 +214,13 @@ function clustersWithShutDownNodes(edit: OutageEditor): readonly string[] {
   return [...new Set(shutDownHosts.map(({ cluster }) => cluster))]
 }
 
-function reportStuck(edit: OutageEditor, missing: readonly HostProgress[]): void {
+function reportStalledRestore(edit: OutageEditor, missing: readonly HostProgress[]): void {
   if (edit.outage.notBackReported === true) return
   edit.set({ notBackReported: true })
   const stuck = [
-    ...missing.map((host) => `${host.host} ${isShutdownOver(host) ? describeWait(edit, host) : 'is not responding'}`),
+    ...missing.map(
+      (host) => `${host.host} ${isShutdownOver(host) ? describeStartDelay(edit, host) : 'is not responding'}`,
+    ),
     ...Object.values(edit.outage.clusters).flatMap(({ cluster, ha, ceph, haAttempt, cephAttempt }) => [
       ...(ha === 'quiet' || ha === 'arming'
         ? [`HA in cluster ${cluster} is not armed${errorSuffix(haAttempt.lastError)}`]
@@ -240,11 +242,11 @@ function reportStuck(edit: OutageEditor, missing: readonly HostProgress[]): void
   )
 }
 
-function describeWait(edit: OutageEditor, { hostPlan }: HostProgress): string {
+function describeStartDelay(edit: OutageEditor, { hostPlan }: HostProgress): string {
   if (mayStart(edit, hostPlan)) return 'is waiting for other hosts to start first'
   return `will not start until UPS ${formatList(hostPlan.units)} is on mains and has ${edit.policy.returnChargePercent} % charge`
 }
 
 function errorSuffix(error: string | undefined): string {
-  return error === undefined ? '' : ` (${asClause(error)})`
+  return error === undefined ? '' : ` (${stripFinalPeriod(error)})`
 }

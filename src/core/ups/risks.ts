@@ -1,4 +1,4 @@
-import { asClause, formatDurationText, formatList } from '../format.ts'
+import { formatDurationText, formatList, stripFinalPeriod } from '../format.ts'
 import { runsWatchdog } from '../queries/plan-progress.ts'
 import type { PowerPlanCluster } from '../state/features/ups-observation.ts'
 import type { HostPolicy } from '../state/policy.ts'
@@ -42,7 +42,7 @@ export function listPlanRisks(state: State, policy: UpsPolicy): readonly PlanRis
   return [
     ...sites.flatMap((site) => [...haRisks(site, policy), ...accessRisks(site)]),
     ...policy.hosts.flatMap((hostPlan) => hostRisks(state, policy, hostPlan, restartMethods.get(hostPlan.host))),
-    ...policy.units.flatMap(({ name }) => budgetRisk(state, policy, name) ?? []),
+    ...policy.units.flatMap(({ name }) => findInsufficientRuntimeRisk(state, policy, name) ?? []),
   ]
 }
 
@@ -68,7 +68,7 @@ function haRisks(site: PowerPlanCluster, policy: UpsPolicy): readonly PlanRisk[]
       votes.remaining >= votes.required
     )
       continue
-    const sentence = `Cluster ${cluster} would lose quorum without ${formatList(stageNodes)} in stage ${name} (${votes.remaining} of ${votes.required} required votes), and HA cannot be disarmed: ${asClause(ha.why ?? 'no method is available')}. That stage will be delayed until the last one, so all nodes will shut down together.`
+    const sentence = `Cluster ${cluster} would lose quorum without ${formatList(stageNodes)} in stage ${name} (${votes.remaining} of ${votes.required} required votes), and HA cannot be disarmed: ${stripFinalPeriod(ha.why ?? 'no method is available')}. That stage will be delayed until the last one, so all nodes will shut down together.`
     return [{ code: 'ha-stays-armed', subject: cluster, sentence, grave: true }]
   }
   return []
@@ -115,7 +115,7 @@ function hostRisks(
 }
 
 /** Returns a risk if the runtime that the UPS reports is too short for the shutdown. */
-export function budgetRisk(state: State, policy: UpsPolicy, unit: string): PlanRisk | undefined {
+export function findInsufficientRuntimeRisk(state: State, policy: UpsPolicy, unit: string): PlanRisk | undefined {
   const { requiredMs = 0, runtimeMs = 0, marginMs } = computeBatteryBudget(state, policy, unit) ?? {}
   if (marginMs === undefined || marginMs >= 0) return undefined
   const sentence = `UPS ${unit} has ${formatDurationText(runtimeMs)} of runtime, but shutting down its hosts takes ${formatDurationText(requiredMs)} plus a margin of ${formatDurationText(policy.marginMs)}. The shutdown will start as soon as mains fails, and may not finish.`
@@ -159,7 +159,7 @@ export function computeRestartMethods(
     }
     const peerWakeMethods = independentMethods
       .filter(({ by }) => by === undefined)
-      .map(({ fed: hostPlan }) => [hostPlan.host, wakeByPeerMethod(hostPlan, sites, runningHosts)] as const)
+      .map(({ fed: hostPlan }) => [hostPlan.host, resolvePeerWakeMethod(hostPlan, sites, runningHosts)] as const)
     for (const [host, restartMethod] of peerWakeMethods) {
       found.set(host, restartMethod)
       if (restartMethod.kind === 'node') runningHosts.add(host)
@@ -179,7 +179,7 @@ function independentStartMethod(
   return startBy.includes('outlet') && hasOutlet ? 'outlet' : undefined
 }
 
-function wakeByPeerMethod(
+function resolvePeerWakeMethod(
   { host, startBy }: UpsHostPolicy,
   sites: readonly WakeOnLanCluster[],
   runningHosts: ReadonlySet<string>,

@@ -3,15 +3,15 @@ import { formatDurationText, formatList } from '../format.ts'
 import { isIdle, isShutdownOver, runsWatchdog } from '../queries/plan-progress.ts'
 import type { HostProgress } from '../state/features/ups.ts'
 import { elapsedMs } from '../time.ts'
-import { computeHostBattery, findShutdownUrgency, isUnderForcedShutdown } from './battery/runtime.ts'
+import { computeHostBattery, findUrgentShutdownReason, isUnderForcedShutdown } from './battery/runtime.ts'
 import { guestKey } from './guests/progress.ts'
 import { shedGuests, stopGuestsInOrder } from './guests/stop.ts'
 import { clearLegacyCephFlags } from './ha/ceph-flags.ts'
 import { releaseHaWatchdogs } from './ha/release.ts'
-import { checkShutdownValidity, isBatteryStatusOutdated, lastBatteryReportAt } from './hosts/after-blackout.ts'
+import { isBatteryStatusOutdated, lastBatteryReportAt, recheckShutdownDecision } from './hosts/after-blackout.ts'
 import { advanceHostShutdown } from './hosts/shutdown.ts'
 import type { OutageEditor } from './outage-editor.ts'
-import { type DueReason, stageDueReason } from './timing/due.ts'
+import { findStageStartReason, type StageStartReason } from './timing/due.ts'
 import { reviewPostponement } from './timing/postpone.ts'
 
 /**
@@ -30,7 +30,7 @@ export function runStages(edit: OutageEditor): void {
   recheckHaRelease(edit)
   for (const host of edit.hosts()) advanceHostShutdown(edit, host.host)
   finishStages(edit)
-  latchCompletedForcedShutdowns(edit)
+  markForcedShutdownsHandled(edit)
 }
 
 /** Reports a low battery or a forced shutdown, once per occurrence. */
@@ -38,7 +38,7 @@ function reportUrgentShutdown(edit: OutageEditor): void {
   const { state, policy, outage, now } = edit
   for (const host of edit.hosts()) {
     if (host.stage < 0 || isShutdownOver(host)) continue
-    const urgency = findShutdownUrgency(state, policy, outage, host.hostPlan, now)
+    const urgency = findUrgentShutdownReason(state, policy, outage, host.hostPlan, now)
     if (urgency === undefined) continue
     if (outage.urgent?.code === urgency.triggerCode) return
     edit.set({ urgent: { at: now, code: urgency.triggerCode, sentence: urgency.sentence } })
@@ -55,8 +55,8 @@ function runStage(edit: OutageEditor, index: number): void {
   if (stage === undefined || !mayStageBegin(edit, index)) return
   const due = edit
     .hosts()
-    .map((host) => ({ host, dueReason: stageDueReasonForHost(edit, host, index) }))
-    .filter((entry): entry is { host: HostProgress; dueReason: DueReason } => entry.dueReason !== undefined)
+    .map((host) => ({ host, dueReason: findHostStageTrigger(edit, host, index) }))
+    .filter((entry): entry is { host: HostProgress; dueReason: StageStartReason } => entry.dueReason !== undefined)
   const dueStageHosts = due.filter(({ host }) => host.stage === index && host.step === 'running')
   const isShedding = stage.plan.shedTags.length > 0 && due.length > 0 && stage.begunAt === undefined
   if (dueStageHosts.length === 0 && !isShedding) return
@@ -76,7 +76,7 @@ function runStage(edit: OutageEditor, index: number): void {
  * Reports that a stage is due but blocked by dry-run mode. Each stage is reported once. The stage begins when the mode
  * changes to `act`.
  */
-function reportStageBlockedByDryRun(edit: OutageEditor, index: number, due: DueReason): void {
+function reportStageBlockedByDryRun(edit: OutageEditor, index: number, due: StageStartReason): void {
   const stage = edit.outage.stages[index]
   if (stage === undefined || stage.why !== undefined) return
   edit.setStage(index, { why: due.sentence })
@@ -84,12 +84,15 @@ function reportStageBlockedByDryRun(edit: OutageEditor, index: number, due: DueR
   edit.report('power-stage-would-begin', sentence)
 }
 
-function stageDueReasonForHost(edit: OutageEditor, host: HostProgress, index: number): DueReason | undefined {
+function findHostStageTrigger(edit: OutageEditor, host: HostProgress, index: number): StageStartReason | undefined {
   // Hosts in earlier stages cannot trigger this stage. A host without a stage stays up, but can still trigger the stage
   // so that its tagged guests are shut down.
   if (host.stage >= 0 && host.stage < index) return undefined
   if (isBatteryStatusOutdated(edit, host)) return undefined
-  return stageDueReason({ state: edit.state, policy: edit.policy, outage: edit.outage, host, now: edit.now }, index)
+  return findStageStartReason(
+    { state: edit.state, policy: edit.policy, outage: edit.outage, host, now: edit.now },
+    index,
+  )
 }
 
 /**
@@ -100,7 +103,7 @@ function mayStageBegin(edit: OutageEditor, index: number): boolean {
   const { state, policy, outage, now } = edit
   const isUrgent = edit
     .hosts()
-    .some((host) => findShutdownUrgency(state, policy, outage, host.hostPlan, now) !== undefined)
+    .some((host) => findUrgentShutdownReason(state, policy, outage, host.hostPlan, now) !== undefined)
   return (
     isUrgent ||
     edit
@@ -120,7 +123,7 @@ function waitsForLaterStages({ state, outage }: OutageEditor, host: HostProgress
 function beginStage(
   edit: OutageEditor,
   index: number,
-  due: DueReason,
+  due: StageStartReason,
   stageHosts: readonly { host: HostProgress }[],
 ): void {
   const stage = edit.outage.stages[index]
@@ -174,7 +177,7 @@ function stopShedGuests(edit: OutageEditor): void {
     const host = guest.host === undefined ? undefined : edit.outage.hosts[guest.host]
     if (host === undefined || host.step !== 'running') return false
     if (guest.step !== 'to-stop' || computeHostBattery(edit.state, edit.policy, edit.outage, host.hostPlan, edit.now)) {
-      return checkShutdownValidity(edit, host, guest.stopAskedAt ?? edit.now) === 'applies'
+      return recheckShutdownDecision(edit, host, guest.stopAskedAt ?? edit.now) === 'applies'
     }
     // Mains returned before the shutdown was requested, so the guest never stopped.
     edit.setGuest(guestKey(guest), { ...guest, step: 'running' })
@@ -201,7 +204,7 @@ function finishStages(edit: OutageEditor): void {
 }
 
 /** Marks a completed forced shutdown as handled, so that hosts that boot later are not shut down again. */
-function latchCompletedForcedShutdowns(edit: OutageEditor): void {
+function markForcedShutdownsHandled(edit: OutageEditor): void {
   for (const row of Object.values(edit.state.upsUnits)) {
     if (row.fsd !== 'ordered') continue
     const upsHosts = edit.hosts().filter(({ hostPlan: { units }, stage }) => stage >= 0 && units.includes(row.unit))

@@ -13,7 +13,7 @@ import { dischargingUpses } from './battery/runtime.ts'
 import { reportUpsProblems } from './battery/units.ts'
 import { endLeases, renewLeases } from './hosts/leases.ts'
 import { OutageEditor } from './outage-editor.ts'
-import { listNotRestored } from './report.ts'
+import { listUnrestoredResources } from './report.ts'
 import { resumeOutageAfterRestart } from './restart.ts'
 import { stepRestore, trackMainsState } from './restore.ts'
 import { runStages } from './stages.ts'
@@ -49,7 +49,7 @@ function abandonOutage(draft: Draft): void {
   if (outage === undefined) return
   draft.put('powerOutages', outage.id, { ...outage, phase: 'over', endedAt: draft.now })
   endLeases(draft)
-  const missing = listNotRestored(outage)
+  const missing = listUnrestoredResources(outage)
   const checkHint = missing.length === 0 ? '' : ` Check ${formatList(missing)}.`
   draft.report(
     'power-outage-over',

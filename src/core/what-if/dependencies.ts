@@ -70,10 +70,7 @@ function describeWatchdogFailure(
  * Describes the impact on storage that the failed host or its guests serve. Guests on other nodes that use this storage
  * would lose access to their disks.
  */
-export function describeServedStorages(
-  facts: FailoverFacts,
-  failedMachines: readonly FailedMachine[],
-): PredictionLine[] {
+export function describeStorageLoss(facts: FailoverFacts, failedMachines: readonly FailedMachine[]): PredictionLine[] {
   const { guests, storages } = facts.model
   const failedIds = new Set(failedMachines.map(({ id }) => id))
   return failedMachines.flatMap((server): PredictionLine[] => {

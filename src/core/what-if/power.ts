@@ -7,7 +7,7 @@ import { listPowerCutHolds } from '../guards/evaluate.ts'
 import { GUARD_REASON_CLAUSES } from '../guards/reasons.ts'
 import { isAlive } from '../guards/storm.ts'
 import { firstUsableDeviceLevel } from '../power/level.ts'
-import { findLatestProof, hasFailedToBootInTest, lastMeasuredMs } from '../queries/proofs.ts'
+import { findLatestRecoveryProof, hasFailedToBootInTest, lastMeasuredMs } from '../queries/proofs.ts'
 import { Draft } from '../state/draft.ts'
 import type { Evidence, ProbeOutcome } from '../state/features/evidence.ts'
 import { outletKey } from '../state/features/power.ts'
@@ -228,7 +228,7 @@ export function describeRecovery(
       'not power-cycled',
     )
   }
-  const proof = findLatestProof(state, host)
+  const proof = findLatestRecoveryProof(state, host)
   const isProved = proof !== undefined && outlets.every((outlet) => proof.outlets.includes(outlet))
   const agoMs = now.wallMs - (proof?.at.wallMs ?? 0)
   const ago = agoMs < 2 * DAY_MS ? formatApproximateDuration(agoMs) : `${Math.floor(agoMs / DAY_MS)} days`

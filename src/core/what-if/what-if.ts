@@ -6,7 +6,7 @@ import { buildFailoverContext, runsQdevice, toServer } from '../placement/failov
 import { getClusterFeeds } from '../state/initial.ts'
 import { memoizeByIdentity } from '../state/memoize.ts'
 import type { HostPolicy } from '../state/policy.ts'
-import { describeDependencies, describeServedStorages, type FailedMachine } from './dependencies.ts'
+import { describeDependencies, describeStorageLoss, type FailedMachine } from './dependencies.ts'
 import { describeGuests, formatTruncatedNames, type GuestPrediction, predictGuests } from './guests.ts'
 import { describeRecovery, predictRecovery, type SimulatedFailure } from './power.ts'
 import {
@@ -17,7 +17,7 @@ import {
   type WhatIfResult,
 } from './types.ts'
 
-const getFailoverSite = memoizeByIdentity((cluster: WhatIfCluster) => buildFailoverContext(cluster))
+const getCachedFailoverContext = memoizeByIdentity((cluster: WhatIfCluster) => buildFailoverContext(cluster))
 const severityRank = ({ severity }: Pick<PredictionLine, 'severity'>) => WHAT_IF_SEVERITIES.indexOf(severity)
 
 /** Predicts the effects of each host failing on its own. The results are sorted with the most severe first. */
@@ -59,7 +59,7 @@ export function predictHostFailure(input: WhatIfInput, host: HostPolicy): WhatIf
   const statements = [
     describeRecovery(input, failure, recovery),
     ...(prediction?.statements ?? []),
-    ...input.clusters.flatMap((otherCluster) => describeServedStorages(otherCluster, failedMachines)),
+    ...input.clusters.flatMap((otherCluster) => describeStorageLoss(otherCluster, failedMachines)),
     ...describeDependencies(input, failedMachines, host.runsHere ? machine : watchdogMachine),
   ]
   const unseen = isDown ? [] : [...listHostCaveats(input, host, cluster, node), ...(prediction?.unseen ?? [])]
@@ -132,7 +132,7 @@ function predictCluster(cluster: WhatIfCluster, node: string, host: string): Clu
       : isDisarmed
         ? 'HA is disarmed'
         : undefined
-  const guests = predictGuests(getFailoverSite(cluster), node, noHaReason)
+  const guests = predictGuests(getCachedFailoverContext(cluster), node, noHaReason)
   const ceph = isSingleNode ? undefined : predictCephAfterNodeLoss(cluster, node)
   return {
     guests,
@@ -177,7 +177,8 @@ function selfFencingNodes({ nodes }: ClusterModel): readonly string[] {
   return nodes.filter(({ online, lrm }) => online === true && lrm?.watchdog === 'active').map(({ name }) => name)
 }
 
-const wouldReset = (names: string, count: number) => `${names} would reset ${count === 1 ? 'itself' : 'themselves'}`
+const describeSelfFencing = (names: string, count: number) =>
+  `${names} would reset ${count === 1 ? 'itself' : 'themselves'}`
 
 function describeQuorum({ model, settings }: WhatIfCluster, node: string, costsQuorum: boolean): PredictionLine[] {
   const fencingNodes = selfFencingNodes(model)
@@ -187,7 +188,7 @@ function describeQuorum({ model, settings }: WhatIfCluster, node: string, costsQ
     const sentence =
       rest.length === 0
         ? 'Quorum would be lost. Guests on the other nodes would keep running, but none could be started or changed.'
-        : `Quorum would be lost. After about a minute, ${wouldReset(formatList(rest), rest.length)}, which would also stop the guests running there.`
+        : `Quorum would be lost. After about a minute, ${describeSelfFencing(formatList(rest), rest.length)}, which would also stop the guests running there.`
     return [
       {
         topic: 'quorum',
@@ -199,7 +200,7 @@ function describeQuorum({ model, settings }: WhatIfCluster, node: string, costsQ
   }
   const quorumKeptLine: PredictionLine = { topic: 'quorum', severity: 'ok', sentence: 'The cluster would keep quorum.' }
   if (settings?.corosyncLinks !== 1 || fencingNodes.length === 0) return [quorumKeptLine]
-  const sentence = `Corosync has only one link. If the corosync network failed, ${wouldReset(formatTruncatedNames(fencingNodes.map((name) => ({ name }))), fencingNodes.length)}.`
+  const sentence = `Corosync has only one link. If the corosync network failed, ${describeSelfFencing(formatTruncatedNames(fencingNodes.map((name) => ({ name }))), fencingNodes.length)}.`
   return [quorumKeptLine, { topic: 'quorum', severity: 'info', sentence }]
 }
 

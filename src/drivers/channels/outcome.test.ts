@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
-import { SecretMissing } from '../../config/secret.ts'
+import { MissingSecretError } from '../../config/secret.ts'
 import { parseJsonObject } from '../../core/json.ts'
 import type { HttpResponse } from '../../io/http-client/call.ts'
 import {
   catchMissingSecret,
   failureFromStatus,
   noResponseFailure,
-  permanentIfAlreadyPlain,
+  preventRepeatedPlainTextRetry,
   redactedExcerpt,
   sendFailure,
 } from './outcome.ts'
@@ -70,15 +70,15 @@ describe('no response', () => {
 describe('the plain form', () => {
   it('a rejection of the plain form is permanent', () => {
     const refusal = sendFailure('rejected', 'plain', 'no')
-    expect(permanentIfAlreadyPlain(refusal, false).retryAdvice).toBe('plain')
-    expect(permanentIfAlreadyPlain(refusal, true).retryAdvice).toBe('never')
-    expect(permanentIfAlreadyPlain(sendFailure('timeout', 'later', 'no'), true).retryAdvice).toBe('later')
+    expect(preventRepeatedPlainTextRetry(refusal, false).retryAdvice).toBe('plain')
+    expect(preventRepeatedPlainTextRetry(refusal, true).retryAdvice).toBe('never')
+    expect(preventRepeatedPlainTextRetry(sendFailure('timeout', 'later', 'no'), true).retryAdvice).toBe('later')
   })
 })
 
 describe('a secret that is missing', () => {
   it('a missing secret is a failure that names the cause', async () => {
-    const send = () => Promise.reject(new SecretMissing('the environment variable X is not set'))
+    const send = () => Promise.reject(new MissingSecretError('the environment variable X is not set'))
     expect(await catchMissingSecret(send)).toEqual({
       ok: false,
       code: 'secret-missing',

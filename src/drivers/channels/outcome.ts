@@ -1,4 +1,4 @@
-import { SecretMissing } from '../../config/secret.ts'
+import { MissingSecretError } from '../../config/secret.ts'
 import type { HttpFailure, HttpResponse } from '../../io/http-client/call.ts'
 import { redactSecretEncodings } from '../../io/process/last-output-line.ts'
 import type { NotifyFailure, SendOutcome } from '../../ports/notifier.ts'
@@ -51,13 +51,13 @@ export async function catchMissingSecret(send: () => Promise<SendOutcome>): Prom
   try {
     return await send()
   } catch (error) {
-    if (error instanceof SecretMissing) return sendFailure('secret-missing', 'later', error.message)
+    if (error instanceof MissingSecretError) return sendFailure('secret-missing', 'later', error.message)
     throw error
   }
 }
 
 /** Changes the retry advice from `plain` to `never` if the failed attempt was already in plain text. */
-export function permanentIfAlreadyPlain(failure: SendFailure, plain: boolean): SendFailure {
+export function preventRepeatedPlainTextRetry(failure: SendFailure, plain: boolean): SendFailure {
   return plain && failure.retryAdvice === 'plain' ? { ...failure, retryAdvice: 'never' } : failure
 }
 
@@ -70,7 +70,9 @@ export function resendIfEditRejected<Outcome extends { readonly ok: true }>(
   plain: boolean,
 ): Outcome | SendFailure {
   if (outcome.ok) return outcome
-  return permanentIfAlreadyPlain(outcome, plain).retryAdvice === 'never' ? { ...outcome, retryAdvice: 'anew' } : outcome
+  return preventRepeatedPlainTextRetry(outcome, plain).retryAdvice === 'never'
+    ? { ...outcome, retryAdvice: 'anew' }
+    : outcome
 }
 
 /**

@@ -1,4 +1,4 @@
-import { SecretMissing } from '../../config/secret.ts'
+import { MissingSecretError } from '../../config/secret.ts'
 import { duration } from '../../config/values.ts'
 import type { HttpCall, HttpFailure, HttpResponse } from '../../io/http-client/call.ts'
 import { tlsSchema } from '../../io/tls/pinning.ts'
@@ -29,7 +29,7 @@ export function appendPath(url: URL, ...segments: readonly string[]): URL {
 export type HttpCaller = (call: HttpCall) => Promise<HttpResponse | HttpFailure>
 
 /** Imports the HTTP client on demand, so that TLS is loaded only if a heartbeat is configured. */
-export async function loadHttpCall(): Promise<HttpCaller> {
+export async function loadHttpClient(): Promise<HttpCaller> {
   const { httpCall } = await import('../../io/http-client/call.ts')
   return httpCall
 }
@@ -95,7 +95,7 @@ export async function catchMissingSecret(call: () => Promise<HeartbeatOutcome>):
   try {
     return await call()
   } catch (error) {
-    if (error instanceof SecretMissing) return heartbeatFailure('secret-missing', error.message)
+    if (error instanceof MissingSecretError) return heartbeatFailure('secret-missing', error.message)
     throw error
   }
 }

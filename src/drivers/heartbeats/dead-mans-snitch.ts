@@ -8,7 +8,7 @@ import {
   type HttpCaller,
   heartbeatFailure,
   httpSettings,
-  loadHttpCall,
+  loadHttpClient,
   noResponseFailure,
   outcomeFromStatus,
   parseSecretUrl,
@@ -32,7 +32,7 @@ type DeadMansSnitchSettings = InferSettings<typeof schema>
 export const deadMansSnitchDriver = {
   type: 'dead-mans-snitch',
   schema,
-  create: async (name, settings) => new DeadMansSnitch(name, settings, await loadHttpCall()),
+  create: async (name, settings) => new DeadMansSnitch(name, settings, await loadHttpClient()),
 } satisfies HeartbeatDriver<DeadMansSnitchSettings>
 
 /** Dead Man's Snitch truncates longer messages. */

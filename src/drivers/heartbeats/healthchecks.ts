@@ -11,7 +11,7 @@ import {
   heartbeatFailure,
   httpSettings,
   INVALID_URL_MESSAGE,
-  loadHttpCall,
+  loadHttpClient,
   noResponseFailure,
   outcomeFromStatus,
   parseSecretUrl,
@@ -57,7 +57,7 @@ type HealthchecksSettings = InferSettings<typeof schema>
 export const healthchecksDriver = {
   type: 'healthchecks',
   schema,
-  create: async (name, settings) => new Healthchecks(name, settings, await loadHttpCall()),
+  create: async (name, settings) => new Healthchecks(name, settings, await loadHttpClient()),
 } satisfies HeartbeatDriver<HealthchecksSettings>
 
 /**

@@ -11,7 +11,7 @@ import {
   heartbeatFailure,
   httpSettings,
   INVALID_URL_MESSAGE,
-  loadHttpCall,
+  loadHttpClient,
   noResponseFailure,
   outcomeFromStatus,
   parseSecretUrl,
@@ -38,7 +38,7 @@ export const uptimeKumaDriver = {
   schema,
   heartbeatsPerPeriod: 3,
   maxPerMinute: 30,
-  create: async (name, settings) => new UptimeKuma(name, settings, await loadHttpCall()),
+  create: async (name, settings) => new UptimeKuma(name, settings, await loadHttpClient()),
 } satisfies HeartbeatDriver<UptimeKumaSettings>
 
 /** The message is kept short because it is sent in the query string and appears in Kuma's notifications. */

@@ -8,7 +8,7 @@ import {
   heartbeatFailure,
   httpSettings,
   INVALID_URL_MESSAGE,
-  loadHttpCall,
+  loadHttpClient,
   noResponseFailure,
   outcomeFromStatus,
   parseSecretUrl,
@@ -43,7 +43,7 @@ type UrlSettings = InferSettings<typeof schema>
 export const urlDriver = {
   type: 'url',
   schema,
-  create: async (name, settings) => new UrlHeartbeat(name, settings, await loadHttpCall()),
+  create: async (name, settings) => new UrlHeartbeat(name, settings, await loadHttpClient()),
 } satisfies HeartbeatDriver<UrlSettings>
 
 const MAX_BODY_BYTES = 10_000

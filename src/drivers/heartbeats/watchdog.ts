@@ -8,7 +8,7 @@ import {
   type HttpCaller,
   heartbeatFailure,
   httpSettings,
-  loadHttpCall,
+  loadHttpClient,
   noResponseFailure,
   outcomeFromStatus,
   parseSecretUrl,
@@ -40,7 +40,7 @@ type WatchdogSettings = InferSettings<typeof schema>
 export const watchdogDriver = {
   type: 'watchdog',
   schema,
-  create: async (name, settings) => new WatchdogHeartbeat(name, settings, await loadHttpCall()),
+  create: async (name, settings) => new WatchdogHeartbeat(name, settings, await loadHttpClient()),
 } satisfies HeartbeatDriver<WatchdogSettings>
 
 const MAX_REASONS = 20

@@ -1,4 +1,4 @@
-import type { DeviceOutcome, DiscoveryNetwork, FoundDevice } from '../../ports/power-device.ts'
+import type { DeviceOutcome, DiscoveredPowerDevice, DiscoveryNetwork } from '../../ports/power-device.ts'
 import { searchByUdp } from './udp-search.ts'
 import { sanitizeDeviceText } from './verified-device.ts'
 
@@ -22,8 +22,8 @@ const MAX_NAME_PARTS = 128
 export function searchMdns(
   { bindAddress, mdns, waitMs }: DiscoveryNetwork,
   service: string,
-  recognise: (announcement: Announcement) => Omit<FoundDevice, 'address' | 'port'> | undefined,
-): Promise<DeviceOutcome<readonly FoundDevice[]>> {
+  recognise: (announcement: Announcement) => Omit<DiscoveredPowerDevice, 'address' | 'port'> | undefined,
+): Promise<DeviceOutcome<readonly DiscoveredPowerDevice[]>> {
   return searchByUdp({
     targetDescription: 'mDNS services',
     bindAddress,

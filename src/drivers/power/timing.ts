@@ -25,4 +25,4 @@ export const callBudgetMs = ({ timeout, verifyWithin }: Timing): number => 4 * t
  */
 const TIMEOUT_MARGIN_MS = 1000
 
-export const slowestCommandMs = (timing: Timing): number => callBudgetMs(timing) + TIMEOUT_MARGIN_MS
+export const maxCommandDurationMs = (timing: Timing): number => callBudgetMs(timing) + TIMEOUT_MARGIN_MS

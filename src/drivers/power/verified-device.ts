@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { SecretMissing } from '../../config/secret.ts'
+import { MissingSecretError } from '../../config/secret.ts'
 import { sanitizeLine } from '../../core/escape.ts'
 import { formatDurationText } from '../../core/format.ts'
 import {
@@ -7,7 +7,7 @@ import {
   type DeviceIdentity,
   type DeviceOutcome,
   deviceFailure,
-  OFF_SEND_DEADLINE_MS,
+  OFF_COMMAND_SEND_DEADLINE_MS,
   type OutletReading,
   type PowerDevice,
 } from '../../ports/power-device.ts'
@@ -31,7 +31,7 @@ export type SwitchCommand = {
 
 /**
  * The protocol of one kind of device. Error messages get a prefix that names the device, so they are lower-case
- * fragments such as `the device rejected the login`. Methods may throw `SecretMissing`.
+ * fragments such as `the device rejected the login`. Methods may throw `MissingSecretError`.
  */
 export interface DeviceProtocol {
   /** Reads from the device itself, never from a cache. If `outlet` is given, the other outlets may be omitted. */
@@ -123,7 +123,7 @@ export class VerifiedDevice implements PowerDevice {
   turnOff(
     outlet: string,
     signal: AbortSignal,
-    withinMs = OFF_SEND_DEADLINE_MS,
+    withinMs = OFF_COMMAND_SEND_DEADLINE_MS,
     autoOnDelaySeconds?: number,
   ): Promise<DeviceOutcome<OutletReading>> {
     const command = { outlet, state: 'off', autoOnDelaySeconds } as const
@@ -260,7 +260,7 @@ export class VerifiedDevice implements PowerDevice {
       if (outcome.ok || outcome.error.code !== 'aborted' || call.signal.reason !== 'timeout') return outcome
       return failed('timeout', `timed out after ${formatDurationText(ms)}`, outcome.error.mayHaveTakenEffect)
     } catch (error) {
-      if (!(error instanceof SecretMissing)) throw error
+      if (!(error instanceof MissingSecretError)) throw error
       // Report that the command may have taken effect. The secret could have become unreadable after the command was
       // sent.
       return failed('credentials-refused', error.message, true)

@@ -132,7 +132,7 @@ export class ActionRunner implements Actions {
       case 'reboot': {
         const updater = this.#deps.updaters?.().find((candidate) => candidate.cluster === cluster)
         if (updater === undefined || target?.host === undefined) return sshNotConfiguredResult(target?.host ?? cluster)
-        return shellToActionResult(await updater.runAction(target.host, request, signal))
+        return shellOutcomeToActionResult(await updater.runAction(target.host, request, signal))
       }
       case 'reset-vm':
       case 'resume-vm':
@@ -140,14 +140,14 @@ export class ActionRunner implements Actions {
       case 'set-up-feeding':
       case 'hang-vm': {
         if (watch?.vms === undefined) return notConfiguredResult
-        const outcome = await changeVm(watch.vms(signal), request)
+        const outcome = await executeVmAction(watch.vms(signal), request)
         return outcome.ok ? DONE : failureToActionResult(outcome)
       }
       case 'take-snapshot':
       case 'roll-back':
       case 'remove-snapshot': {
         if (watch?.restorePoints === undefined) return notConfiguredResult
-        const outcome = await changeSnapshots(watch.restorePoints(request, signal), request)
+        const outcome = await executeSnapshotAction(watch.restorePoints(request, signal), request)
         if (!outcome.ok) return failureToActionResult(outcome)
         return outcome.value.ok ? DONE : failedResult('task-failed', `${outcome.value.exitStatus}.`)
       }
@@ -169,7 +169,7 @@ export class ActionRunner implements Actions {
     const shell = this.#deps.shells?.().find((candidate) => candidate.cluster === cluster && candidate.hasAccess(node))
     return shell === undefined
       ? sshNotConfiguredResult(node)
-      : shellToActionResult(await shell.runCommand(node, act, signal))
+      : shellOutcomeToActionResult(await shell.runCommand(node, act, signal))
   }
 
   async #wake(
@@ -195,7 +195,7 @@ export class ActionRunner implements Actions {
     for (;;) {
       await watch.refresh(['ha'])
       if (signal.aborted) return { outcome: 'unclear', code: 'timeout', sentence: 'HA has not applied the change yet.' }
-      if (hasHaApplied(watch, action, this.#deps.clock.now())) return DONE
+      if (isHaActionApplied(watch, action, this.#deps.clock.now())) return DONE
       await this.#deps.clock.sleep(VERIFY_INTERVAL_MS, signal)
     }
   }
@@ -221,7 +221,7 @@ export class ActionRunner implements Actions {
   }
 }
 
-function changeVm(vms: WritableVmApi, work: VmActionRequest & Vm): Promise<VmOutcome> {
+function executeVmAction(vms: WritableVmApi, work: VmActionRequest & Vm): Promise<VmOutcome> {
   switch (work.do) {
     case 'reset-vm':
       return vms.reset(work)
@@ -247,7 +247,7 @@ async function resumeAndVerify(vms: WritableVmApi, vm: Vm): Promise<VmOutcome> {
   return { ok: false, code: 'rejected', sentence: `The VM’s state is still ${sample.value.state}. Check its storage.` }
 }
 
-function changeSnapshots(
+function executeSnapshotAction(
   restorePoints: WritableRestorePoints,
   work: SnapshotActionRequest,
 ): Promise<ApiOutcome<TaskOutcome>> {
@@ -267,7 +267,11 @@ async function verifyStarted(watch: ClusterWatch, guest: string, outcome: Cluste
  * has released its watchdog. A service is ignored once the HA manager has stopped managing it, which takes one manager
  * cycle. Until then, HA would restart a stopped guest.
  */
-function hasHaApplied(watch: ClusterWatch, action: ClusterActionByKind<'quiet-ha' | 'arm-ha'>, now: Instant): boolean {
+function isHaActionApplied(
+  watch: ClusterWatch,
+  action: ClusterActionByKind<'quiet-ha' | 'arm-ha'>,
+  now: Instant,
+): boolean {
   const views = Object.values(watch.views().views)
   const ha = views.flatMap(({ ha: read }) => (read?.value.quorate === true ? [read] : []))
   const newest = ha.sort((a, b) => b.at.wallMs - a.at.wallMs)[0]?.value
@@ -294,7 +298,7 @@ function isRunning(watch: ClusterWatch, guest: string): boolean | undefined {
   return found === undefined ? undefined : found.status === 'running'
 }
 
-function shellToActionResult(outcome: Result<unknown, ShellFailure>): ActionResult {
+function shellOutcomeToActionResult(outcome: Result<unknown, ShellFailure>): ActionResult {
   if (outcome.ok) return DONE
   const { code, sentence, mayHaveRun } = outcome
   return mayHaveRun ? { outcome: 'unclear', code, sentence } : failedResult(code, sentence)

@@ -14,14 +14,14 @@ import {
 } from '../../ports/alerting.ts'
 import type { CommitOutcome } from '../../ports/journal.ts'
 import type { EventDeliveryState } from '../../ports/relay-peer.ts'
-import { FirstChannelBackfill, RemovedChannels } from './delivery/dead-letters.ts'
+import { FirstChannelBackfill, RemovedChannelTracker } from './delivery/dead-letters.ts'
 import { DirectDelivery } from './delivery/direct.ts'
 import { Relay } from './delivery/relay.ts'
 import { ChannelWorkerPool } from './delivery/worker-pool.ts'
 import { type AlertingSetup, type AlertPathDeps, buildAlertingSetup, type ReloadableAlertDeps } from './deps.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { MutingSweep } from './intake/incidents.ts'
-import { Muting } from './intake/muting.ts'
+import { MuteTracker } from './intake/muting.ts'
 import {
   executeAcknowledge,
   executeEndSilence,
@@ -29,7 +29,7 @@ import {
   executeSilence,
   unwrapCommandResult,
 } from './operator-commands.ts'
-import { collectFormerGuests, readRecords } from './problems/records.ts'
+import { indexGuestsByCause, readRecords } from './problems/records.ts'
 import { AlertHealthReporter, UplinkMonitor } from './proof/channel-health.ts'
 import { DrillRunner, TestMessageSender } from './proof/drills.ts'
 import {
@@ -54,12 +54,12 @@ const MAX_RELAY_KEYS = 2_000
 export class AlertPath implements Alerting {
   #deps: AlertPathDeps
   #setup: AlertingSetup
-  readonly #muting = new Muting()
+  readonly #muting = new MuteTracker()
   readonly #closing = new AbortController()
-  readonly #hookCounts = new HookCounts()
+  readonly #hookCounts = new WebhookRequestCounter()
   readonly #uplink = new UplinkMonitor()
   readonly #mutingSweep = new MutingSweep()
-  readonly #removedChannels = new RemovedChannels()
+  readonly #removedChannels = new RemovedChannelTracker()
   readonly #firstChannelBackfill = new FirstChannelBackfill()
   readonly #healthReporter: AlertHealthReporter
   readonly #transactions: TransactionRunner
@@ -248,7 +248,7 @@ export class AlertPath implements Alerting {
 
   formerGuests(): Readonly<Record<string, readonly string[]>> {
     // Bypass the transaction runner, which would treat a successful read as proof that the store is writable.
-    const result = this.#deps.store.transact((rows) => collectFormerGuests(readRecords(rows)))
+    const result = this.#deps.store.transact((rows) => indexGuestsByCause(readRecords(rows)))
     return result.ok ? result.value : {}
   }
 
@@ -392,7 +392,7 @@ const MAX_QUIET_HOURS_MS = 90_000_000
 function recoverState(
   transactions: TransactionRunner,
   store: AlertStore,
-  removedChannels: RemovedChannels,
+  removedChannels: RemovedChannelTracker,
 ): RecoveredState | undefined {
   const result = transactions.run((tx) => {
     const { rows, nowMs } = tx
@@ -457,7 +457,7 @@ const MAX_HOOK_NAMES = 50
  * Counts the requests to each incoming webhook by result. The webhook names and results come from fixed sets, but the
  * number of counters is limited as a precaution.
  */
-class HookCounts {
+class WebhookRequestCounter {
   readonly #counts = new Map<string, Map<string, number>>()
 
   increment(hook: string, result: string): void {

@@ -101,7 +101,7 @@ export type AlertingSetup = {
   readonly quietHoursMinuteOfDay: (nowMs: number) => number
 }
 
-const MACHINE_CHANNEL_TYPES = ['webhook', 'command', 'alertmanager']
+const MACHINE_READABLE_CHANNEL_TYPES = ['webhook', 'command', 'alertmanager']
 
 export function buildAlertingSetup(
   deps: Pick<
@@ -120,7 +120,7 @@ export function buildAlertingSetup(
     routing: compileRouting(policy),
     shouldRemind: deps.shouldRemind,
     site: deps.site,
-    isHumanFacing: (name) => !MACHINE_CHANNEL_TYPES.includes(notifiers.get(name)?.type ?? ''),
+    isHumanFacing: (name) => !MACHINE_READABLE_CHANNEL_TYPES.includes(notifiers.get(name)?.type ?? ''),
     senderInfo: {
       sender,
       timeZone,

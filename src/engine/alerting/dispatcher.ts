@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
 import type { Clock } from '../../ports/clock.ts'
-import type { FirstChannelBackfill, RemovedChannels } from './delivery/dead-letters.ts'
+import type { FirstChannelBackfill, RemovedChannelTracker } from './delivery/dead-letters.ts'
 import { expireDeliveries } from './delivery/dead-letters.ts'
 import type { Relay } from './delivery/relay.ts'
 import type { AlertingObservation, LogLevel } from './deps.ts'
@@ -19,7 +19,7 @@ export type DispatcherDeps = {
   readonly transactions: TransactionRunner
   readonly relay: Relay
   readonly sweep: MutingSweep
-  readonly removedChannels: RemovedChannels
+  readonly removedChannels: RemovedChannelTracker
   readonly firstChannelBackfill: FirstChannelBackfill
   readonly observe: (observation: AlertingObservation) => void
   readonly log: (level: LogLevel, sentence: string) => void

@@ -6,7 +6,7 @@ import type { Instant } from '../../core/time.ts'
 import type { AlertRows, AlertStore, DeliveryQuery, TransactionResult } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { AlertingObservation, AlertingSetup, LogLevel } from './deps.ts'
-import type { Muting } from './intake/muting.ts'
+import type { MuteTracker } from './intake/muting.ts'
 
 /**
  * The context of one alerting transaction: the database rows, the configuration, and the effects to run after the
@@ -16,7 +16,7 @@ export type AlertTransaction = {
   readonly rows: AlertRows
   readonly nowMs: number
   readonly setup: AlertingSetup
-  readonly muting: Muting
+  readonly muting: MuteTracker
   readonly listDeliveries: (query: DeliveryQuery) => readonly Delivery[]
   readonly effects: AfterCommitEffects
   /** Registers an effect that runs only if the transaction commits. */
@@ -39,7 +39,7 @@ export type AfterCommitEffects = {
 export type TransactionRunnerDeps = {
   readonly clock: Clock
   readonly store: AlertStore
-  readonly muting: Muting
+  readonly muting: MuteTracker
   readonly stormDetector: StormDetector
   readonly setup: () => AlertingSetup
   readonly effects: AfterCommitEffects

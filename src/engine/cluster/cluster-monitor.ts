@@ -3,10 +3,10 @@ import type { SourceCheckResults } from '../../core/checks/frame/evaluate.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import type { ClusterPeerStatus } from '../../core/state/types.ts'
 import { addMs, elapsedMs, type Instant, isReached } from '../../core/time.ts'
-import type { BackupServer, CheckData } from '../../ports/check-source.ts'
+import type { BackupServer, CheckDataProvider } from '../../ports/check-source.ts'
 import { WakeTimer } from '../wake-timer.ts'
 import type { ClusterMonitorDeps, MonitoredCluster } from './deps.ts'
-import { ObservedAlerts } from './observed-alerts.ts'
+import { AlertConditionReporter } from './observed-alerts.ts'
 import { PeerStatusPublisher } from './peer-status-publisher.ts'
 import { WatchedBackupServer } from './watched-backup-server.ts'
 import { WatchedCluster } from './watched-cluster.ts'
@@ -21,9 +21,9 @@ const MAX_EVALUATION_INTERVAL_MS = 5_000
  * safety guards. Create the monitor even if no cluster is configured, so that it resolves alerts left over from an
  * earlier configuration.
  */
-export class ClusterMonitor implements CheckData {
+export class ClusterMonitor implements CheckDataProvider {
   readonly #deps: ClusterMonitorDeps
-  readonly #alerts: ObservedAlerts
+  readonly #alerts: AlertConditionReporter
   readonly #peers: PeerStatusPublisher
   readonly #timer: WakeTimer
   #configuredClusters: readonly MonitoredCluster[]
@@ -37,7 +37,7 @@ export class ClusterMonitor implements CheckData {
   constructor(deps: ClusterMonitorDeps, clusters: readonly MonitoredCluster[]) {
     this.#deps = deps
     this.#configuredClusters = clusters
-    this.#alerts = new ObservedAlerts(deps)
+    this.#alerts = new AlertConditionReporter(deps)
     this.#peers = new PeerStatusPublisher(deps)
     this.#timer = new WakeTimer(deps.clock, () => this.#evaluateClusters())
   }

@@ -9,13 +9,13 @@ import {
   type StartAttemptsByNode,
 } from '../../core/cluster/missed-starts.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
-import { asClause } from '../../core/format.ts'
+import { stripFinalPeriod } from '../../core/format.ts'
 import type { Instant } from '../../core/time.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { ClusterMonitorDeps } from './deps.ts'
 
 /** Starts the guests of one cluster that failed to start when their node booted, one at a time. */
-export class MissedGuestStarter {
+export class GuestAutostartRetrier {
   readonly #feed: ClusterMonitorDeps['dispatch']
   readonly #actions: ClusterMonitorDeps['actions']
   readonly #watch: ClusterWatch
@@ -63,7 +63,7 @@ export class MissedGuestStarter {
     if (signal.aborted) return
     const verdict = reading.ok
       ? confirmGuestStart(start, reading.value, model)
-      : { kind: 'unsure' as const, reason: asClause(reading.sentence) }
+      : { kind: 'unsure' as const, reason: stripFinalPeriod(reading.sentence) }
     if (verdict.kind === 'locked' || verdict.kind === 'unread' || this.#isStartBlocked(node)) {
       // Undo the recorded start attempt, so that the guest is considered again on the next cluster update.
       this.#state = previousState

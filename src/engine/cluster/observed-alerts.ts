@@ -4,14 +4,14 @@ import type { AlertObservation } from '../../core/checks/frame/evaluate.ts'
 import { elapsedMs, type Instant } from '../../core/time.ts'
 import type { ClusterMonitorDeps } from './deps.ts'
 
-type ObservedAlertsDeps = Pick<ClusterMonitorDeps, 'alerts' | 'dispatch' | 'clock'>
+type AlertConditionReporterDeps = Pick<ClusterMonitorDeps, 'alerts' | 'dispatch' | 'clock'>
 
 /**
  * Forwards the alert conditions found by the health checks to the core, and suppresses duplicates. After a restart, the
  * core's stored alert records show which conditions were already reported.
  */
-export class ObservedAlerts {
-  readonly #deps: ObservedAlertsDeps
+export class AlertConditionReporter {
+  readonly #deps: AlertConditionReporterDeps
   /**
    * The alert conditions that were reported as active. Metrics and views need this copy, because the core stores no
    * record if the alert is disabled or this instance is a follower.
@@ -20,7 +20,7 @@ export class ObservedAlerts {
   /** The conditions that must be reported again even if they have not changed. */
   #keysToResend = new Set<string>()
 
-  constructor(deps: ObservedAlertsDeps) {
+  constructor(deps: AlertConditionReporterDeps) {
     this.#deps = deps
   }
 

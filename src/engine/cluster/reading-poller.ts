@@ -20,13 +20,13 @@ const START_DELAY_MS = 5_000
 /** The poller wakes at least this often, so that it notices nodes that have come online. */
 const MAX_SLEEP_MS = 15_000
 const RETRY_MS = 2 * MINUTE_MS
-const FORBIDDEN_RETRY_MS = 10 * MINUTE_MS
+const LONG_RETRY_DELAY_MS = 10 * MINUTE_MS
 /**
  * The retry delays after the first, second and any further consecutive hung request for a reading. The delays are long
  * because a hung request may still occupy one of pvedaemon's three workers. There is no way to tell when the worker is
  * free again.
  */
-const HUNG_RETRY_MS = [15 * MINUTE_MS, 2 * HOUR_MS, 24 * HOUR_MS]
+const HUNG_REQUEST_RETRY_DELAYS_MS = [15 * MINUTE_MS, 2 * HOUR_MS, 24 * HOUR_MS]
 /**
  * How long to pause all slow API requests to a node after one of them hangs. The second value applies after repeated
  * hangs.
@@ -136,12 +136,12 @@ export class ReadingPoller {
     this.#records.set(key, { ...this.#records.get(key), error: { at, code, sentence } })
     if (reading.isSlow === true && mayStillBeRunning(code)) return this.#pauseSlowReadings(reading, schedule)
     const retryMs =
-      code === 'forbidden' ? FORBIDDEN_RETRY_MS : Math.min(reading.intervalMs, this.#retryDelayMs(reading))
+      code === 'forbidden' ? LONG_RETRY_DELAY_MS : Math.min(reading.intervalMs, this.#retryDelayMs(reading))
     schedule.dueMs.set(reading, at.monoMs + retryMs)
   }
 
   #retryDelayMs({ isSlow }: Reading): number {
-    return isSlow === true ? FORBIDDEN_RETRY_MS : RETRY_MS
+    return isSlow === true ? LONG_RETRY_DELAY_MS : RETRY_MS
   }
 
   #pauseSlowReadings(hungReading: Reading, schedule: PollSchedule): void {
@@ -154,7 +154,7 @@ export class ReadingPoller {
     for (const reading of this.#listReadings(schedule).filter(({ isSlow }) => isSlow === true)) {
       const pauseMs = Math.max(
         delayForAttempt(HUNG_NODE_PAUSE_MS, total),
-        reading === hungReading ? delayForAttempt(HUNG_RETRY_MS, count) : 0,
+        reading === hungReading ? delayForAttempt(HUNG_REQUEST_RETRY_DELAYS_MS, count) : 0,
       )
       dueMs.set(reading, Math.max(dueMs.get(reading) ?? 0, at.monoMs + pauseMs))
       const key = readingKey(reading, node)

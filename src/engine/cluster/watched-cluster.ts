@@ -23,7 +23,7 @@ import { buildPeerViewFromModel } from '../../core/cluster/peer-view.ts'
 import type { ClusterPeerStatus } from '../../core/state/types.ts'
 import { addMs, elapsedMs, type Instant, isReached } from '../../core/time.ts'
 import type { ClusterMonitorDeps, MonitoredCluster } from './deps.ts'
-import { MissedGuestStarter } from './missed-guests.ts'
+import { GuestAutostartRetrier } from './missed-guests.ts'
 import { ReadingPoller, type ReadTarget } from './reading-poller.ts'
 
 export type ClusterEvaluation = {
@@ -53,7 +53,7 @@ const OWN_ADDRESSES_CACHE_MS = 15_000
 export class WatchedCluster {
   readonly #deps: ClusterMonitorDeps
   #cluster: MonitoredCluster
-  readonly #missedGuestStarter: MissedGuestStarter
+  readonly #missedGuestStarter: GuestAutostartRetrier
   readonly #unsubscribe: () => void
   #model: ClusterModel | undefined
   #boots: BootsByNode = {}
@@ -71,7 +71,7 @@ export class WatchedCluster {
     this.#cluster = cluster
     this.#deps = deps
     this.#watchedSince = deps.clock.now()
-    this.#missedGuestStarter = new MissedGuestStarter(cluster.watch, deps, onChange)
+    this.#missedGuestStarter = new GuestAutostartRetrier(cluster.watch, deps, onChange)
     this.#unsubscribe = cluster.watch.subscribe(onChange)
     const source = cluster.watch.checkSource
     this.#poller =

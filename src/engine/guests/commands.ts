@@ -7,7 +7,7 @@ import { type CodedFailure, failure } from '../../core/result.ts'
 import type { WatchdogAction, WatchdogDevice } from '../../core/state/features/guests.ts'
 import type {
   GuestCommandRequest,
-  GuestResets,
+  GuestResetCounts,
   GuestSelector,
   GuestWatchdogResult,
   GuestWatchdogStatus,
@@ -20,7 +20,7 @@ import type { GuestMonitor } from './monitor.ts'
 import { formatGuestWithNode } from './tracker.ts'
 
 type GuestTarget = { readonly monitor: GuestMonitor; readonly guest: GuestModel }
-type WatchdogStatusPromise = Promise<GuestWatchdogResult<GuestWatchdogStatus>>
+type WatchdogStatusResultPromise = Promise<GuestWatchdogResult<GuestWatchdogStatus>>
 
 /** Implements the operator commands for VM watchdogs across all clusters. */
 export class GuestCommands implements GuestWatchdogs {
@@ -31,7 +31,7 @@ export class GuestCommands implements GuestWatchdogs {
     this.#monitors = monitors
   }
 
-  resets(): readonly GuestResets[] {
+  resets(): readonly GuestResetCounts[] {
     return this.#monitors()
       .filter(({ isLeader: isLeading }) => isLeading)
       .flatMap(({ deps, guestStates }) =>
@@ -43,14 +43,14 @@ export class GuestCommands implements GuestWatchdogs {
       )
   }
 
-  async status(name: GuestSelector): WatchdogStatusPromise {
+  async status(name: GuestSelector): WatchdogStatusResultPromise {
     const found = this.#find(name)
     return found.ok ? readWatchdogStatus(found.value) : found
   }
 
   async enable(
     order: GuestCommandRequest & { readonly action?: WatchdogAction; readonly inside: boolean },
-  ): WatchdogStatusPromise {
+  ): WatchdogStatusResultPromise {
     const found = this.#find(order)
     if (!found.ok) return found
     const { monitor, guest } = found.value
@@ -73,7 +73,7 @@ export class GuestCommands implements GuestWatchdogs {
     return readWatchdogStatus(found.value)
   }
 
-  async disable(order: GuestCommandRequest): WatchdogStatusPromise {
+  async disable(order: GuestCommandRequest): WatchdogStatusResultPromise {
     const found = this.#find(order)
     return found.ok ? changeWatchdogDevice(found.value, order.by, () => undefined) : found
   }
@@ -141,7 +141,7 @@ export class GuestCommands implements GuestWatchdogs {
   }
 }
 
-async function readWatchdogStatus({ monitor, guest }: GuestTarget): WatchdogStatusPromise {
+async function readWatchdogStatus({ monitor, guest }: GuestTarget): WatchdogStatusResultPromise {
   const { vms, watch } = monitor.deps
   const [facts, systemId] = await Promise.all([readWatchdogFacts(vms, guest, 'inspect'), vms.getOsId(guest)])
   if (!facts.ok) return toGuestFailure(facts)
@@ -170,7 +170,7 @@ async function changeWatchdogDevice(
   target: GuestTarget,
   by: string,
   chooseDevice: (current?: WatchdogDevice) => WatchdogDevice | undefined,
-): WatchdogStatusPromise {
+): WatchdogStatusResultPromise {
   const { monitor, guest } = target
   const settings = await monitor.deps.vms.settings(guest)
   if (!settings.ok) return toGuestFailure(settings)

@@ -2,7 +2,7 @@ import type { GuestModel } from '../../core/cluster/model-types.ts'
 import { findGuestTask, isRunning } from '../../core/cluster/tasks.ts'
 import { formatDurationText } from '../../core/format.ts'
 import { explainUnsafeHangTest, type WatchdogFacts } from '../../core/guests/diagnosis.ts'
-import { findExternalHold } from '../../core/guests/recover.ts'
+import { findClusterResetBlocker } from '../../core/guests/recover.ts'
 import { recordGuestBoot } from '../../core/guests/resets.ts'
 import { failure } from '../../core/result.ts'
 import type { GuestBoot } from '../../core/state/features/guests.ts'
@@ -23,7 +23,7 @@ const POLL_MS = 2_000
  * The failure codes which guarantee that the command to hang the VM did not run. After any other failure, it may have
  * run.
  */
-const NOT_RUN_CODES: readonly string[] = [
+const COMMAND_NOT_RUN_ERROR_CODES: readonly string[] = [
   'not-leader',
   'forbidden',
   'unauthorized',
@@ -48,7 +48,7 @@ export function findHangTestBlocker(
   // Console sessions are ignored, because the operator may be watching the console during the test.
   const runningTasks = model.tasks.filter((item) => isRunning(item) && !/^(?:vnc|spice|term)proxy$/.test(item.type))
   const task = findGuestTask(runningTasks, guest.vmid, guest.node)
-  return explainUnsafeHangTest(facts) ?? findExternalHold({ ...guest, task }, model, facts.sample.lock)?.sentence
+  return explainUnsafeHangTest(facts) ?? findClusterResetBlocker({ ...guest, task }, model, facts.sample.lock)?.sentence
 }
 
 /**
@@ -84,7 +84,7 @@ export class HangTest {
       do: 'hang-vm',
       fallbackS: timeoutS + FALLBACK_REBOOT_DELAY_S,
     })
-    if (NOT_RUN_CODES.includes(hangResult.code)) {
+    if (COMMAND_NOT_RUN_ERROR_CODES.includes(hangResult.code)) {
       this.#finishTest('failed', `did not run the command that triggers the hang. ${hangResult.sentence}`)
       return failure('refused', this.progress.sentence)
     }

@@ -16,7 +16,7 @@ import { GuestRecovery } from './recovery.ts'
 import { GuestTracker } from './tracker.ts'
 
 /** The maximum number of guest agents per node that are queried in one poll. */
-const MAX_AGENT_CHECKS = 8
+const MAX_AGENT_QUERIES_PER_NODE = 8
 /** How often the API token's permissions are read again, so that newly granted privileges are noticed. */
 const PERMISSIONS_REFRESH_MS = 600_000
 
@@ -146,7 +146,7 @@ export class GuestMonitor {
     for (const { guest } of selectGuestsToPoll(
       agentCandidates,
       recovery() !== undefined,
-      MAX_AGENT_CHECKS,
+      MAX_AGENT_QUERIES_PER_NODE,
       startedAt,
     )) {
       if (signal.aborted || elapsedMs(startedAt, clock.now()) > intervalMs) return

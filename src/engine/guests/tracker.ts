@@ -13,7 +13,7 @@ import type { ServiceChange } from '../../core/state/types.ts'
 import type { Instant } from '../../core/time.ts'
 import type { GuestMonitorDeps } from './deps.ts'
 
-export type NamedGuest = Pick<GuestModel, 'id' | 'name' | 'node' | 'watchdog'>
+export type GuestDescriptor = Pick<GuestModel, 'id' | 'name' | 'node' | 'watchdog'>
 
 /** The number of polls that may be missed before a VM's earlier samples are discarded. */
 const MAX_MISSED_POLLS = 4
@@ -41,7 +41,7 @@ export class GuestTracker {
   }
 
   /** Updates the tracked state of a VM, and reports an event if its watchdog has expired. */
-  update(guest: NamedGuest, updater: (guestState: GuestMonitorState, now: Instant) => GuestMonitorUpdate): void {
+  update(guest: GuestDescriptor, updater: (guestState: GuestMonitorState, now: Instant) => GuestMonitorUpdate): void {
     const before = this.getState(guest.id)
     const { resetSource, ...guestState } = updater(before, this.#deps.clock.now())
     this.#states.set(guest.id, guestState)
@@ -61,12 +61,12 @@ export class GuestTracker {
     )
   }
 
-  applySample(guest: NamedGuest, sample: VmSample): void {
+  applySample(guest: GuestDescriptor, sample: VmSample): void {
     const maxGapMs = Math.max(MIN_ALLOWED_SAMPLE_GAP_MS, MAX_MISSED_POLLS * this.#deps.intervalMs)
     this.update(guest, (guestState, now) => recordSample(guestState, sample, now, maxGapMs))
   }
 
-  report({ id }: NamedGuest, event: GuestEvent): void {
+  report({ id }: GuestDescriptor, event: GuestEvent): void {
     this.#deps.dispatch({ kind: 'noted', ...event, guest: this.keyOf(id) })
   }
 
@@ -108,6 +108,6 @@ export class GuestTracker {
 }
 
 /** Returns a guest's name together with its node, for use in messages. */
-export function formatGuestWithNode(guest: NamedGuest): string {
+export function formatGuestWithNode(guest: GuestDescriptor): string {
   return `${formatGuestName(guest)} on ${guest.node}`
 }

@@ -1,9 +1,9 @@
-import { decideSettingRelease, listSettingOwners, type SettingOwner } from '../../core/actions/shared-settings.ts'
+import { decideWhetherToRevert, listSettingOwners, type SettingOwner } from '../../core/actions/shared-settings.ts'
 import { nodeFindings } from '../../core/audit/node-findings.ts'
 import { quorumFindings } from '../../core/audit/quorum-findings.ts'
 import { buildClusterModel } from '../../core/cluster/model.ts'
 import { formatDurationText } from '../../core/format.ts'
-import { staysDisarmedMessage } from '../../core/node-watchdog/next-step.ts'
+import { formatDeferredRearmMessage } from '../../core/node-watchdog/next-step.ts'
 import { buildDisarmObservation } from '../../core/node-watchdog/observation.ts'
 import { isWatchdogMuxMasked, isWatchdogMuxRunning } from '../../core/node-watchdog/permanent-disarm.ts'
 import { checkDisarm } from '../../core/node-watchdog/preconditions.ts'
@@ -160,9 +160,11 @@ export class DisarmService implements NodeWatchdogs {
     // Arming proceeds even if the write fails, because armed is the safe state.
     this.#store.put(row)
     this.#startOrUpdateRun(row)
-    const next = decideSettingRelease(mustRearmHa ? this.#haDisarmOwners(cluster, name.node) : [])
+    const next = decideWhetherToRevert(mustRearmHa ? this.#haDisarmOwners(cluster, name.node) : [])
     const sentence =
-      next.action === 'undo' ? `Re-arming the watchdog on ${name.node}.` : staysDisarmedMessage(cluster, next.reason)
+      next.action === 'undo'
+        ? `Re-arming the watchdog on ${name.node}.`
+        : formatDeferredRearmMessage(cluster, next.reason)
     return { ok: true, code: 'arming', sentence }
   }
 

@@ -1,5 +1,5 @@
 import { buildClusterModel } from '../../core/cluster/model.ts'
-import { nextNodeWatchdogStep, rearmIfExpired, withGoalArmed } from '../../core/node-watchdog/next-step.ts'
+import { markForRearming, nextNodeWatchdogStep, rearmIfExpired } from '../../core/node-watchdog/next-step.ts'
 import { buildDisarmObservation } from '../../core/node-watchdog/observation.ts'
 import type { DisarmObservation, DisarmStep, NodeInspection } from '../../core/node-watchdog/types.ts'
 import type { ActionResult } from '../../core/state/features/cluster-actions.ts'
@@ -209,7 +209,7 @@ export class DisarmRun {
   }
 
   #cancelDisarm(row: DisarmRow, sentence: string): void {
-    const rearmRow = withGoalArmed(row, { now: this.#deps.clock.now() }, sentence)
+    const rearmRow = markForRearming(row, { now: this.#deps.clock.now() }, sentence)
     this.#saveRow(rearmRow)
     this.#addProgress(sentence)
     this.#deps.report(rearmRow, sentence, 'trouble')

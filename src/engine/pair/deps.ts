@@ -23,7 +23,7 @@ export type ReplicationPosition = { readonly count: number; readonly anchor: Sha
  * Provides the alert silences for replication. They are copied to every instance, although they are not part of the
  * core's state.
  */
-export interface ExtraReplicatedRows {
+export interface ReplicatedSilenceStore {
   ownsPath(path: string): boolean
   /** Returns the rows, or undefined if they cannot be read. */
   read(): RowsByEtcdKey | undefined
@@ -39,7 +39,7 @@ export type PairDeps = {
   readonly state: () => State
   readonly dispatch: (input: Input) => void
   readonly validateRow: RowValidator
-  readonly extraRows: ExtraReplicatedRows
+  readonly extraRows: ReplicatedSilenceStore
   readonly position: { load(): ReplicationPosition | undefined; save(position: ReplicationPosition): void }
   /** Describes this instance. `settings` holds a digest of each section of the current configuration. */
   readonly describeInstance: () => { version: string; url?: string; settings: Readonly<Record<string, string>> }

@@ -16,7 +16,7 @@ import { isSharedKey, sharedRows } from '../../core/pair/rows.ts'
 import { failure } from '../../core/result.ts'
 import type { InstanceRole, MultiInstanceStatus } from '../../core/state/features/pair.ts'
 import { getMeta, getRoundState } from '../../core/state/initial.ts'
-import type { PairInput } from '../../core/state/types.ts'
+import type { MultiInstanceInput } from '../../core/state/types.ts'
 import type { SharedStoreResult } from '../../ports/pair.ts'
 import type { PairDeps } from './deps.ts'
 import { PendingPowerOns } from './pending-power-ons.ts'
@@ -332,7 +332,7 @@ export class Election {
     this.#lease = undefined
   }
 
-  #setRole(role: InstanceRole, extraFields: Partial<PairInput> = {}): void {
+  #setRole(role: InstanceRole, extraFields: Partial<MultiInstanceInput> = {}): void {
     const hasChanged = role !== this.role
     this.role = role
     this.#reportState(extraFields)
@@ -353,7 +353,7 @@ export class Election {
       this.#reportState()
   }
 
-  #reportState(extraFields: Partial<PairInput> = {}): void {
+  #reportState(extraFields: Partial<MultiInstanceInput> = {}): void {
     const { witnesses, aloneForMs, whenAlone } = this.#deps.settings
     const policy = { witnesses, aloneForMs, whenAlone }
     const pair = { role: this.role, policy, refusal: this.getRefusalReason(), vantages: this.roster.getPeerVerdicts() }

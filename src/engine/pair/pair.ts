@@ -10,8 +10,8 @@ import type { Command } from '../../core/state/features/power.ts'
 import type { Decision, Input, State } from '../../core/state/types.ts'
 import type { Instant } from '../../core/time.ts'
 import {
-  type LeaderPermit,
   type Leadership,
+  type LeadershipCheckResult,
   NO_LONGER_LEADER,
   type PairControl,
   type PairStatus,
@@ -82,11 +82,11 @@ export class LeadershipCoordinator implements Leadership, PairControl {
     return this.term === undefined ? this.#election.getRefusalReason() : undefined
   }
 
-  async permit(): Promise<LeaderPermit> {
+  async permit(): Promise<LeadershipCheckResult> {
     return this.term?.permit() ?? failure('not-leader', this.#election.getRefusalReason() ?? '')
   }
 
-  async permitCommand({ op, operation }: Command): Promise<LeaderPermit> {
+  async permitCommand({ op, operation }: Command): Promise<LeadershipCheckResult> {
     if (op === 'identify' || op === 'read') return { ok: true }
     if (op === 'on' || op === 'disarm') return this.#permitPowerOn()
     const permit = await this.permit()
@@ -119,7 +119,7 @@ export class LeadershipCoordinator implements Leadership, PairControl {
    * Permits a power-on command unless this instance has lost the leadership. An unreachable etcd does not block the
    * command: the wait for etcd is limited to a third of the lease period.
    */
-  async #permitPowerOn(): Promise<LeaderPermit> {
+  async #permitPowerOn(): Promise<LeadershipCheckResult> {
     const { clock, settings } = this.#deps
     const { term } = this
     if (this.#election.etcdError === undefined) {

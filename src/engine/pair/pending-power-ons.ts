@@ -1,18 +1,18 @@
 import { formatCount } from '../../core/format.ts'
 import { backoffMs } from '../../core/operations/command.ts'
 import { decideBreadcrumbAction } from '../../core/pair/breadcrumbs.ts'
-import { outletsPossiblyOff } from '../../core/pair/takeover.ts'
+import { listPossiblyOffOutlets } from '../../core/pair/takeover.ts'
 import { findDevicePolicy } from '../../core/power/outlets.ts'
 import { elapsedSinceMs } from '../../core/state/elapsed.ts'
-import { type CommandResult, OFF_SEND_DEADLINE_MS, outletKey } from '../../core/state/features/power.ts'
-import type { FoundBreadcrumb } from '../../core/state/types.ts'
+import { type CommandResult, OFF_COMMAND_SEND_DEADLINE_MS, outletKey } from '../../core/state/features/power.ts'
+import type { LoadedBreadcrumb } from '../../core/state/types.ts'
 import type { PairDeps } from './deps.ts'
 
 const MAX_BACKOFF_MS = 60_000
 const REPORT_AFTER_FAILURES = 3
 
 type PendingPowerOn = {
-  readonly breadcrumb: FoundBreadcrumb
+  readonly breadcrumb: LoadedBreadcrumb
   failures: number
   notBeforeMs: number
   powerOnInFlight?: Promise<void>
@@ -82,7 +82,7 @@ export class PendingPowerOns {
    * Clears the pending power-ons and returns their breadcrumbs. It is called when this instance becomes the leader, at
    * which point the engine takes over switching the outlets on.
    */
-  release(): FoundBreadcrumb[] {
+  release(): LoadedBreadcrumb[] {
     const breadcrumbs = [...this.#pending].map(({ breadcrumb }) => breadcrumb)
     this.#pending = new Set()
     this.offMayBeInFlight.clear()
@@ -95,7 +95,7 @@ export class PendingPowerOns {
    */
   adoptInheritedOperations(): void {
     const { state, breadcrumbs, clock } = this.#deps
-    for (const { operation, outlet } of outletsPossiblyOff(state())) {
+    for (const { operation, outlet } of listPossiblyOffOutlets(state())) {
       const { id: intent, target, reason, holdMs } = operation
       const { wallMs: offAtWallMs, bootId, monoMs: offAtMonoMs } = outlet.offCommittedAt ?? clock.now()
       this.#powerOffSent.set(intent, true)
@@ -172,7 +172,8 @@ export class PendingPowerOns {
   #completeUnlessPowerOffInFlight(powerOn: PendingPowerOn): void {
     const { state, clock } = this.#deps
     const { device, offAt } = powerOn.breadcrumb
-    const maxInFlightMs = OFF_SEND_DEADLINE_MS * clock.pace + (findDevicePolicy(state(), device)?.slowestCommandMs ?? 0)
+    const maxInFlightMs =
+      OFF_COMMAND_SEND_DEADLINE_MS * clock.pace + (findDevicePolicy(state(), device)?.slowestCommandMs ?? 0)
     const remainingMs = maxInFlightMs - elapsedSinceMs(state(), offAt, clock.now())
     if (remainingMs > 0) powerOn.notBeforeMs = clock.now().monoMs + remainingMs
     else this.#complete(powerOn)
@@ -211,7 +212,7 @@ export class PendingPowerOns {
     return this.#deps.queues.run(command, () => true)
   }
 
-  #readBreadcrumbs(): FoundBreadcrumb[] {
+  #readBreadcrumbs(): LoadedBreadcrumb[] {
     const { breadcrumbs, unreadable } = this.#deps.breadcrumbs.list()
     if (unreadable.length > 0) {
       const sentence = `Cannot read ${unreadable[0]} (${formatCount(unreadable.length, 'unreadable file')} in total). This file records that an outlet was turned off. Check that no outlet was left off, then remove the file from breadcrumbs/ in the state directory.`

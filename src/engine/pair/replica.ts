@@ -4,7 +4,7 @@ import { diffAgainstEtcdRows } from '../../core/pair/rows.ts'
 import {
   decodeRow,
   type SharedClockMapping,
-  sharedClockMsAt,
+  toSharedClockMs,
   updateClockMapping,
 } from '../../core/pair/shared-clock.ts'
 import type { Change } from '../../core/state/types.ts'
@@ -15,7 +15,7 @@ import type { PairDeps, ReplicationPosition } from './deps.ts'
  * After a restore from a backup, the transaction counter is increased by this amount, so that it exceeds the counter of
  * every other instance.
  */
-const RESTORE_COUNT_JUMP = 1_000_000
+const RESTORE_COUNTER_INCREMENT = 1_000_000
 
 /**
  * The starting state of a new leader. If `rows` is undefined, the leader keeps its own rows and writes them to etcd.
@@ -122,7 +122,7 @@ export class Replica {
     const adopted = this.canAdopt(head) ? this.adopt(entries, head) : undefined
     this.discard()
     const anchor = {
-      pairMs: this.#timeAnchor === undefined ? now.wallMs : sharedClockMsAt(this.#timeAnchor, now),
+      pairMs: this.#timeAnchor === undefined ? now.wallMs : toSharedClockMs(this.#timeAnchor, now),
       at: now,
       isGuess: false,
     }
@@ -141,7 +141,7 @@ export class Replica {
     const stateWarning = `etcd was emptied, restored from a backup or only partly written, so ${this.#deps.settings.name} has rebuilt it from its local copy. The most recent changes may be missing.`
     return {
       anchor,
-      count: Math.max(this.#transactionCount, etcdCount) + RESTORE_COUNT_JUMP,
+      count: Math.max(this.#transactionCount, etcdCount) + RESTORE_COUNTER_INCREMENT,
       uncertaintyReason: stateWarning,
     }
   }
@@ -154,7 +154,7 @@ export class Replica {
     const now = this.#deps.clock.now()
     this.#deps.position.save({
       count: this.#transactionCount,
-      anchor: { ...this.#timeAnchor, pairMs: sharedClockMsAt(this.#timeAnchor, now), at: now },
+      anchor: { ...this.#timeAnchor, pairMs: toSharedClockMs(this.#timeAnchor, now), at: now },
     })
   }
 }

@@ -7,9 +7,9 @@ import {
   parseHead,
 } from '../../core/pair/records.ts'
 import { nextBatch } from '../../core/pair/rows.ts'
-import { encodeRow, type SharedClockMapping, sharedClockMsAt } from '../../core/pair/shared-clock.ts'
+import { encodeRow, type SharedClockMapping, toSharedClockMs } from '../../core/pair/shared-clock.ts'
 import { failure } from '../../core/result.ts'
-import type { LeaderPermit } from '../../ports/pair.ts'
+import type { LeadershipCheckResult } from '../../ports/pair.ts'
 import type { PairDeps } from './deps.ts'
 
 export type LeadershipTermOptions = {
@@ -47,14 +47,14 @@ export class LeadershipTerm {
   readonly #queuedRows = new Map<string, string | undefined>()
   /** A copy of the silences that were last queued for replication, used to detect changes. */
   #lastQueuedExtraRows: Map<string, string>
-  #permitWaiters: ((permit: LeaderPermit) => void)[] = []
+  #permitWaiters: ((permit: LeadershipCheckResult) => void)[] = []
   #head: string | undefined
   #lastAttemptedCount: number
   #lastRowChangeCount: number
   #isFullyReplicated: boolean
   #lastWriteMs = Number.NEGATIVE_INFINITY
   #isReplicating = false
-  #endFailure: LeaderPermit | undefined
+  #endFailure: LeadershipCheckResult | undefined
 
   constructor(deps: PairDeps, { entries, ...options }: LeadershipTermOptions) {
     this.#deps = deps
@@ -66,7 +66,7 @@ export class LeadershipTerm {
     this.#lastAttemptedCount = options.count
     this.#lastRowChangeCount = options.count
     this.#isFullyReplicated = options.isFullyReplicated
-    this.sinceMs = sharedClockMsAt(options.anchor, deps.clock.now())
+    this.sinceMs = toSharedClockMs(options.anchor, deps.clock.now())
     this.#lastQueuedExtraRows = new Map(
       [...entries.keys()].filter((path) => deps.extraRows.ownsPath(path)).map((path) => [path, '']),
     )
@@ -107,7 +107,7 @@ export class LeadershipTerm {
    * Checks that this instance is still the leader by writing to etcd. Resolves successfully once a new transaction has
    * replicated everything that was queued before this call.
    */
-  permit(): Promise<LeaderPermit> {
+  permit(): Promise<LeadershipCheckResult> {
     if (this.#endFailure !== undefined) return Promise.resolve(this.#endFailure)
     this.#queueExtraRows()
     return new Promise((resolve) => {
@@ -179,7 +179,7 @@ export class LeadershipTerm {
       whole: this.#isFullyReplicated || isLastBatch,
       by: this.#deps.settings.name,
       sinceMs: this.sinceMs,
-      pairMs: sharedClockMsAt(this.clockMapping, now),
+      pairMs: toSharedClockMs(this.clockMapping, now),
       wallMs: now.wallMs,
     }
   }
@@ -206,7 +206,7 @@ export class LeadershipTerm {
     this.#options.onWriteStatusChange()
   }
 
-  #resolveWaiters(count: number, permit: LeaderPermit): void {
+  #resolveWaiters(count: number, permit: LeadershipCheckResult): void {
     for (const resolve of this.#permitWaiters.splice(0, count)) resolve(permit)
   }
 }

@@ -32,7 +32,7 @@ export type PatchingDeps = PatchRunLogDeps & {
  * The result of looking up a guest. `patchingSnapshots` lists the guest's snapshots from earlier patch runs, oldest
  * first.
  */
-type FoundGuest = {
+type PatchTarget = {
   readonly cluster: string
   readonly guest: GuestModel
   readonly points: RestorePoints
@@ -105,7 +105,7 @@ export class PatchingService implements Patching {
    * Polls the cluster and looks up a guest. Cached data is not used, because the guest may have been migrated or locked
    * since the inventory was read.
    */
-  async #findGuest({ cluster, vmid }: PatchGuestRequest): Promise<Result<FoundGuest>> {
+  async #findGuest({ cluster, vmid }: PatchGuestRequest): Promise<Result<PatchTarget>> {
     const matches = []
     for (const watch of this.#deps.watches()) {
       if (cluster !== undefined && watch.cluster !== cluster) continue
@@ -127,7 +127,7 @@ export class PatchingService implements Patching {
       : refuse(snapshots.sentence)
   }
 
-  async #ensureRestorePoint(found: FoundGuest, maxBackupAgeMs: number): Promise<PatchGuestResult> {
+  async #ensureRestorePoint(found: PatchTarget, maxBackupAgeMs: number): Promise<PatchGuestResult> {
     const { guest, points, patchingSnapshots } = found
     const { clock, ownAddresses } = this.#deps
     if (guest.running !== true)
@@ -176,7 +176,7 @@ export class PatchingService implements Patching {
     }
   }
 
-  async #rollBack(found: FoundGuest, snapshot: string): Promise<PatchGuestResult> {
+  async #rollBack(found: PatchTarget, snapshot: string): Promise<PatchGuestResult> {
     const { guest, patchingSnapshots } = found
     const { name } = guest
     if (!hasTag(guest, 'auto-rollback')) return refuse(`${name} does not have the auto-rollback tag.`)
@@ -189,7 +189,7 @@ export class PatchingService implements Patching {
     return result.outcome === 'done' ? { ok: true, sentence: `${name} was rolled back.` } : refuse(result.sentence)
   }
 
-  async #removeSnapshots(found: FoundGuest, snapshots: readonly string[]): Promise<PatchGuestResult> {
+  async #removeSnapshots(found: PatchTarget, snapshots: readonly string[]): Promise<PatchGuestResult> {
     for (const snapshot of snapshots) {
       const { outcome, sentence } = await this.#runSnapshotAction(found, { do: 'remove-snapshot', snapshot })
       if (outcome !== 'done') return refuse(`Snapshot ${snapshot} could not be removed: ${sentence}`)
@@ -198,7 +198,7 @@ export class PatchingService implements Patching {
   }
 
   #runSnapshotAction(
-    { cluster, guest: { type, vmid, node } }: FoundGuest,
+    { cluster, guest: { type, vmid, node } }: PatchTarget,
     change: SnapshotActionRequest,
   ): Promise<ActionResult> {
     const request = { ...change, type, vmid, node }

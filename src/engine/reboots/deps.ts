@@ -5,10 +5,10 @@ import type { Event } from '../../core/state/types.ts'
 import type { Instant } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
-import type { JournalTails, NodeKey } from '../../ports/journal-tails.ts'
+import type { JournalTailStore, NodeKey } from '../../ports/journal-tails.ts'
 
 /** A cluster whose node reboots are analyzed. */
-export type RebootWatchCluster = {
+export type RebootWatchTarget = {
   readonly watch: ClusterWatch
   /**
    * Whether the nodes' journals may be read and stored. Reading them requires an API token with the Sys.Syslog
@@ -21,9 +21,9 @@ export type RebootWatchCluster = {
 
 export type RebootWatchDeps = {
   readonly clock: Clock
-  readonly clusters: readonly RebootWatchCluster[]
-  readonly tails: JournalTails
-  readonly rebootCallbacks: RebootReporting
+  readonly clusters: readonly RebootWatchTarget[]
+  readonly tails: JournalTailStore
+  readonly rebootCallbacks: RebootCallbacks
   /** Returns all events in the given time range, oldest first. The range is in the watchdog's wall clock time. */
   readonly listEvents: (window: RebootWindow) => readonly Event[]
   /** Returns the data that the host's UPS and management controller, if any, recorded during `window`. */
@@ -53,7 +53,7 @@ export type RebootReport = NodeKey & {
 }
 
 /** The callbacks for reboot events. They are called synchronously and must not throw. */
-export type RebootReporting = {
+export type RebootCallbacks = {
   /** Called once for each reboot. */
   readonly onReboot: (reboot: RebootReport) => void
   /** Called once at startup with the last reboot that a previous process recorded. */

@@ -1,7 +1,7 @@
 import { extractEventEvidence, getRebootHistoryWindow, type RebootWindow } from '../../core/reboots/event-evidence.ts'
 import { firstJournalLine, lastJournalLine, msBetweenLines, parseJournalLine } from '../../core/reboots/journal-line.ts'
 import type { BootRecord, ExternalEvidence, RebootEvidence } from '../../core/reboots/types.ts'
-import type { JournalTails, NodeKey, NodeObservation } from '../../ports/journal-tails.ts'
+import type { JournalTailStore, NodeKey, NodeObservation } from '../../ports/journal-tails.ts'
 import type { RebootWatchDeps } from './deps.ts'
 import type { BootLogs } from './read-boots.ts'
 
@@ -30,8 +30,8 @@ export type RebootEvidenceBundle = {
 const MAX_JOURNAL_IDLE_MS = 2 * 3_600_000
 const LAST_SEEN_TOLERANCE_MS = 30_000
 const DEFAULT_DOWNTIME_MS = 900_000
-const NETCONSOLE_BEFORE_MS = 60_000
-const NETCONSOLE_AFTER_MS = 2_000
+const NETCONSOLE_LOOKBACK_MS = 60_000
+const NETCONSOLE_LOOKAHEAD_MS = 2_000
 
 /**
  * Collects the evidence for each reboot since the node was last seen, oldest first.
@@ -143,8 +143,8 @@ function collectExternalEvidence(
   const peerEvidence = peers.length === 0 ? {} : { peerLines: peers }
   if (host === undefined) return peerEvidence
   const netconsoleLines = tails
-    .kernelLines(host, window.fromMs - NETCONSOLE_BEFORE_MS)
-    ?.filter(({ atMs }) => atMs <= window.untilMs + NETCONSOLE_AFTER_MS)
+    .kernelLines(host, window.fromMs - NETCONSOLE_LOOKBACK_MS)
+    ?.filter(({ atMs }) => atMs <= window.untilMs + NETCONSOLE_LOOKAHEAD_MS)
   return {
     ...extractEventEvidence(host, window, listEvents(getRebootHistoryWindow(window))),
     ...getExternalEvidence?.(host, window),
@@ -179,7 +179,7 @@ const MAX_PEER_LINES = 20
  * read from the local copies of those nodes' journals.
  */
 function findPeerHaLogLines(
-  tails: JournalTails,
+  tails: JournalTailStore,
   { cluster, node, peers }: NodeKey & { readonly peers: readonly string[] },
   { fromMs, untilMs }: RebootWindow,
   nowMs: number,

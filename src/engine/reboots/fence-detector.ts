@@ -2,13 +2,13 @@ import type { FenceWarning, LiveJournalWarnings } from '../../core/reboots/live.
 import { elapsedMs, type Instant } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { NodeKey } from '../../ports/journal-tails.ts'
-import type { RebootReporting } from './deps.ts'
+import type { RebootCallbacks } from './deps.ts'
 
 /**
  * A fencing warning is cleared if the node has not been reset after this long. A node that loses its HA lock is reset
  * within about 80 s.
  */
-const WARNING_TIMEOUT_MS = 150_000
+const FENCE_WARNING_TIMEOUT_MS = 150_000
 
 /**
  * Detects imminent fencing and clean shutdowns in a running node's journal. Each condition is reported once when it
@@ -17,14 +17,14 @@ const WARNING_TIMEOUT_MS = 150_000
 export class FenceDetector {
   readonly #node: NodeKey
   readonly #clock: Clock
-  readonly #reporting: RebootReporting
+  readonly #reporting: RebootCallbacks
   readonly #host: () => string | undefined
   #warningSince: Instant | undefined
   #isCertain = false
   #warningText = ''
   #shutdownKind: string | undefined
 
-  constructor(node: NodeKey, clock: Clock, reporting: RebootReporting, host: () => string | undefined) {
+  constructor(node: NodeKey, clock: Clock, reporting: RebootCallbacks, host: () => string | undefined) {
     this.#node = node
     this.#clock = clock
     this.#reporting = reporting
@@ -68,7 +68,10 @@ export class FenceDetector {
 
   /** Clears the fencing warning once it has timed out. */
   tick(): void {
-    if (this.#warningSince === undefined || elapsedMs(this.#warningSince, this.#clock.now()) <= WARNING_TIMEOUT_MS)
+    if (
+      this.#warningSince === undefined ||
+      elapsedMs(this.#warningSince, this.#clock.now()) <= FENCE_WARNING_TIMEOUT_MS
+    )
       return
     this.#clearWarning(`${this.#node.node} was not reset by its watchdog.`)
   }

@@ -5,12 +5,12 @@ import type { CodedFailure } from '../../core/result.ts'
 import type { Instant } from '../../core/time.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch, JournalExcerpt, JournalQuery } from '../../ports/cluster.ts'
-import type { JournalTails, NodeKey } from '../../ports/journal-tails.ts'
+import type { JournalTailStore, NodeKey } from '../../ports/journal-tails.ts'
 
 export type JournalFollowerDeps = {
   readonly clock: Clock
   readonly watch: ClusterWatch
-  readonly tails: JournalTails
+  readonly tails: JournalTailStore
   readonly journalPollIntervalMs: number
   /** The journal position that was reached before the watchdog restarted. */
   readonly cursor?: string
@@ -35,13 +35,13 @@ export type JournalFollowerDeps = {
 
 /** The number of most recent lines to read when there is no cursor. */
 const INITIAL_LINE_COUNT = 300
-const RECENT_MS = 3_600_000
+const RECENT_LINES_WINDOW_MS = 3_600_000
 const MAX_BYTES = 512 * 1024
 /**
  * The retry delay if reading the journal is forbidden or not supported. Polling continues, because a missing privilege
  * may be granted later.
  */
-const FORBIDDEN_RETRY_MS = 600_000
+const LONG_RETRY_DELAY_MS = 600_000
 /** The maximum gap between two successful polls. After a longer gap, new lines are not passed to `onLiveLines`. */
 const MAX_LIVE_LINE_AGE_MS = 60_000
 /** After this many failed requests, the journal cursor is assumed to be invalid. */
@@ -102,9 +102,9 @@ export class JournalFollower {
       return journalPollIntervalMs
     }
     this.#recordError(outcome)
-    if (outcome.code === 'forbidden' || outcome.code === 'not-supported') return FORBIDDEN_RETRY_MS
+    if (outcome.code === 'forbidden' || outcome.code === 'not-supported') return LONG_RETRY_DELAY_MS
     this.#failures += 1
-    if (this.#failures >= MAX_FAILURES && maySignalInvalidCursor(outcome.code)) this.#cursor = undefined
+    if (this.#failures >= MAX_FAILURES && isPossibleCursorError(outcome.code)) this.#cursor = undefined
     return journalPollIntervalMs
   }
 
@@ -140,10 +140,12 @@ export class JournalFollower {
 function filterLastHour(lines: readonly string[]): readonly string[] {
   const parsed = lines.map((line) => parseJournalLine(line))
   const last = parsed.findLast((line) => line !== undefined)
-  return lines.slice(parsed.findLastIndex((line) => line && last && msBetweenLines(line, last) > RECENT_MS) + 1)
+  return lines.slice(
+    parsed.findLastIndex((line) => line && last && msBetweenLines(line, last) > RECENT_LINES_WINDOW_MS) + 1,
+  )
 }
 
-function maySignalInvalidCursor(code: string): boolean {
+function isPossibleCursorError(code: string): boolean {
   return code === 'rejected' || code === 'server-error' || code === 'not-found'
 }
 

@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { MemoryJournalTails } from '../../store/tails/memory-tails.ts'
+import { MemoryJournalTailStore } from '../../store/tails/memory-tails.ts'
 import { FakeClusterWatch } from '../testing/fake-watch.ts'
 import { MINUTE, RebootHarness } from '../testing/reboot-harness.ts'
 
 let bench: RebootHarness
 beforeEach(() => {
-  bench = new RebootHarness(new MemoryJournalTails())
+  bench = new RebootHarness(new MemoryJournalTailStore())
 })
 afterEach(() => bench.stop())
 

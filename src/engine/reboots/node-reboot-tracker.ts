@@ -5,7 +5,7 @@ import { parseMembershipChanges } from '../../core/reboots/membership-changes.ts
 import { getRebootSeverity } from '../../core/reboots/severity.ts'
 import { elapsedMs, type Instant } from '../../core/time.ts'
 import type { NodeKey, NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
-import { JOURNAL_POLL_INTERVAL_MS, type RebootWatchCluster, type RebootWatchDeps } from './deps.ts'
+import { JOURNAL_POLL_INTERVAL_MS, type RebootWatchDeps, type RebootWatchTarget } from './deps.ts'
 import type { DetectedBoot } from './evidence.ts'
 import { FenceDetector } from './fence-detector.ts'
 import { investigateReboots } from './investigation.ts'
@@ -14,7 +14,7 @@ import { JournalFollower } from './journal-follower.ts'
 /** A node that has not responded for this long is treated as unreachable, and its journal is not polled. */
 const UNREACHABLE_AFTER_MS = 60_000
 /** How long to keep trying to read the journal of a node after it has rebooted. */
-const JOURNAL_WAIT_MS = 600_000
+const JOURNAL_RETRY_TIMEOUT_MS = 600_000
 
 /** A newly detected reboot whose cause has not been recorded yet. */
 type UnexplainedBoot = { readonly observation: NodeObservation; readonly peers: readonly string[] }
@@ -25,7 +25,7 @@ export type MembershipListener = (left: readonly number[], joined: readonly numb
 /** Tracks one node, detects its reboots and determines their cause. */
 export class NodeRebootTracker {
   readonly key: NodeKey
-  readonly #cluster: RebootWatchCluster
+  readonly #cluster: RebootWatchTarget
   readonly #deps: RebootWatchDeps
   readonly #closing = new AbortController()
   readonly #fenceDetector: FenceDetector
@@ -44,12 +44,7 @@ export class NodeRebootTracker {
   #runningAnalysis: Promise<void> | undefined
   #requestedAnalysis: Promise<void> | undefined
 
-  constructor(
-    key: NodeKey,
-    cluster: RebootWatchCluster,
-    deps: RebootWatchDeps,
-    onMembershipChange: MembershipListener,
-  ) {
+  constructor(key: NodeKey, cluster: RebootWatchTarget, deps: RebootWatchDeps, onMembershipChange: MembershipListener) {
     const { clock, tails, rebootCallbacks, journalPollIntervalMs = JOURNAL_POLL_INTERVAL_MS } = deps
     this.key = key
     this.#cluster = cluster
@@ -212,7 +207,7 @@ export class NodeRebootTracker {
       const detectedBoot = this.#buildDetectedBoot(this.#unexplainedBoot)
       const reboots = await this.#analyzeReboots(
         () => (isSameBoot() ? this.#buildDetectedBoot(this.#unexplainedBoot as UnexplainedBoot) : detectedBoot),
-        JOURNAL_WAIT_MS,
+        JOURNAL_RETRY_TIMEOUT_MS,
       )
       if (this.#closing.signal.aborted || !isSameBoot()) continue
       this.#recordReboots(reboots)

@@ -28,7 +28,7 @@ const DAY_S = 86_400
  * How many seconds of journal to read from the start of the current boot. These lines show whether the disks needed
  * recovery.
  */
-const READ_AFTER_BOOT_S = 45
+const POST_BOOT_WINDOW_S = 45
 const MAX_LINES = 6_000
 const MAX_BYTES = 2 * 1024 * 1024
 /**
@@ -57,7 +57,7 @@ export async function readBootLogs(
   }
   let currentBootLines: readonly string[] = []
   for (const lookbackS of [gapS + 15 * MINUTE_S, Math.max(gapS, DAY_S) * 2, Math.max(gapS, 7 * DAY_S) * 4]) {
-    const timeRange = { sinceS: bootedAtS - lookbackS, untilS: bootedAtS + READ_AFTER_BOOT_S }
+    const timeRange = { sinceS: bootedAtS - lookbackS, untilS: bootedAtS + POST_BOOT_WINDOW_S }
     const found = await queryBootLogs({ ...timeRange, lastEntries: MAX_LINES, maxBytes: MAX_BYTES })
     if (!found.ok) return found
     if (found.value.previousBoots.length > 0) return found

@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { MemoryJournalTails } from '../../store/tails/memory-tails.ts'
+import { MemoryJournalTailStore } from '../../store/tails/memory-tails.ts'
 import type { FakeNode } from '../testing/fake-watch.ts'
 import { HOUR, MINUTE, RebootHarness } from '../testing/reboot-harness.ts'
 
 let bench: RebootHarness
 beforeEach(() => {
-  bench = new RebootHarness(new MemoryJournalTails())
+  bench = new RebootHarness(new MemoryJournalTailStore())
 })
 afterEach(() => bench.stop())
 
@@ -104,7 +104,7 @@ describe('the journal', () => {
   })
 
   it('an older boot is not mistaken for one that is missing from the journal', async () => {
-    const forgetful = new MemoryJournalTails()
+    const forgetful = new MemoryJournalTailStore()
     forgetful.add = () => undefined
     bench.startWatch({ tails: forgetful })
     await bench.advance(5 * MINUTE)

@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { MemoryJournalTails } from '../../store/tails/memory-tails.ts'
+import { MemoryJournalTailStore } from '../../store/tails/memory-tails.ts'
 import { MINUTE, RebootHarness } from '../testing/reboot-harness.ts'
 
 let bench: RebootHarness
 beforeEach(() => {
-  bench = new RebootHarness(new MemoryJournalTails())
+  bench = new RebootHarness(new MemoryJournalTailStore())
 })
 afterEach(() => bench.stop())
 

@@ -1,5 +1,5 @@
 import type { RebootListResult } from '../../ports/reboots.ts'
-import type { RebootWatchCluster, RebootWatchDeps } from './deps.ts'
+import type { RebootWatchDeps, RebootWatchTarget } from './deps.ts'
 import { NodeRebootTracker } from './node-reboot-tracker.ts'
 
 const FLUSH_INTERVAL_MS = 10_000
@@ -89,7 +89,7 @@ export class RebootWatch {
     return `There is no Proxmox node named ${name}. Known nodes: ${trackers.map(({ key }) => key.node).join(', ')}.`
   }
 
-  #checkCluster(cluster: RebootWatchCluster): void {
+  #checkCluster(cluster: RebootWatchTarget): void {
     const views = cluster.watch.views()
     for (const node of Object.keys(views.views)) {
       const key = { cluster: views.cluster, node }
@@ -107,7 +107,7 @@ export class RebootWatch {
   }
 
   /** Maps corosync node IDs to node names, and notifies the trackers of the nodes that left or joined. */
-  #onMembershipChange({ watch }: RebootWatchCluster, left: readonly number[], joined: readonly number[]): void {
+  #onMembershipChange({ watch }: RebootWatchTarget, left: readonly number[], joined: readonly number[]): void {
     const { cluster, views } = watch.views()
     const members = Object.values(views).flatMap(({ status }) => status?.value.members ?? [])
     const findTrackers = (ids: readonly number[]) => {

@@ -1,7 +1,7 @@
 import type {
   AlertEvent,
+  DeferredAlertEvent,
   Delivery,
-  HeldEvent,
   Incident,
   Notification,
   Silence,
@@ -29,7 +29,7 @@ export class MemoryAlertRows implements AlertRows {
   readonly incidentRows = new MemoryTable<Incident>(this.log)
   readonly timelineRows = new MemoryTable<TimelineRow>(this.log)
   readonly silenceRows = new MemoryTable<Silence>(this.log)
-  readonly heldEvents = new MemoryTable<HeldEvent>(this.log)
+  readonly heldEvents = new MemoryTable<DeferredAlertEvent>(this.log)
   readonly notifications = new MemoryTable<Notification>(this.log)
   readonly notificationEventRows = new MemoryTable<ReceiverEventRow>(this.log)
   readonly deliveryRows = new MemoryTable<Delivery>(this.log)
@@ -120,21 +120,22 @@ export class MemoryAlertRows implements AlertRows {
     this.silenceRows.put(silence)
   }
 
-  holdEvent(event: Omit<HeldEvent, 'id'>) {
+  holdEvent(event: Omit<DeferredAlertEvent, 'id'>) {
     if (!this.hasReceiverEvent(event.receiver, event.key)) this.heldEvents.insert(event)
   }
 
   dueHeldEvents(nowMs: number, limit: number) {
-    const groups = new Map<string, HeldEvent[]>()
+    const groups = new Map<string, DeferredAlertEvent[]>()
     for (const event of this.heldEvents.all()) {
       const key = JSON.stringify([event.receiver, event.group])
       groups.set(key, [...(groups.get(key) ?? []), event])
     }
     const dueGroups = [...groups.values()].filter((events) => earliestDueMs(events) <= nowMs)
     dueGroups.sort(
-      (a, b) => urgencyRank(a) - urgencyRank(b) || earliestDueMs(a) - earliestDueMs(b) || firstId(a) - firstId(b),
+      (a, b) =>
+        urgencyRank(a) - urgencyRank(b) || earliestDueMs(a) - earliestDueMs(b) || firstEventId(a) - firstEventId(b),
     )
-    const found: HeldEvent[] = []
+    const found: DeferredAlertEvent[] = []
     for (const events of dueGroups) {
       if (found.length > 0 && found.length + events.length > limit) break
       found.push(...events)
@@ -391,14 +392,14 @@ function toAlertEvent({ incident, kind, atMs, key }: StoredAlertEvent): AlertEve
   return { incident, kind, atMs, key }
 }
 
-function urgencyRank(events: readonly HeldEvent[]): number {
+function urgencyRank(events: readonly DeferredAlertEvent[]): number {
   return Math.min(...events.map(({ severity }) => -ALERT_SEVERITIES.indexOf(severity)))
 }
 
-function earliestDueMs(events: readonly HeldEvent[]): number {
+function earliestDueMs(events: readonly DeferredAlertEvent[]): number {
   return Math.min(...events.map(({ dueMs }) => dueMs))
 }
 
-function firstId(events: readonly HeldEvent[]): number {
+function firstEventId(events: readonly DeferredAlertEvent[]): number {
   return events[0]?.id ?? 0
 }

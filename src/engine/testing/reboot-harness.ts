@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
 import type { Event } from '../../core/state/types.ts'
-import type { JournalTails } from '../../ports/journal-tails.ts'
+import type { JournalTailStore } from '../../ports/journal-tails.ts'
 import type { RebootReport, RebootWatchDeps } from '../reboots/deps.ts'
 import { RebootWatch } from '../reboots/reboot-watch.ts'
 import { FakeClusterWatch, FakeNode } from './fake-watch.ts'
@@ -15,14 +15,14 @@ export class RebootHarness {
   readonly pve1 = new FakeNode('pve1', this.clock)
   readonly pve2 = new FakeNode('pve2', this.clock)
   readonly cluster = new FakeClusterWatch('home', [this.pve1, this.pve2])
-  readonly tails: JournalTails
+  readonly tails: JournalTailStore
   readonly events: Event[] = []
   readonly rebootReports: RebootReport[] = []
   /** The alerts, fencing warnings and shutdowns that were reported since the list was last cleared. */
   messages: string[] = []
   readonly #watches: RebootWatch[] = []
 
-  constructor(tails: JournalTails) {
+  constructor(tails: JournalTailStore) {
     this.tails = tails
   }
 

@@ -2,14 +2,18 @@ import { buildClusterModel } from '../../core/cluster/model.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import { failure } from '../../core/result.ts'
 import type {
+  ClusterStateForUpdate,
   HostObservation,
   ObservationRequest,
-  UpdateClusterState,
   UpdateObservation,
 } from '../../core/state/features/update-observation.ts'
 import { elapsedMs, type Instant } from '../../core/time.ts'
-import type { UpdateClusterSources } from '../../core/updates/cluster-state.ts'
-import { buildUpdateClusterState, findFailedHaTasks, UPDATE_STATUS_SECTIONS } from '../../core/updates/cluster-state.ts'
+import type { ClusterStateSources } from '../../core/updates/cluster-state.ts'
+import {
+  buildClusterStateForUpdate,
+  findFailedHaTasks,
+  UPDATE_STATUS_SECTIONS,
+} from '../../core/updates/cluster-state.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { HostUpdater } from '../../ports/host-updater.ts'
@@ -29,7 +33,7 @@ export type UpdateObserverDeps = {
 type HostQuery = ObservationRequest[number]
 type MigrationCheckResult = HostObservation['migrationConstraints'][string]
 /** The running guests of each cluster, grouped by host. Each list is fetched at most once per poll. */
-type GuestLists = Map<string, Promise<ReadonlyMap<string | undefined, readonly GuestModel[]>>>
+type RunningGuestCache = Map<string, Promise<ReadonlyMap<string | undefined, readonly GuestModel[]>>>
 
 const MAX_CONCURRENT_HOSTS = 8
 /**
@@ -66,7 +70,7 @@ export class UpdateObserver {
     for (const [key, { checkedAt }] of this.#migrationChecks) {
       if (elapsedMs(checkedAt, clock.now()) > MIGRATION_CHECK_CACHE_MS) this.#migrationChecks.delete(key)
     }
-    const guestLists: GuestLists = new Map()
+    const guestLists: RunningGuestCache = new Map()
     const queue = request.values()
     const readHosts = async () => {
       for (const item of queue) hosts[item.host] = await this.#readHost(item, guestLists, signal)
@@ -87,10 +91,10 @@ export class UpdateObserver {
     }
   }
 
-  async #readHost(request: HostQuery, guestLists: GuestLists, signal: AbortSignal): Promise<HostObservation> {
+  async #readHost(request: HostQuery, guestLists: RunningGuestCache, signal: AbortSignal): Promise<HostObservation> {
     const { host, cluster, unit, packages } = request
     const updater = this.#deps.updaters().find((item) => item.cluster === cluster)
-    if (updater === undefined) return { inspection: sshNotConfigured(host), migrationConstraints: {} }
+    if (updater === undefined) return { inspection: sshNotConfiguredFailure(host), migrationConstraints: {} }
     const upgradeCheck = packages && (await updater.check(host, packages.securityOnly, signal))
     const migrationConstraints = request.migrationConstraints
       ? await this.#checkMigrations(request, guestLists, signal)
@@ -100,7 +104,7 @@ export class UpdateObserver {
 
   async #checkMigrations(
     { host, cluster }: HostQuery,
-    guestLists: GuestLists,
+    guestLists: RunningGuestCache,
     signal: AbortSignal,
   ): Promise<HostObservation['migrationConstraints']> {
     const { clock, watches } = this.#deps
@@ -136,7 +140,7 @@ export class UpdateObserver {
     watch: ClusterWatch,
     freshnessCutoff: Instant,
     signal: AbortSignal,
-  ): Promise<UpdateClusterState | undefined> {
+  ): Promise<ClusterStateForUpdate | undefined> {
     const { clock, findHostName, ownAddresses } = this.#deps
     const permissions = await watch.permissions(signal)
     if (!permissions.ok) return undefined
@@ -144,7 +148,7 @@ export class UpdateObserver {
     const storagesByNode = await readNodeStorages(watch, signal)
     await watch.refresh(UPDATE_STATUS_SECTIONS)
     const model = buildClusterModel(watch.views(), clock.now(), watch.pollMs)
-    return buildUpdateClusterState(model, {
+    return buildClusterStateForUpdate(model, {
       findHostName: (node) => findHostName(watch.cluster, node),
       ownAddresses: ownAddresses(),
       permissions: permissions.value,
@@ -178,7 +182,7 @@ export class UpdateObserver {
 async function readNodeStorages(
   watch: ClusterWatch,
   signal: AbortSignal,
-): Promise<UpdateClusterSources['storagesByNode']> {
+): Promise<ClusterStateSources['storagesByNode']> {
   const statuses = Object.values(watch.views().views).flatMap(({ status }) => (status?.value.quorate ? [status] : []))
   const [newest] = statuses.sort((a, b) => elapsedMs(a.at, b.at))
   const storageEntries = (newest?.value.members ?? [])
@@ -190,6 +194,6 @@ async function readNodeStorages(
   return Object.fromEntries(await Promise.all(storageEntries))
 }
 
-function sshNotConfigured(host: string) {
+function sshNotConfiguredFailure(host: string) {
   return failure('not-configured', `SSH is not configured for ${host}.`)
 }

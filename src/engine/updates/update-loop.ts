@@ -1,7 +1,7 @@
 import { activeUpdateRun } from '../../core/queries/active-update.ts'
 import { failure } from '../../core/result.ts'
 import { processUptimeMs } from '../../core/state/elapsed.ts'
-import type { ProofOptions } from '../../core/state/features/proofs.ts'
+import type { OutletTestOptions } from '../../core/state/features/proofs.ts'
 import type { RunOptions, UpdateOrder } from '../../core/state/features/updates.ts'
 import type { Input, State } from '../../core/state/types.ts'
 import { forecastUpdate, type UpdateForecastInput } from '../../core/updates/forecast/forecast.ts'
@@ -100,7 +100,7 @@ export class UpdateLoop implements UpdatesModule, UpdatesControl {
     )
   }
 
-  async planProof(options: ProofOptions): ReturnType<UpdatesControl['planProof']> {
+  async planProof(options: OutletTestOptions): ReturnType<UpdatesControl['planProof']> {
     const { state, clock } = this.#deps
     const observed = await this.#observeForProof(options)
     return observed.ok
@@ -108,12 +108,12 @@ export class UpdateLoop implements UpdatesModule, UpdatesControl {
       : observed
   }
 
-  async startOutletTest(options: ProofOptions, by: string): Promise<OrderResponse> {
+  async startOutletTest(options: OutletTestOptions, by: string): Promise<OrderResponse> {
     const observed = await this.#observeForProof(options)
     return observed.ok ? this.order({ ...options, order: 'prove', by, observation: observed.observation }) : observed
   }
 
-  async #observeForProof(options: ProofOptions) {
+  async #observeForProof(options: OutletTestOptions) {
     const { state, clock } = this.#deps
     const created = createOutletTestRun(state(), options.host, 'plan', clock.now())
     if (!created.ok) return created

@@ -56,7 +56,12 @@ export function createAlertHook(
 }
 
 /** The running totals for one request body. */
-type BodyTotals = { accepted: number; rejected: number; readonly reasons: string[]; readonly rejectedAlerts: unknown[] }
+type AlertIngestTotals = {
+  accepted: number
+  rejected: number
+  readonly reasons: string[]
+  readonly rejectedAlerts: unknown[]
+}
 
 /** Converts and stores the alerts of a request. Success is reported to the sender only after the alerts are on disk. */
 async function receiveAlerts(
@@ -67,7 +72,7 @@ async function receiveAlerts(
 ): Promise<HookReply> {
   const { alerting, nowMs, call, bytes, oversizedBody } = context
   const parsed = parseBody(bytes, call.form)
-  const totals: BodyTotals = {
+  const totals: AlertIngestTotals = {
     accepted: 0,
     rejected: 0,
     reasons: parsed.ok ? [...parsed.notes] : [],
@@ -100,7 +105,7 @@ async function receiveAlerts(
 }
 
 function addToTotals(
-  totals: BodyTotals,
+  totals: AlertIngestTotals,
   { incoming, rejected, reasons, rejectedAlerts: unreadableRequest = [] }: ConvertedPayload,
 ): void {
   totals.accepted += incoming.length
@@ -110,7 +115,7 @@ function addToTotals(
 }
 
 function buildHookReply(
-  { accepted: count, rejected, reasons }: BodyTotals,
+  { accepted: count, rejected, reasons }: AlertIngestTotals,
   excess: OversizedBody | undefined,
 ): HookReply {
   if (excess !== undefined && wereAlertsDropped(excess, count)) {

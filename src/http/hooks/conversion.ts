@@ -123,7 +123,7 @@ type MapSizeLimits = { readonly max: number; readonly maxNameLength: number; rea
 
 const LABEL_LIMITS: MapSizeLimits = { max: 64, maxNameLength: 128, maxValueLength: 1024 }
 const ANNOTATION_LIMITS: MapSizeLimits = { max: 32, maxNameLength: 128, maxValueLength: 8192 }
-const MAX_EXTRA_LENGTH = 16 * 1024
+const MAX_EXTRA_FIELDS_LENGTH = 16 * 1024
 
 /**
  * The keys to keep first when an alert has too many labels or annotations. They are needed to route, inhibit or
@@ -168,10 +168,10 @@ export function truncateAlert(
 /** Returns the unknown fields of a payload, or a note in their place if they are too large to keep. */
 export function limitExtraFields(
   extra: Readonly<Record<string, unknown>>,
-  maxLength = MAX_EXTRA_LENGTH,
+  maxLength = MAX_EXTRA_FIELDS_LENGTH,
 ): Readonly<Record<string, unknown>> {
   const { length } = JSON.stringify(extra)
-  const max = Math.floor(Math.min(maxLength, MAX_EXTRA_LENGTH))
+  const max = Math.floor(Math.min(maxLength, MAX_EXTRA_FIELDS_LENGTH))
   if (length <= max) return extra
   const fields = `${Object.keys(extra).length} fields (${formatThousands(length)} characters)`
   return { [TRUNCATION_ANNOTATION]: `${fields} were dropped: the limit is ${formatThousands(max)} characters` }

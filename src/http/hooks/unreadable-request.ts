@@ -15,7 +15,7 @@ const SECRET_NAME_PATTERN =
  * Matches common names for secrets together with their values, such as `"password": "..."`, `token=...` or `--password
  * ...`.
  */
-const NAMED_SECRET = new RegExp(
+const SECRET_ASSIGNMENT_PATTERN = new RegExp(
   `(${SECRET_NAME_PATTERN}["']?\\s*[:=]\\s*|--?${SECRET_NAME_PATTERN}\\s+)` +
     `(?:"(?:[^"\\\\\\n]|\\\\.)*"?|'[^'\\n]*'?|(?:(?:bearer|basic)\\s+)?[^\\s"'&,;}]+)`,
   'gi',
@@ -85,7 +85,7 @@ function redactSecrets(text: string, { authorization = '', token = '' }: HookCal
   // longer than the excerpt that the alert shows.
   return redactSecretEncodings(text.slice(0, 8 * MAX_TEXT_LENGTH), secrets)
     .replace(PEM_KEY_PATTERN, '***')
-    .replace(NAMED_SECRET, '$1***')
+    .replace(SECRET_ASSIGNMENT_PATTERN, '$1***')
     .replace(URL_PASSWORD, '$1***@')
     .toWellFormed()
     .replace(/[^\P{C}\n]+/gu, ' ')

@@ -5,7 +5,7 @@ import type { ClusterModel } from '../../core/cluster/model-types.ts'
 import { isManagedElsewhere } from '../../core/power/managed-elsewhere.ts'
 import type { State } from '../../core/state/types.ts'
 import type { ApiCallStats } from '../../ports/cluster.ts'
-import type { GuestResets } from '../../ports/guest-watchdog.ts'
+import type { GuestResetCounts } from '../../ports/guest-watchdog.ts'
 import type { WatchedClusterModel } from '../views/cluster-models.ts'
 import { asNumber, type SampleRecorder } from './table.ts'
 
@@ -87,7 +87,7 @@ function hasNodeAlertMetric(name: string): name is keyof typeof NODE_ALERT_METRI
   return Object.hasOwn(NODE_ALERT_METRICS, name)
 }
 
-export function collectGuestResets(resets: readonly GuestResets[], put: SampleRecorder): void {
+export function collectGuestResets(resets: readonly GuestResetCounts[], put: SampleRecorder): void {
   for (const { cluster, guest, counts } of resets) {
     for (const [cause, count] of Object.entries(counts)) {
       put('proxmox_watchdog_guest_resets_total', { cluster, guest, cause }, count)

@@ -1,7 +1,7 @@
 import type { Device, Outlet } from '../../api/power.ts'
 import { maxValue } from '../../core/large-arrays.ts'
 import { isManagedElsewhere } from '../../core/power/managed-elsewhere.ts'
-import { findLatestProof, lastMeasuredMs } from '../../core/queries/proofs.ts'
+import { findLatestRecoveryProof, lastMeasuredMs } from '../../core/queries/proofs.ts'
 import type { Verdict } from '../../core/state/features/evidence.ts'
 import type { OperationPhase, OutletStep, PowerOperation } from '../../core/state/features/power.ts'
 import type { HostPolicy } from '../../core/state/policy.ts'
@@ -37,7 +37,7 @@ function collectHost(host: HostPolicy, state: State, put: SampleRecorder): void 
   put('proxmox_watchdog_host_lockout', labels, asNumber(record?.lockout !== undefined))
   put('proxmox_watchdog_host_mapping_suspect', labels, asNumber(record?.mappingSuspect !== undefined))
   if (host.levels.length > 0) {
-    const provedMs = findLatestProof(state, host)?.at.wallMs ?? 0
+    const provedMs = findLatestRecoveryProof(state, host)?.at.wallMs ?? 0
     put('proxmox_watchdog_host_recovery_proved_timestamp_seconds', labels, provedMs / 1000)
   }
   const bootMs = lastMeasuredMs(state, host.name, 'bootMs')

@@ -1,6 +1,6 @@
 import type { Daemon } from '../../ports/daemon.ts'
 import { formatLabels, MetricText } from '../metric-text.ts'
-import { listCheckedSources } from '../views/checks.ts'
+import { listCheckResultsBySource } from '../views/checks.ts'
 import { currentClusters } from '../views/cluster-models.ts'
 import { collectAlerts } from './collect-alerts.ts'
 import { collectChecks } from './collect-checks.ts'
@@ -52,7 +52,7 @@ function renderAllMetrics(daemon: Daemon, counters: EventCounters): string {
   collectImages(daemon.images?.(), put)
   counters.collect(state, put)
   for (const cluster of currentClusters(daemon)) collectCluster(cluster, state, put)
-  for (const source of listCheckedSources(daemon)) collectChecks(source, put)
+  for (const source of listCheckResultsBySource(daemon)) collectChecks(source, put)
   return `${families}${renderNutMetrics(state, now, daemon.upsControl?.())}`
 }
 

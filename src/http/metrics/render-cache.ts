@@ -1,7 +1,7 @@
 /** Output that renders faster than this is not cached. */
-const MIN_RENDER_MS = 20
+const SLOW_RENDER_THRESHOLD_MS = 20
 /** The cache lifetime, as a multiple of the render time. */
-const CACHE_FACTOR = 4
+const CACHE_TTL_MULTIPLIER = 4
 /**
  * The maximum cache lifetime. The measured render time can be arbitrarily long if the process was suspended while
  * rendering.
@@ -22,8 +22,8 @@ export function cacheSlowRender(render: () => string, nowMs: () => number): () =
     const endedMs = nowMs()
     const renderMs = endedMs - startedMs
     cachedText = undefined
-    if (renderMs < MIN_RENDER_MS) return text
-    const ttlMs = Math.min(MAX_CACHE_MS, CACHE_FACTOR * renderMs)
+    if (renderMs < SLOW_RENDER_THRESHOLD_MS) return text
+    const ttlMs = Math.min(MAX_CACHE_MS, CACHE_TTL_MULTIPLIER * renderMs)
     cachedText = text
     expiresMs = endedMs + ttlMs
     // Release the text when it expires, because it may be many megabytes.

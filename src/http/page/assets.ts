@@ -19,9 +19,15 @@ const CONTENT_SECURITY_POLICY = [
 ].join('; ')
 
 /** Each file under this path has the hash of its content in its name. */
-const HASHED_PREFIX = '/assets/'
+const HASHED_ASSET_PREFIX = '/assets/'
 const DOCUMENTS: Readonly<Record<string, string>> = { '/': 'index.html', '/runbook': 'runbook.html' }
-const FIXED_PATHS = [...Object.keys(DOCUMENTS), '/manifest.webmanifest', '/icon.svg', '/icon-192.png', '/icon-512.png']
+const UNHASHED_ASSET_PATHS = [
+  ...Object.keys(DOCUMENTS),
+  '/manifest.webmanifest',
+  '/icon.svg',
+  '/icon-192.png',
+  '/icon-512.png',
+]
 
 /**
  * Serves the page at `/` and the runbook at `/runbook`. The files are loaded at the first request, and a failed load is
@@ -29,7 +35,7 @@ const FIXED_PATHS = [...Object.keys(DOCUMENTS), '/manifest.webmanifest', '/icon.
  */
 export function addPageAssets(app: Hono, load: () => Promise<PageFiles> = loadFiles): void {
   let files: Promise<PageFiles> | undefined
-  app.on('GET', [...FIXED_PATHS, `${HASHED_PREFIX}:name`], async (context) => {
+  app.on('GET', [...UNHASHED_ASSET_PATHS, `${HASHED_ASSET_PREFIX}:name`], async (context) => {
     files ??= load().catch((error: unknown) => {
       files = undefined
       throw error
@@ -48,7 +54,7 @@ function serveFile(context: Context, files: PageFiles): Response | Promise<Respo
   if (file === undefined) return context.notFound()
   const headers = {
     'content-type': file.type,
-    'cache-control': path.startsWith(HASHED_PREFIX) ? 'public, max-age=31536000, immutable' : 'no-cache',
+    'cache-control': path.startsWith(HASHED_ASSET_PREFIX) ? 'public, max-age=31536000, immutable' : 'no-cache',
     // The ETag is weak (`W/`), because the plain, gzip and Brotli versions of a file share the same tag.
     etag: `W/"${file.hash}"`,
     vary: 'accept-encoding',

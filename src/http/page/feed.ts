@@ -11,7 +11,7 @@ export const REFRESH_INTERVAL_MS = 500
  * Limits CPU use, so that refreshes cannot starve the probe loop on a large site. If a refresh took 200 ms, the feed
  * then pauses for 200 ms times this factor.
  */
-const IDLE_FACTOR = 4
+const REFRESH_PAUSE_MULTIPLIER = 4
 
 export type OverviewFeedDeps = {
   readonly overview: () => Promise<Overview>
@@ -71,7 +71,7 @@ export class OverviewFeed {
       .then((overview) => this.#tracker.update(overview))
       .finally(() => {
         this.#nextRefreshMs =
-          startedMs + Math.max(REFRESH_INTERVAL_MS, (1 + IDLE_FACTOR) * (performance.now() - startedMs))
+          startedMs + Math.max(REFRESH_INTERVAL_MS, (1 + REFRESH_PAUSE_MULTIPLIER) * (performance.now() - startedMs))
       })
     return this.#lastRefresh
   }

@@ -3,7 +3,7 @@ import { formatUsage } from '../../api/text/format.ts'
 import { formatGuestName } from '../../core/cluster/guest-state.ts'
 import type { ClusterModel, GuestModel } from '../../core/cluster/model-types.ts'
 import type { Task } from '../../core/cluster/types.ts'
-import { asClause, formatCount, formatDurationText } from '../../core/format.ts'
+import { formatCount, formatDurationText, stripFinalPeriod } from '../../core/format.ts'
 import { findApplicableGuestOrder } from '../../core/guests/orders.ts'
 import type { Daemon } from '../../ports/daemon.ts'
 import { buildBackupsView } from '../views/backups.ts'
@@ -176,7 +176,7 @@ function describeTask({ type, node, user, startS, status }: Task): StatusMessage
     status === undefined
       ? `${description} is running.`
       : hasFailed
-        ? `${description} failed: ${asClause(status)}.`
+        ? `${description} failed: ${stripFinalPeriod(status)}.`
         : `${description}.`
   return { wallMs: startS * 1000, tone: hasFailed ? 'warning' : 'unknown', sentence }
 }

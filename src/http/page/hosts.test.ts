@@ -8,7 +8,7 @@ import { decide } from '../../core/decide.ts'
 import type { OperatorRequest, State } from '../../core/state/types.ts'
 import { addMs } from '../../core/time.ts'
 import { ARCHIVE_RETENTION_DAYS, HostArchive } from '../../engine/host-archive.ts'
-import { SqliteHostDays } from '../../store/host-days.ts'
+import { SqliteHostDayStore } from '../../store/host-days.ts'
 import { loadBundledMigrations, migrate } from '../../store/migrate.ts'
 import { Writer } from '../../store/writer.ts'
 import { buildHostHistory, computeAvailability } from './hosts.ts'
@@ -19,7 +19,7 @@ const INTERVAL = 30 * MINUTE
 /** Plays probe rounds into an archive on a real database. Only pve2 is configured. */
 class Site {
   readonly database = new DatabaseSync(':memory:')
-  readonly store = new SqliteHostDays(new Writer(this.database, ':memory:'))
+  readonly store = new SqliteHostDayStore(new Writer(this.database, ':memory:'))
   archive = new HostArchive(this.store)
   now = NOON
   requests: State['requests'] = {}

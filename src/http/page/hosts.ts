@@ -1,11 +1,11 @@
 import {
   AVAILABILITY_DAYS,
-  DAY_SYMBOLS,
-  HISTORY_BAR_ROUNDS,
+  AVAILABILITY_SYMBOLS,
   type HostHistory,
   type HostRow,
   type NodeSummary,
-  ROUND_SYMBOLS,
+  PROBE_HISTORY_LENGTH,
+  PROBE_RESULT_SYMBOLS,
   type ServerTimeMs,
 } from '../../api/page.ts'
 import type { Host, Status } from '../../api/status.ts'
@@ -48,9 +48,9 @@ export function buildHostRows(
         cluster: host.cluster,
         verdict: host.verdict,
         ...getHostDisplayState(host, plannedOffHosts.has(host.name)),
-        since: computeStateStart(daemon, host, node?.lastBoot, now),
-        answers: (daemon.histories?.replies(host.name, HISTORY_BAR_ROUNDS) ?? [])
-          .map((replies) => ROUND_SYMBOLS[replies])
+        since: computeStateStartTime(daemon, host, node?.lastBoot, now),
+        answers: (daemon.histories?.replies(host.name, PROBE_HISTORY_LENGTH) ?? [])
+          .map((replies) => PROBE_RESULT_SYMBOLS[replies])
           .join(''),
         availability: computeAvailability(daemon.archive?.days(host.name) ?? [], now),
         watts: mapDefined(findHostPolicy(state, host.name), (policy) => hostWatts(state, policy)),
@@ -110,7 +110,7 @@ type BootTime = { readonly wallMs: ServerTimeMs; readonly readAt: Instant }
 /**
  * Returns when a host entered its displayed state. For a responding host, it returns the boot time if that is known.
  */
-function computeStateStart(
+function computeStateStartTime(
   daemon: Daemon,
   host: Host,
   booted: BootTime | undefined,
@@ -185,15 +185,15 @@ export function computeAvailability(days: readonly HostDay[], now: Instant): Hos
     downMs: Math.round(downMs / 1000) * 1000,
     days: Array.from(
       { length: AVAILABILITY_DAYS },
-      (_, index) => symbols.get(firstDay + index) ?? DAY_SYMBOLS.unknown,
+      (_, index) => symbols.get(firstDay + index) ?? AVAILABILITY_SYMBOLS.unknown,
     ).join(''),
   }
 }
 
 function toDaySymbol({ upMs, downMs, plannedMs }: HostDay): string {
-  if (downMs > 0) return downMs < HOUR_MS ? DAY_SYMBOLS.brief : DAY_SYMBOLS.down
-  if (plannedMs > 0) return DAY_SYMBOLS.planned
-  return upMs > 0 ? DAY_SYMBOLS.up : DAY_SYMBOLS.unknown
+  if (downMs > 0) return downMs < HOUR_MS ? AVAILABILITY_SYMBOLS.brief : AVAILABILITY_SYMBOLS.down
+  if (plannedMs > 0) return AVAILABILITY_SYMBOLS.planned
+  return upMs > 0 ? AVAILABILITY_SYMBOLS.up : AVAILABILITY_SYMBOLS.unknown
 }
 
 /**

@@ -16,7 +16,7 @@ import { buildStatusView, STATUS_EVENT_COUNT } from '../views/status.ts'
 import { mapDefined, msUntilDue } from '../views/timestamps.ts'
 import { buildHostRows } from './hosts.ts'
 import { buildPowerFailureSection, buildUpsSection } from './power-failure.ts'
-import { actionToEndRequest, buildHeadline, buildProblemRows, findProblemRequest } from './problems.ts'
+import { buildHeadline, buildProblemRows, findProblemRequest, getReleaseAction } from './problems.ts'
 import {
   buildAlertRows,
   buildClusterRow,
@@ -34,7 +34,7 @@ export const MAX_PAGE_ALERTS = 200
 /**
  * How long the overview is cached while the state is unchanged. Displayed ages and the stale flag can lag by this much.
  */
-const SITE_CACHE_MS = 5_000
+const OVERVIEW_CACHE_TTL_MS = 5_000
 const STALE_AFTER_INTERVALS = 3
 
 /**
@@ -60,7 +60,7 @@ export function createOverviewBuilder(daemon: Daemon): () => Promise<Overview> {
       ...(daemon.clusters?.() ?? []).map((watch) => watch.views()),
     ]
     const isUnchanged = sources.every((source, index) => source === cached?.sources[index])
-    if (cached === undefined || !isUnchanged || Math.abs(now.wallMs - cached.at.wallMs) >= SITE_CACHE_MS) {
+    if (cached === undefined || !isUnchanged || Math.abs(now.wallMs - cached.at.wallMs) >= OVERVIEW_CACHE_TTL_MS) {
       cached = { sources, at: now, site: buildSiteOverview(daemon, alerting, now) }
     }
     const { watchdog, requests, ...site } = cached.site
@@ -108,7 +108,7 @@ function buildSiteOverview(daemon: Daemon, { alerts, firing }: Pick<Overview, 'a
         describePowerRequests([request]).map((sentence) => ({
           id: request.id,
           sentence,
-          end: actionToEndRequest(request),
+          end: getReleaseAction(request),
         })),
       ),
     hosts,

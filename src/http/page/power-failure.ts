@@ -1,5 +1,5 @@
 import type { CountdownMessage, OverviewSections } from '../../api/page.ts'
-import { describeShutdownStage, describeStageShutdowns } from '../../api/text/ups-plan.ts'
+import { describeShutdownStage, describeShutdownTargets } from '../../api/text/ups-plan.ts'
 import { activePowerOutage } from '../../core/queries/supply.ts'
 import type { PowerOutage } from '../../core/state/features/ups.ts'
 import type { State } from '../../core/state/types.ts'
@@ -9,14 +9,14 @@ import { mapDefined } from '../views/timestamps.ts'
 import { buildUpsStatus } from '../views/ups.ts'
 import { toStableTimestamp } from './rows.ts'
 
-const SUPPLY_TONES = { mains: 'ok', battery: 'critical', unknown: 'warning' } as const
+const TONE_BY_POWER_SOURCE = { mains: 'ok', battery: 'critical', unknown: 'warning' } as const
 
 export function buildUpsSection(state: State, now: Instant): OverviewSections['ups'] {
   const { ups } = state.policy
   if (ups === undefined) return null
   const units = buildUpsStatus(state, now).units.map((unit) => ({
     ...unit,
-    tone: SUPPLY_TONES[unit.supply === 'mains' && !unit.heard ? 'unknown' : unit.supply],
+    tone: TONE_BY_POWER_SOURCE[unit.supply === 'mains' && !unit.heard ? 'unknown' : unit.supply],
     since: mapDefined(unit.since, (since) => toStableTimestamp(since, now)),
   }))
   return { units, plan: ups.stages.map(describeShutdownStage) }
@@ -36,7 +36,7 @@ function describeNextStage(state: State, outage: PowerOutage, now: Instant): Cou
   if (next === undefined) return undefined
   const { stage, dueInMs } = next
   const postponed = stage.postponedToMs === undefined ? '' : ' (postponed)'
-  const sentence = `The next stage ${outage.dryRun ? 'would be' : 'is'} “${stage.name}”${postponed}: ${describeStageShutdowns(stage.plan)}.`
+  const sentence = `The next stage ${outage.dryRun ? 'would be' : 'is'} “${stage.name}”${postponed}: ${describeShutdownTargets(stage.plan)}.`
   // An overdue stage has no countdown, because it waits for the previous stage to finish.
   return { sentence, due: dueInMs > 0 && Number.isFinite(dueInMs) ? Math.round(now.wallMs + dueInMs) : undefined }
 }

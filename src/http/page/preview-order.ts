@@ -1,11 +1,11 @@
-import type { Preview } from '../../api/page.ts'
-import { describePoweredHost, describeSwitchAction, describeSwitchedOutlets } from '../../api/text/actions.ts'
+import type { ActionPreview } from '../../api/page.ts'
+import { describeAffectedHost, describeAffectedOutlets, describeSwitchAction } from '../../api/text/actions.ts'
 import { describePowerRequests } from '../../api/text/power.ts'
 import type { GuardCode, Hold } from '../../core/codes.ts'
 import { formatDurationText } from '../../core/format.ts'
 import { listPowerCutHolds } from '../../core/guards/evaluate.ts'
 import { handleOperatorRequest } from '../../core/orders/handle-order.ts'
-import { pauseDuringOutageWarning } from '../../core/orders/postpone-order.ts'
+import { listPauseWarnings } from '../../core/orders/postpone-order.ts'
 import { findHostPolicy as policyOf } from '../../core/power/arbiter.ts'
 import { hostsOnOutlet } from '../../core/power/outlets.ts'
 import { cachedUnresponsiveHosts } from '../../core/recovery/explain.ts'
@@ -25,7 +25,7 @@ import { mapDefined } from '../views/timestamps.ts'
  * The action-specific parts of a preview. A hash of `facts` is used to detect changes between the preview and the
  * user's confirmation. `facts` must therefore not contain volatile values, such as elapsed times or measurements.
  */
-export type PreviewDetails = Pick<Preview, 'will' | 'refused' | 'typeToConfirm'> & {
+export type PreviewDetails = Pick<ActionPreview, 'will' | 'refused' | 'typeToConfirm'> & {
   readonly against?: readonly string[]
   readonly facts?: unknown
 }
@@ -60,8 +60,8 @@ export function previewOrder(daemon: Daemon, order: OperatorRequest): PreviewDet
       ),
     ],
     against: [
-      ...listClearedSafeguards(order, viewContext.state),
-      ...(order.order === 'pause' ? pauseDuringOutageWarning(viewContext.state) : []),
+      ...listSafeguardsToClear(order, viewContext.state),
+      ...(order.order === 'pause' ? listPauseWarnings(viewContext.state) : []),
       ...(unblockedHosts.length === 0
         ? []
         : [
@@ -102,7 +102,7 @@ function describeEffect(order: Exclude<OperatorRequest, SwitchOrderRequest>): st
  * Returns the reason for each safeguard that the operator request would clear: a power cycle lockout, a warning about
  * the outlet mapping, or a forced dry-run.
  */
-function listClearedSafeguards(order: OperatorRequest, state: State): string[] {
+function listSafeguardsToClear(order: OperatorRequest, state: State): string[] {
   if (order.order === 'resume' && order.target === '*')
     return mapDefined(state.meta.meta?.forcedDryRun, (reason) => [reason]) ?? []
   const record = order.order === 'clear-lockout' ? state.hosts[order.host] : undefined
@@ -147,8 +147,8 @@ function previewSwitch(order: SwitchOrderRequest, viewContext: ViewContext, refu
     targetHost ?? poweredHosts.find(({ levels }) => levels[0]?.map(outletKey).join() === order.target)
   const holdMs = order.holdMs ?? fullyPoweredHost?.offHoldMs ?? state.policy.offHoldMs
   const will = [
-    ...describeSwitchedOutlets(outlets, undefined, action),
-    ...hosts.flatMap((host) => describePoweredHost(host, action)),
+    ...describeAffectedOutlets(outlets, undefined, action),
+    ...hosts.flatMap((host) => describeAffectedHost(host, action)),
     describeSwitchAction(action, { untilMs: order.untilMs, holdMs }, 'you turn it on again'),
   ]
   const targetFacts = [keys, holdMs, poweredHosts.map(({ name, mappingHash }) => [name, mappingHash])]

@@ -9,7 +9,7 @@ import {
 } from '../../api/alerts.ts'
 import { armRequest, disarmRequest } from '../../api/audit.ts'
 import { guestOrderRequest } from '../../api/guest-orders.ts'
-import type { Preview } from '../../api/page.ts'
+import type { ActionPreview } from '../../api/page.ts'
 import { orderRequestSchema } from '../../api/power.ts'
 import { ROUTES, type RouteName } from '../../api/routes.ts'
 import { formatDisarmWarning, formatForcedShutdownWarning } from '../../api/text/actions.ts'
@@ -18,7 +18,7 @@ import { forcedShutdownRequest } from '../../api/ups.ts'
 import { singleLineString } from '../../api/values.ts'
 import { getAlertSummary } from '../../core/alerts/incidents/incident.ts'
 import { getMatchLabels, matchesAll, parseMatcher } from '../../core/alerts/routing/matchers.ts'
-import { asClause, formatCount, formatDurationText, formatList } from '../../core/format.ts'
+import { formatCount, formatDurationText, formatList, stripFinalPeriod } from '../../core/format.ts'
 import { getEffectiveMode } from '../../core/state/initial.ts'
 import { listPlanRisks } from '../../core/ups/risks.ts'
 import { configuredChannels } from '../../ports/alerting.ts'
@@ -58,7 +58,7 @@ const actionSchema = z.discriminatedUnion('order', [
 type ParsedAction = z.output<typeof actionSchema>
 
 /** Returns the effects and warnings of an `Action`, or a validation error. It changes nothing. */
-export async function buildPreview(daemon: Daemon, input: object): Promise<InputValidationResult<Preview>> {
+export async function buildPreview(daemon: Daemon, input: object): Promise<InputValidationResult<ActionPreview>> {
   const parsed = validateInput(actionSchema, { ...input, by: 'preview' })
   if (!parsed.ok) return parsed
   const [route, { facts, against = [], ...details }] = await previewAction(daemon, parsed.value)
@@ -68,7 +68,7 @@ export async function buildPreview(daemon: Daemon, input: object): Promise<Input
   return { ok: true, value: { ...details, against, basis, call: buildApiRequest(route, parsed.value) } }
 }
 
-function buildApiRequest(route: RouteName, action: Readonly<Record<string, unknown>>): Preview['call'] {
+function buildApiRequest(route: RouteName, action: Readonly<Record<string, unknown>>): ActionPreview['call'] {
   const path = ROUTES[route].path.replace(/:(\w+)/, (_, name: string) => encodeURIComponent(String(action[name])))
   const omittedFields = route === 'orders' ? ['by'] : ['by', 'order', 'id', 'node', 'name']
   return { path, body: Object.fromEntries(Object.entries(action).filter(([name]) => !omittedFields.includes(name))) }
@@ -103,7 +103,7 @@ async function previewAction(daemon: Daemon, action: ParsedAction): Promise<[Rou
     case 'resume-guest':
       return ['resumeGuest', await previewGuestAction(daemon, action)]
     case 'rehearse':
-      return ['rehearseUps', previewRehearsal(daemon)]
+      return ['rehearseUps', previewPowerPlanCheck(daemon)]
     case 'force-shutdown':
       return ['upsForce', previewForcedShutdown(daemon, action.ups)]
     default:
@@ -118,7 +118,7 @@ function refusedPreview(code: string, sentence: string): PreviewDetails {
 function previewAcknowledge({ alerting }: Daemon, alert: number): PreviewDetails {
   const incident = alerting?.getIncident(alert)?.incident
   if (incident === undefined) return refusedPreview('unknown-alert', `There is no alert with ID ${alert}.`)
-  const summary = asClause(getAlertSummary(incident))
+  const summary = stripFinalPeriod(getAlertSummary(incident))
   if (incident.status !== 'firing') return refusedPreview('not-firing', `“${summary}” has already been resolved.`)
   if (incident.acknowledged !== undefined) {
     return refusedPreview('already-acknowledged', `${incident.acknowledged.by} has already acknowledged “${summary}”.`)
@@ -140,7 +140,9 @@ function previewSilence({ alerting }: Daemon, texts: readonly string[], forMs: n
   const muted = firing.filter((incident) => matchesAll(matchers, getMatchLabels(incident)))
   const atLeast = firing.length === MAX_ALERTS ? 'at least ' : ''
   const alertList =
-    muted.length === 0 ? '' : `: ${abbreviateNames(muted.map((incident) => asClause(getAlertSummary(incident))))}`
+    muted.length === 0
+      ? ''
+      : `: ${abbreviateNames(muted.map((incident) => stripFinalPeriod(getAlertSummary(incident))))}`
   return {
     will: [
       `For ${formatDurationText(forMs)}, no notifications will be sent for alerts that match ${texts.join(' and ')}.`,
@@ -202,13 +204,13 @@ function previewArm(daemon: Daemon, name: NodeSelector): PreviewDetails {
     ],
     against:
       row?.goal === 'disarmed'
-        ? [`The node watchdog was disarmed by ${row.by}${row.reason ? `: ${asClause(row.reason)}` : ''}.`]
+        ? [`The node watchdog was disarmed by ${row.by}${row.reason ? `: ${stripFinalPeriod(row.reason)}` : ''}.`]
         : [],
     facts: row?.madeAt,
   }
 }
 
-function previewRehearsal(daemon: Daemon): PreviewDetails {
+function previewPowerPlanCheck(daemon: Daemon): PreviewDetails {
   if (daemon.state().policy.ups === undefined) return refusedPreview('not-found', 'No UPS is configured.')
   return {
     will: [

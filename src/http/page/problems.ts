@@ -4,7 +4,7 @@ import type { Problem } from '../../api/problems.ts'
 import type { Status } from '../../api/status.ts'
 import { formatHealthySummary, formatIsolationNotice } from '../../api/text/status.ts'
 import type { ClusterModel } from '../../core/cluster/model-types.ts'
-import { asClause, formatCount } from '../../core/format.ts'
+import { formatCount, stripFinalPeriod } from '../../core/format.ts'
 import type { Instant } from '../../core/time.ts'
 import { getGuestAction } from './guests.ts'
 import { compareByTone, toStableTimestamp } from './rows.ts'
@@ -30,7 +30,7 @@ export function buildProblemRows(
     const { id, kind, planned, title, detail, doing, due, action, acknowledgedBy, silenced, runbook } = problem
     const alert = alerts.find((row) => row.id === problem.alerts[0])
     return {
-      ...{ id, kind, planned, title: asClause(title), doing, action, acknowledgedBy, silenced, runbook },
+      ...{ id, kind, planned, title: stripFinalPeriod(title), doing, action, acknowledgedBy, silenced, runbook },
       // Omit the detail for a failed host, because the host's own screen shows its probe results.
       detail: kind === 'host' && !planned ? undefined : detail,
       tone: silenced ? 'unknown' : SEVERITY_TONES[problem.severity],
@@ -58,7 +58,7 @@ function buildProblemLink({ kind, host, cluster, guest, runbook, alerts: [alert]
 function findRemedy(problem: Problem, status: Status, models: readonly ClusterModel[]): Action | undefined {
   const { cluster = '', host } = problem
   const request = findProblemRequest(problem, status.requests)
-  if (request !== undefined) return actionToEndRequest(request)
+  if (request !== undefined) return getReleaseAction(request)
   const guest =
     problem.guest && models.find((model) => model.cluster === cluster)?.guests.find(({ id }) => id === problem.guest)
   if (guest) return getGuestAction(guest, cluster)
@@ -84,7 +84,7 @@ export function findProblemRequest(
   )
 }
 
-export function actionToEndRequest({ purpose, goal, target }: PowerRequest): Action | undefined {
+export function getReleaseAction({ purpose, goal, target }: PowerRequest): Action | undefined {
   if (purpose === 'maintenance') return { order: 'maintenance-end', host: target }
   if (purpose !== 'operator') return undefined
   if (goal === 'hands-off') return { order: 'resume', target }

@@ -18,7 +18,7 @@ import {
   type Colorizer,
   describeCeph,
   describeClusterState,
-  describeHa,
+  describeHaStatus,
   describeQdeviceFailure,
   formatGuestCounts,
   isHaUnused,
@@ -34,17 +34,17 @@ import type { Instant } from '../../core/time.ts'
 import { toClusterView } from '../views/cluster.ts'
 import { mapDefined } from '../views/timestamps.ts'
 
-const CLOCK_STEP_MS = 2_000
+const CLOCK_CORRECTION_STEP_MS = 2_000
 
 /**
  * Converts an API time to a timestamp for the page. The recorded time is corrected for wall clock changes, so that the
- * page shows the true age. The correction is rounded to `CLOCK_STEP_MS`, so that the result is stable between
- * refreshes.
+ * page shows the true age. The correction is rounded to `CLOCK_CORRECTION_STEP_MS`, so that the result is stable
+ * between refreshes.
  */
 export function toStableTimestamp(time: PastTime | FutureTime, now: Instant): ServerTimeMs {
   const measuredMs = now.wallMs + ('inMs' in time ? time.inMs : -time.agoMs)
   const recordedMs = Date.parse(time.at)
-  return recordedMs + Math.round((measuredMs - recordedMs) / CLOCK_STEP_MS) * CLOCK_STEP_MS
+  return recordedMs + Math.round((measuredMs - recordedMs) / CLOCK_CORRECTION_STEP_MS) * CLOCK_CORRECTION_STEP_MS
 }
 
 export function compareByTone(a: { readonly tone: Tone }, b: { readonly tone: Tone }): number {
@@ -106,9 +106,12 @@ export function buildClusterRow(model: ClusterModel, hosts: readonly HostRow[]):
       unrecoverableGuestNode &&
       hosts.find((host) => host.cluster === name && host.node?.name === unrecoverableGuestNode)?.id,
     qdevice: toQdeviceStatus(cluster),
-    ha: ha === undefined || isHaUnused(ha) ? undefined : renderWithTone((paint) => describeHa(ha, false, paint)),
-    ceph: mapDefined(ceph, (health) => renderWithTone((paint) => describeCeph(health, paint))),
-    guests: renderWithTone((paint) => formatGuestCounts(cluster.guests, paint)).sentence,
+    ha:
+      ha === undefined || isHaUnused(ha)
+        ? undefined
+        : renderStatusMessage((paint) => describeHaStatus(ha, false, paint)),
+    ceph: mapDefined(ceph, (health) => renderStatusMessage((paint) => describeCeph(health, paint))),
+    guests: renderStatusMessage((paint) => formatGuestCounts(cluster.guests, paint)).sentence,
     nodes: nodes.map(({ name, online }) => {
       if (!trusted || online === null) return { name, online: null, tone: 'unknown' }
       return { name, online, tone: online ? 'ok' : plannedOffNodes.has(name) ? 'info' : 'critical' }
@@ -121,7 +124,7 @@ export function buildClusterRow(model: ClusterModel, hosts: readonly HostRow[]):
  * Runs a CLI formatter and returns its output as plain text. The tone (severity) of the result is derived from the most
  * severe colour that the formatter used.
  */
-function renderWithTone(render: (paint: Colorizer) => string): StatusMessage {
+function renderStatusMessage(render: (paint: Colorizer) => string): StatusMessage {
   const colours = new Set<string>()
   const sentence = render((colour, text) => {
     colours.add(colour)
@@ -135,13 +138,13 @@ function toQuorumStatus(cluster: Cluster): StatusMessage {
   // Skip the quorum margin for a single-node cluster. It can never survive a failure, so it would always look critical.
   if (cluster.nodes.length === 1 && cluster.trusted) return { tone: 'ok', sentence: 'has only one node' }
   // The CLI uses upper case for emphasis. Convert those words to lower case, because the page has colours and icons.
-  const { tone, sentence } = renderWithTone((paint) => describeClusterState(cluster, paint))
+  const { tone, sentence } = renderStatusMessage((paint) => describeClusterState(cluster, paint))
   return { tone, sentence: sentence.replace(/NO QUORUM|NOT RESPONDING|CANNOT/g, (word) => word.toLowerCase()) }
 }
 
 function toQdeviceStatus({ quorum }: Cluster): StatusMessage | undefined {
   if (quorum === undefined || quorum.qdevice === 'none') return undefined
-  return renderWithTone((paint) =>
+  return renderStatusMessage((paint) =>
     quorum.qdevice === 'connected' ? quorum.qdevice : describeQdeviceFailure(quorum, paint),
   )
 }

@@ -5,9 +5,9 @@ import {
   describeHostUpdateState,
   describeUpdateAbort,
   describeUpdateSchedule,
-  describeUpdateStart,
   formatHostUpdateDetails,
   formatRunProgress,
+  formatUpdateStartWarning,
   isBeingUpdated,
   isHostUpdateDone,
   UPDATES_NOT_CONFIGURED_MESSAGE,
@@ -140,7 +140,7 @@ function previewStart(daemon: Daemon, action: UpdateAction & { order: 'plan-upda
   const waitsForWindow = action.now !== true && (daemon.updates?.()?.windowOpensInMs() ?? 0) > 0
   return {
     will: [
-      describeUpdateStart(abbreviateNames(only)),
+      formatUpdateStartWarning(abbreviateNames(only)),
       `${securityOnly ? 'Only security updates' : 'All updates'} will be installed, starting ${waitsForWindow ? 'when the next update window opens' : 'now'}.`,
       'All hosts will be checked before any changes are made. To preview the results of these checks, click Plan.',
     ],

@@ -28,14 +28,14 @@ export function toResourceRows({ guests, nodes, storages }: Resources): Resource
 
 /** Writes the size, usage, traffic and state of guests, nodes and storages. */
 export function writeResources(rows: ResourceRows, text: MetricText): void {
-  writeSizes(rows, text)
-  writeTraffic(rows, text)
-  writeLoad(rows, text)
-  writeStates(rows, text)
-  writeInfo(rows, text)
+  writeSizeMetrics(rows, text)
+  writeTrafficMetrics(rows, text)
+  writeLoadMetrics(rows, text)
+  writeStateMetrics(rows, text)
+  writeInfoMetrics(rows, text)
 }
 
-function writeSizes({ guests, nodes, storages }: ResourceRows, text: MetricText): void {
+function writeSizeMetrics({ guests, nodes, storages }: ResourceRows, text: MetricText): void {
   text.startFamily('pve_disk_size_bytes', 'gauge', 'Size of a storage, a node’s root disk, or a guest’s disk.')
   // Skip inactive storages, which report no size.
   const storagesWithSize = storages.filter(({ totalBytes, status }) => totalBytes > 0 || status === 'available')
@@ -85,7 +85,7 @@ const TRAFFIC_METRICS = [
   ['pve_disk_read_bytes', 'pve_disk_read_bytes_total', 'diskReadBytes', 'Bytes read by the guest since it started.'],
 ] as const
 
-function writeTraffic({ guests }: ResourceRows, text: MetricText): void {
+function writeTrafficMetrics({ guests }: ResourceRows, text: MetricText): void {
   for (const [gauge, counter, field, help] of TRAFFIC_METRICS) {
     text.startFamily(gauge, 'gauge', `${help} Legacy name for ${counter}.`)
     for (const row of guests) if (row.isNodeOnline) text.sample(gauge, row.labels, row[field])
@@ -96,7 +96,7 @@ function writeTraffic({ guests }: ResourceRows, text: MetricText): void {
   }
 }
 
-function writeLoad({ guests, nodes, storages }: ResourceRows, text: MetricText): void {
+function writeLoadMetrics({ guests, nodes, storages }: ResourceRows, text: MetricText): void {
   text.startFamily('pve_cpu_usage_ratio', 'gauge', 'CPU usage of a node or a guest, from 0 to 1.')
   for (const row of guests) if (row.isNodeOnline) text.sample('pve_cpu_usage_ratio', row.labels, row.cpuRatio)
   for (const row of nodes) if (row.online) text.sample('pve_cpu_usage_ratio', row.labels, row.cpuRatio)
@@ -110,7 +110,7 @@ function writeLoad({ guests, nodes, storages }: ResourceRows, text: MetricText):
   for (const row of storages) text.sample('pve_storage_shared', row.labels, row.shared)
 }
 
-function writeStates({ guests, nodes }: ResourceRows, text: MetricText): void {
+function writeStateMetrics({ guests, nodes }: ResourceRows, text: MetricText): void {
   text.startFamily(
     'pve_ha_state',
     'gauge',
@@ -125,7 +125,7 @@ function writeStates({ guests, nodes }: ResourceRows, text: MetricText): void {
     text.appendLines(formatStateLines('pve_lock_state', labels, GUEST_LOCK_TYPES, lock))
 }
 
-function writeInfo({ guests, storages }: ResourceRows, text: MetricText): void {
+function writeInfoMetrics({ guests, storages }: ResourceRows, text: MetricText): void {
   text.startFamily('pve_guest_info', 'gauge', 'Information about the guest, as labels.')
   for (const { id, name, node, tags, template, type } of guests) {
     const labels = { id, name, node, tags: tags.join(';'), template: template ? '1' : '0', type }

@@ -16,7 +16,7 @@ import {
   silenceResponse,
 } from '../../api/alerts.ts'
 import { apiErrorSchema } from '../../api/errors.ts'
-import { withBothNames } from '../../api/former-names.ts'
+import { withLegacyFieldAliases } from '../../api/former-names.ts'
 import { ROUTES } from '../../api/routes.ts'
 import { healthSchema } from '../../api/status.ts'
 
@@ -40,7 +40,7 @@ const post = (path: string, body: object | string) =>
 function exactly<Schema extends z.ZodType>(schema: Schema, body: unknown): z.output<Schema> {
   const parsed = schema.parse(body)
   const [route = ''] = Object.entries(ROUTES).find(([, { response }]) => Object.is(response, schema)) ?? []
-  expect(withBothNames(route, parsed)).toEqual(body)
+  expect(withLegacyFieldAliases(route, parsed)).toEqual(body)
   return parsed
 }
 

@@ -40,7 +40,7 @@ export function addAlertReadRoutes(app: Hono, daemon: Daemon): void {
   get(ROUTES.alert.path, (context, alerting) => {
     const detail = findAlert(alerting, context.req.param('id') ?? '')
     return detail === undefined
-      ? noSuchAlert(context)
+      ? alertNotFoundResponse(context)
       : routeResponse(context, 'alert', toAlertReport(detail, daemon.now()))
   })
   get(ROUTES.alerting.path, (context, alerting) => context.json(toAlertingReport(alerting.status(), daemon.now())))
@@ -72,7 +72,7 @@ function parseRowId(text: string | undefined): number | undefined {
   return text !== undefined && /^[1-9]\d{0,14}$/.test(text) ? Number(text) : undefined
 }
 
-function noSuchAlert(context: Context): Response {
+function alertNotFoundResponse(context: Context): Response {
   return errorResponse(context, 'no-such-alert', `There is no alert with ID ${context.req.param('id')}.`)
 }
 
@@ -96,18 +96,20 @@ export function addAlertWriteRoutes(app: Hono, daemon: Daemon): void {
   }
   post(ROUTES.acknowledge.path, acknowledgeRequest, (alerting, { by, comment }, context) => {
     const id = parseRowId(context.req.param('id'))
-    return id === undefined ? noSuchAlert(context) : changeResponse(context, alerting.acknowledge(id, by, comment))
+    return id === undefined
+      ? alertNotFoundResponse(context)
+      : alertMutationResponse(context, alerting.acknowledge(id, by, comment))
   })
   post(ROUTES.silence.path, silenceRequest, (alerting, request, context) =>
-    changeResponse(context, alerting.createSilence(request)),
+    alertMutationResponse(context, alerting.createSilence(request)),
   )
   post(ROUTES.endSilence.path, endSilenceRequest, (alerting, { by }, context) => {
     const id = parseRowId(context.req.param('id'))
-    if (id !== undefined) return changeResponse(context, alerting.endSilence(id, by))
+    if (id !== undefined) return alertMutationResponse(context, alerting.endSilence(id, by))
     return errorResponse(context, 'not-found', `There is no silence with ID ${context.req.param('id')}.`)
   })
   post(ROUTES.replay.path, replayRequest, (alerting, { by, ids, channel }, context) => {
-    return changeResponse(context, alerting.replay({ ids, channel }, by))
+    return alertMutationResponse(context, alerting.replay({ ids, channel }, by))
   })
   post(ROUTES.testChannels.path, channelTestRequest, async (alerting, { channel }, context) => {
     const errorMessage = missingChannelError(alerting, channel)
@@ -126,7 +128,7 @@ export function addAlertWriteRoutes(app: Hono, daemon: Daemon): void {
  * Returns the JSON response for a route that modifies alerting state. A refused request gets the HTTP status that is
  * defined for the `acknowledge` route, because all of these routes share that status.
  */
-function changeResponse(context: Context, result: AlertingResponse): Response {
+function alertMutationResponse(context: Context, result: AlertingResponse): Response {
   return context.json(result, result.ok ? 200 : ROUTES.acknowledge.refusalStatus)
 }
 

@@ -10,12 +10,12 @@ import { buildBackupsView } from '../views/backups.ts'
 import { listCheckResults } from '../views/checks.ts'
 import { toClusterView, toGuestsView } from '../views/cluster.ts'
 import { currentClusters, findClusterByName, type WatchedClusterModel } from '../views/cluster-models.ts'
-import { fetchHistory, HistoryQueue } from '../views/history.ts'
+import { fetchHistory, HistoryQueryCache } from '../views/history.ts'
 import { toRebootsView } from '../views/reboots.ts'
 
 /** Adds the read-only routes for Proxmox clusters. */
 export function addClusterRoutes(app: Hono, daemon: Daemon): void {
-  const queue = new HistoryQueue()
+  const queue = new HistoryQueryCache()
   app.get(ROUTES.clusters.path, (context) =>
     context.json({ clusters: currentClusters(daemon).map(({ model }) => toClusterView(model)) }),
   )
@@ -24,14 +24,14 @@ export function addClusterRoutes(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.guests.path, (context) => {
     const watchedCluster = findClusterByName(daemon, context.req.param('cluster'))
     return watchedCluster === undefined
-      ? noSuchCluster(context, daemon, context.req.param('cluster'))
+      ? clusterNotFoundResponse(context, daemon, context.req.param('cluster'))
       : context.json(toGuestsView(watchedCluster.model))
   })
   app.get(ROUTES.history.path, async (context) => {
     const query = validateInput(historyQuery, context.req.query())
     if (!query.ok) return errorResponse(context, 'bad-request', query.sentence)
     const watchedCluster = selectCluster(daemon, query.value.cluster)
-    if (watchedCluster === undefined) return noSuchCluster(context, daemon, query.value.cluster)
+    if (watchedCluster === undefined) return clusterNotFoundResponse(context, daemon, query.value.cluster)
     const result = await fetchHistory(watchedCluster, query.value, queue, daemon.now())
     return result.ok ? context.json(result.history) : errorResponse(context, result.code, result.sentence)
   })
@@ -44,7 +44,7 @@ function selectCluster(daemon: Daemon, name: string | undefined): WatchedCluster
   return second === undefined ? first : undefined
 }
 
-function noSuchCluster(context: Context, daemon: Daemon, name: string | undefined): Response {
+function clusterNotFoundResponse(context: Context, daemon: Daemon, name: string | undefined): Response {
   const names = (daemon.clusters?.() ?? []).map(({ cluster }) => cluster)
   if (names.length === 0) {
     return errorResponse(context, 'no-such-cluster', 'No Proxmox cluster is configured.')

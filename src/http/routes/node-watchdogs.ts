@@ -1,8 +1,8 @@
 import type { Context, Hono } from 'hono'
 import {
+  type ArmingProgressResponse,
   armRequest,
   disarmRequest,
-  type NodeWatchdogProgressResponse,
   type NodeWatchdogStatusResponse,
   nodeWatchdogQuery,
 } from '../../api/audit.ts'
@@ -29,7 +29,7 @@ export function addNodeWatchdogRoutes(app: Hono, daemon: Daemon): void {
     withNode(context, daemon, async (watchdogs, name) => {
       const status = await watchdogs.status(name)
       return status === undefined
-        ? noSuchNode(context, name)
+        ? nodeNotFoundResponse(context, name)
         : routeResponse(context, 'nodeWatchdog', toStatusResponse(status, daemon.now()))
     }),
   )
@@ -37,7 +37,7 @@ export function addNodeWatchdogRoutes(app: Hono, daemon: Daemon): void {
     withNode(context, daemon, async (watchdogs, name) => {
       const progress = watchdogs.getProgress(name)
       return progress === undefined
-        ? noSuchNode(context, name)
+        ? nodeNotFoundResponse(context, name)
         : routeResponse(context, 'nodeWatchdogWork', toProgressResponse(progress, daemon.now()))
     }),
   )
@@ -82,14 +82,11 @@ function noClusterResponse(context: Context): Response {
   return errorResponse(context, 'no-such-cluster', 'No Proxmox cluster is configured, so there are no nodes to disarm.')
 }
 
-function noSuchNode(context: Context, { node }: NodeSelector): Response {
+function nodeNotFoundResponse(context: Context, { node }: NodeSelector): Response {
   return errorResponse(context, 'no-such-node', `The Proxmox node name ${node} is unknown or ambiguous.`)
 }
 
-function toProgressResponse(
-  { row, isInProgress, steps }: NodeWatchdogProgress,
-  now: Instant,
-): NodeWatchdogProgressResponse {
+function toProgressResponse({ row, isInProgress, steps }: NodeWatchdogProgress, now: Instant): ArmingProgressResponse {
   return {
     working: isInProgress,
     steps: steps.map(({ id, at, sentence }) => ({ id, at: toPastTime(at, now), sentence })),

@@ -15,7 +15,7 @@ import { errorResponse, parseJsonBody } from '../responses.ts'
 import { buildUpdatesView, listRunsNewestFirst, toPlacementResponse, toUpdateRunResponse } from '../views/updates.ts'
 
 const UPDATES_NOT_CONFIGURED = failure('not-configured', UPDATES_NOT_CONFIGURED_MESSAGE)
-const PROOFS_NOT_CONFIGURED = failure(
+const RECOVERY_TEST_NOT_CONFIGURED = failure(
   'not-configured',
   'Configure rolling updates before running a recovery test. Add `ssh` to the cluster under `proxmox`, and add `updates: {}` to the configuration. These settings will not start any updates.',
 )
@@ -42,7 +42,7 @@ export function addUpdateControlRoutes(app: Hono, daemon: Daemon): void {
   app.post(ROUTES.planProof.path, async (context) => {
     const body = await parseJsonBody(context, recoveryTestOptionsSchema)
     if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
-    const result = (await daemon.updates?.()?.planProof(body.value)) ?? PROOFS_NOT_CONFIGURED
+    const result = (await daemon.updates?.()?.planProof(body.value)) ?? RECOVERY_TEST_NOT_CONFIGURED
     if (!result.ok) return errorResponse(context, 'refused', result.sentence)
     const guests = result.plan.guests.map(toPlacementResponse)
     return context.json({ ...result.plan, guests } satisfies RecoveryTestPlanResponse)
@@ -51,7 +51,8 @@ export function addUpdateControlRoutes(app: Hono, daemon: Daemon): void {
     const body = await parseJsonBody(context, recoveryTestRequest)
     if (!body.ok) return errorResponse(context, 'bad-request', body.sentence)
     const { by, ...options } = body.value
-    const { ok, code, sentence } = (await daemon.updates?.()?.startOutletTest(options, by)) ?? PROOFS_NOT_CONFIGURED
+    const { ok, code, sentence } =
+      (await daemon.updates?.()?.startOutletTest(options, by)) ?? RECOVERY_TEST_NOT_CONFIGURED
     return context.json({ ok, code, sentence }, ok ? 200 : ROUTES.runProof.refusalStatus)
   })
   for (const order of ['run', 'pause', 'resume', 'abort'] as const) {

@@ -5,11 +5,13 @@ import type { Daemon } from '../../ports/daemon.ts'
 import { currentClusters, runClusterChecks } from './cluster-models.ts'
 
 /** Returns the check results of each cluster and Backup Server. It sends no requests. */
-export function listCheckedSources(daemon: Daemon): readonly SourceCheckResults[] {
+export function listCheckResultsBySource(daemon: Daemon): readonly SourceCheckResults[] {
   const clusters = currentClusters(daemon).map(({ model }) => runClusterChecks(model))
   return [...clusters, ...(daemon.checkData?.()?.backupServers() ?? [])]
 }
 
 export function listCheckResults(daemon: Daemon): CheckResult[] {
-  return listCheckedSources(daemon).flatMap((source) => source.checks.map((check) => buildCheckResult(source, check)))
+  return listCheckResultsBySource(daemon).flatMap((source) =>
+    source.checks.map((check) => buildCheckResult(source, check)),
+  )
 }

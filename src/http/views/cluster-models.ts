@@ -17,7 +17,7 @@ export type WatchedClusterModel = { readonly watch: ClusterWatch; readonly model
 const CACHE_TTL_MS = 1_000
 
 const modelCache = new WeakMap<object, ClusterModel>()
-const checkInputs = new WeakMap<ClusterModel, ClusterInputs | undefined>()
+const checkInputsByModel = new WeakMap<ClusterModel, ClusterInputs | undefined>()
 
 /** Returns the current model of every Proxmox cluster. It uses the last poll and sends no requests. */
 export function currentClusters(daemon: Daemon): readonly WatchedClusterModel[] {
@@ -28,7 +28,7 @@ export function currentClusters(daemon: Daemon): readonly WatchedClusterModel[] 
 /** Runs the checks on a cluster model, with the same inputs that are used to raise alerts. */
 export const runClusterChecks = memoizeByIdentity(
   (model: ClusterModel): SourceCheckResults =>
-    runChecks('cluster', CHECKS.cluster, createClusterContext(model, checkInputs.get(model))),
+    runChecks('cluster', CHECKS.cluster, createClusterContext(model, checkInputsByModel.get(model))),
 )
 
 /** Finds a cluster by its configured name, or by the name that Proxmox reports. */
@@ -46,6 +46,6 @@ function getCachedModel(watch: ClusterWatch, now: Instant, daemon: Daemon): Clus
   }
   const model = buildClusterModel(views, now, watch.pollMs)
   modelCache.set(views, model)
-  checkInputs.set(model, daemon.checkData?.()?.getCheckInputs(watch.cluster))
+  checkInputsByModel.set(model, daemon.checkData?.()?.getCheckInputs(watch.cluster))
   return model
 }

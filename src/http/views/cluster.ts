@@ -31,7 +31,7 @@ export function toClusterView(model: ClusterModel): Cluster {
     trusted: model.trusted,
     believed: viewComparison.trustedNode,
     viewsAgree: viewsAgree(viewComparison) ?? null,
-    differences: listDifferences(model),
+    differences: listNodeDisagreements(model),
     quorum: toQuorumView(model),
     nodes: model.nodes.map((node) => toNodeView(node, model)),
     ha: toHaView(model),
@@ -61,7 +61,7 @@ export function toClusterView(model: ClusterModel): Cluster {
   }
 }
 
-function listDifferences({ viewComparison }: ClusterModel): string[] {
+function listNodeDisagreements({ viewComparison }: ClusterModel): string[] {
   const { splitBrain, differences } = viewComparison
   return [...(splitBrain === undefined ? [] : [splitBrain]), ...differences.map(({ sentence }) => sentence)]
 }
@@ -231,7 +231,7 @@ const MAX_LISTED_NAMES = 4
  * delay above this value are the exception. Their findings are often harmless, so they are listed only once the alert
  * fires.
  */
-const MAX_DELAY_FOR_EARLY_LISTING_MS = 300_000
+const SHORT_ALERT_DELAY_THRESHOLD_MS = 300_000
 
 /** Runs the check behind `alert` and returns the subjects (such as nodes or guests) of its unsuppressed findings. */
 function findFailingSubjects(model: ClusterModel, alert: string): ReadonlySet<string> {
@@ -252,7 +252,7 @@ function findClusterProblems(model: ClusterModel): SiteProblem[] {
       context.open(evaluation.name).flatMap((openAlert) => (openAlert.firing ? [openAlert.subject] : [])),
     )
     const messages = listActiveFindings(evaluation, context)
-      .filter(({ subject }) => evaluation.alert.forMs <= MAX_DELAY_FOR_EARLY_LISTING_MS || firing.has(subject))
+      .filter(({ subject }) => evaluation.alert.forMs <= SHORT_ALERT_DELAY_THRESHOLD_MS || firing.has(subject))
       .map(({ sentence }) => sentence)
     const omittedCount = messages.length - MAX_LISTED_NAMES
     const visibleMessages =

@@ -28,7 +28,7 @@ const HOUR_S = 3_600
 export async function fetchHistory(
   { watch, model }: WatchedClusterModel,
   query: HistoryQuery,
-  queue: HistoryQueue,
+  queue: HistoryQueryCache,
   now: Instant,
 ): Promise<HistoryResult> {
   const found = findTarget(model, query.target)
@@ -138,12 +138,12 @@ export type TargetLookupResult = Result<{ target: HistoryTarget }, CodedFailure<
  * whole cluster.
  */
 function findTarget(model: ClusterModel, requestedName: string | undefined): TargetLookupResult {
-  if (requestedName === undefined) return wholeClusterTarget(model)
+  if (requestedName === undefined) return clusterTargetResult(model)
   const name = findName(listTargetNames(model), requestedName) ?? requestedName
   const node = model.nodes.find((candidate) => candidate.name === name || `node/${candidate.name}` === name)
-  if (node !== undefined) return singleTarget(`node/${node.name}`, node.name, 'node')
+  if (node !== undefined) return singleTargetResult(`node/${node.name}`, node.name, 'node')
   const storage = model.storages.find((candidate) => `storage/${candidate.node}/${candidate.storage}` === name)
-  if (storage !== undefined) return singleTarget(name, `${storage.storage} on ${storage.node}`, 'storage')
+  if (storage !== undefined) return singleTargetResult(name, `${storage.storage} on ${storage.node}`, 'storage')
   const byNumber = model.guests.find(({ id, vmid }) => id === name || String(vmid) === name)
   const guests = byNumber === undefined ? model.guests.filter((guest) => guest.name === name) : [byNumber]
   const [guest, secondMatch] = guests
@@ -155,7 +155,7 @@ function findTarget(model: ClusterModel, requestedName: string | undefined): Tar
     const sentence = `Several guests are called ${name}. Specify VMID ${guests.map(({ vmid }) => vmid).join(' or ')}.`
     return { ok: false, code: 'bad-request', sentence }
   }
-  return singleTarget(guest.id, formatHistoryTitle(guest), 'guest')
+  return singleTargetResult(guest.id, formatHistoryTitle(guest), 'guest')
 }
 
 function* listTargetNames({ nodes, storages, guests }: ClusterModel): Generator<string> {
@@ -164,11 +164,11 @@ function* listTargetNames({ nodes, storages, guests }: ClusterModel): Generator<
   for (const { id, name } of guests) yield* [id, name]
 }
 
-function singleTarget(id: string, title: string, subject: HistorySubjectKind): TargetLookupResult {
+function singleTargetResult(id: string, title: string, subject: HistorySubjectKind): TargetLookupResult {
   return { ok: true, target: { id, title, subject, members: [{ name: title, id }] } }
 }
 
-function wholeClusterTarget({ cluster: name, nodes }: ClusterModel): TargetLookupResult {
+function clusterTargetResult({ cluster: name, nodes }: ClusterModel): TargetLookupResult {
   const title = `cluster ${name} (${nodes.length} ${nodes.length === 1 ? 'node' : 'nodes'})`
   const members = nodes.map((node) => ({ name: node.name, id: `node/${node.name}` }))
   return { ok: true, target: { id: 'cluster', title, subject: 'node', members } }
@@ -189,7 +189,7 @@ const MAX_CONCURRENT_QUERIES = 16
  * Protects the Proxmox API from bursts of history requests to the watchdog. It caches query results for 15 seconds and
  * limits the number of queries in flight.
  */
-export class HistoryQueue {
+export class HistoryQueryCache {
   readonly #cache = new Map<string, CacheEntry>()
   #inFlight = 0
 

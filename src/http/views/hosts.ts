@@ -1,7 +1,7 @@
 import type { Outlet } from '../../api/power.ts'
 import type { Host, HostReport, Probe } from '../../api/status.ts'
 import { listOutletConflicts } from '../../core/power/outlet-conflicts.ts'
-import { findLatestProof } from '../../core/queries/proofs.ts'
+import { findLatestRecoveryProof } from '../../core/queries/proofs.ts'
 import { memoizeByCollection } from '../../core/state/memoize.ts'
 import type { HostPolicy } from '../../core/state/policy.ts'
 import type { State } from '../../core/state/types.ts'
@@ -73,7 +73,7 @@ export function toHostView(policy: HostPolicy, explanation: HostExplanation | un
       doubts: outletMappingConflicts(state, policy),
       suspect: mapDefined(record?.mappingSuspect, ({ at, sentence }) => ({ since: toPastTime(at, now), sentence })),
     },
-    recoveryProof: mapDefined(findLatestProof(state, policy), ({ at, outlets, ...rest }) => ({
+    recoveryProof: mapDefined(findLatestRecoveryProof(state, policy), ({ at, outlets, ...rest }) => ({
       proved: toPastTime(at, now),
       outlets: outlets.map((key) => key.replace(/\/$/, '')),
       ...rest,
@@ -95,7 +95,7 @@ function outletMappingConflicts(state: State, host: HostPolicy) {
   return conflicts.length === 0 ? undefined : conflicts
 }
 
-const operationTargets = memoizeByCollection(
+const getOperationTargets = memoizeByCollection(
   (operations: State['operations']) => new Set(Object.values(operations).map(({ target }) => target)),
 )
 
@@ -109,7 +109,7 @@ export function isHealthy(host: string, { state }: ViewContext): boolean {
     liveState?.verdict === 'up' &&
     liveState.failures === 0 &&
     state.hosts[host]?.outage === undefined &&
-    !operationTargets(state.operations).has(host)
+    !getOperationTargets(state.operations).has(host)
   )
 }
 

@@ -48,7 +48,10 @@ function hostsByOutlet(state: State): Map<string, PoweredHost> {
 /** Indexes the per-outlet steps of the running power operations by `DEVICE/OUTLET`. */
 const progressByOutlet = memoizeByCollection((operations: State['operations']) => {
   const progressEntries = Object.values(operations).flatMap((operation: PowerOperation) =>
-    operation.outlets.map((progress: OutletProgress) => ({ leg: progress, owed: mustTurnBackOn(operation, progress) })),
+    operation.outlets.map((progress: OutletProgress) => ({
+      leg: progress,
+      owed: needsPowerRestore(operation, progress),
+    })),
   )
   return Map.groupBy(progressEntries, ({ leg: progress }) => outletKey(progress.ref))
 })
@@ -129,7 +132,7 @@ export function listDeviceViews(state: State, now: Instant): Device[] {
  * Reports whether the watchdog turned the outlet off and has not yet confirmed that it is back on. It is false for
  * power-off operations, which leave the outlet off.
  */
-function mustTurnBackOn(operation: PowerOperation, progress: OutletProgress): boolean {
+function needsPowerRestore(operation: PowerOperation, progress: OutletProgress): boolean {
   return operation.kind !== 'off' && progress.offCommittedAt !== undefined && progress.step !== 'on'
 }
 
@@ -149,7 +152,7 @@ export function toOperationView(operation: PowerOperation, now: Instant): Operat
     basis: [...operation.evidence],
     created: toPastTime(operation.createdAt, now),
     holdMs: operation.holdMs,
-    holdEnds: mapDefined(offPeriodEnd(operation, now), (at) => toFutureTime(at, now)),
+    holdEnds: mapDefined(computePowerOnDueTime(operation, now), (at) => toFutureTime(at, now)),
     mustBeOnBy: mapDefined(operation.mustBeOnBy, (at) => toFutureTime(at, now)),
     aborted: operation.aborted,
     verifiesMapping: operation.verifiesMapping === true,
@@ -160,7 +163,7 @@ export function toOperationView(operation: PowerOperation, now: Instant): Operat
       attempts: progress.attempts,
       state: progress.last?.state,
       watts: progress.last?.watts,
-      owesOn: mustTurnBackOn(operation, progress),
+      owesOn: needsPowerRestore(operation, progress),
       deviceTimer: mapDefined(armedTimerDeadline(progress), (at) => toFutureTime(at, now)),
       lastError: progress.lastError,
     })),
@@ -175,7 +178,7 @@ function armedTimerDeadline(progress: OutletProgress): Instant | undefined {
  * Returns when the outlets are due to be turned on again. The off period starts at the power-off or when this process
  * first saw the outlets off, whichever is earlier.
  */
-function offPeriodEnd(operation: PowerOperation, now: Instant): Instant | undefined {
+function computePowerOnDueTime(operation: PowerOperation, now: Instant): Instant | undefined {
   const ends = [operation.allOffAt, operation.holdSeenAt]
     .filter((at) => at !== undefined)
     .map((at) => addMs(at, operation.holdMs))

@@ -85,7 +85,7 @@ export function buildHealthView(daemon: Daemon): Health {
     lastRound: mapDefined(lastRoundAt, (at) => toPastTime(at, now)),
     storeWritable: isStoreWritable(daemon),
     proved: mapDefined(daemon.checkHealth?.(), (proof) => ({ healthy: proof.isHealthy, reasons: [...proof.reasons] })),
-    alerting: tryAlertingSummary(daemon),
+    alerting: trySummarizeAlerting(daemon),
   }
 }
 
@@ -93,7 +93,7 @@ export function buildHealthView(daemon: Daemon): Health {
  * Summarizes alerting, or returns undefined on an error, so that the health report still works while alerting is
  * broken.
  */
-function tryAlertingSummary(daemon: Daemon): Health['alerting'] {
+function trySummarizeAlerting(daemon: Daemon): Health['alerting'] {
   try {
     return mapDefined(daemon.alerting, (alerting) => toAlertingSummary(alerting.status(), daemon.now()))
   } catch {

@@ -1,5 +1,5 @@
 import type { HostUpdateResponse, UpdateRunResponse, UpdatesResponse } from '../../api/updates.ts'
-import { asClause, withGuestTitles } from '../../core/format.ts'
+import { stripFinalPeriod, withGuestTitles } from '../../core/format.ts'
 import {
   changesToUndo,
   currentHost,
@@ -7,7 +7,7 @@ import {
   hasUpdateStopped,
   hostUpdateDurationMs,
 } from '../../core/queries/active-update.ts'
-import { describeProofStage, getRunKind } from '../../core/queries/proofs.ts'
+import { describeOutletTestStage, getRunKind } from '../../core/queries/proofs.ts'
 import type { HostUpdate, Placement, UpdateRun } from '../../core/state/features/updates.ts'
 import type { State } from '../../core/state/types.ts'
 import { addMs, type Instant } from '../../core/time.ts'
@@ -70,7 +70,7 @@ function describeActivity(run: UpdateRun): string {
   if (!surveyed) return 'Checking all hosts before making any changes.'
   const host = currentHost(run)
   if (lastAction === undefined || host?.startedAt === undefined) return `Checking ${host?.host ?? 'the cluster'}.`
-  const description = withGuestTitles(asClause(lastAction.what), host.guests)
+  const description = withGuestTitles(stripFinalPeriod(lastAction.what), host.guests)
   return `${lastAction.result === undefined ? 'Current' : 'Last'} action: ${description}.`
 }
 
@@ -86,7 +86,7 @@ function toHostUpdateResponse(update: HostUpdate, now: Instant): HostUpdateRespo
     rebootReasons: work?.rebootReasons ?? [],
     guests: guests.map((move) => ({ ...toPlacementResponse(move), step: move.step })),
     test: mapDefined(update.proof, ({ outcome }) => ({
-      stage: describeProofStage(update),
+      stage: describeOutletTestStage(update),
       passed: outcome?.ok,
       code: outcome?.code,
     })),

@@ -96,7 +96,7 @@ function createRequest(
 ): ClientRequest {
   const options: RequestOptions & { rejectUnauthorized?: boolean; secureContext?: unknown } = {
     method: call.method ?? (call.body === undefined ? 'GET' : 'POST'),
-    ...(call.canSend === undefined ? { agent: false } : resettableConnectionOptions(url, pin, onTcpSocket)),
+    ...(call.canSend === undefined ? { agent: false } : buildAgentlessRequestOptions(url, pin, onTcpSocket)),
     headers: {
       ...(call.body === undefined ? {} : { 'content-length': Buffer.byteLength(call.body) }),
       ...call.headers,
@@ -110,7 +110,7 @@ function createRequest(
  * Returns request options that connect without an HTTP agent and pass the TCP socket to `onTcpSocket`. The caller needs
  * that socket to reset the connection, and an agent does not expose the TCP socket beneath a TLS connection.
  */
-function resettableConnectionOptions(
+function buildAgentlessRequestOptions(
   url: URL,
   pin: Pin | undefined,
   onTcpSocket: (socket: Socket) => void,

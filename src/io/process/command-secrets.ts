@@ -16,7 +16,7 @@ const SALT = 'proxmox-watchdog: the words of a command'
 /**
  * Returns a stable ID for a command, made of a hash of its arguments and the program name, such as `9f3ac1d2 (outlet)`.
  */
-export function commandIdentity(argv: readonly string[]): string {
+export function computeCommandId(argv: readonly string[]): string {
   const hash = scryptSync(JSON.stringify(argv), SALT, 4, SCRYPT_COST).toString('hex')
   return `${hash} (${basename(argv[0] ?? '')})`
 }
@@ -26,22 +26,23 @@ export function addressWithoutSecrets(address: string): string {
   return address.replace(/[?#].*$/s, '').replace(/^([a-z][a-z0-9+.-]*:\/\/)?.*@/is, '$1')
 }
 
-const HARMLESS_ARGUMENT = /^(?:on|off|status|identify|true|false|\d{1,5}|\/[^?@=]*|[\w-]+(?:\.[\w-]+)+(?::\d+)?)$/i
+const NON_SECRET_ARGUMENT_PATTERN =
+  /^(?:on|off|status|identify|true|false|\d{1,5}|\/[^?@=]*|[\w-]+(?:\.[\w-]+)+(?::\d+)?)$/i
 const MIN_SECRET_LENGTH = 4
 
 /** Returns the parts of a command's arguments that may be secret and must be redacted from the program's output. */
 export function secretArguments(args: readonly string[]): string[] {
   const values = args.flatMap((arg) => [
-    ...candidateSecrets(arg),
-    ...(/\s/.test(arg) ? scriptArguments(arg).flatMap(candidateSecrets) : []),
+    ...listSecretCandidates(arg),
+    ...(/\s/.test(arg) ? scriptArguments(arg).flatMap(listSecretCandidates) : []),
   ])
-  return values.filter((value) => value.length >= MIN_SECRET_LENGTH && !HARMLESS_ARGUMENT.test(value))
+  return values.filter((value) => value.length >= MIN_SECRET_LENGTH && !NON_SECRET_ARGUMENT_PATTERN.test(value))
 }
 
-function candidateSecrets(arg: string): string[] {
+function listSecretCandidates(arg: string): string[] {
   const value = arg.startsWith('-') ? optionValue(arg) : arg
   if (value === undefined) return []
-  const parts = /^[a-z][a-z0-9+.-]*:\/\/|[@?]/i.test(value) ? urlCredentialsAndQueryValues(value) : []
+  const parts = /^[a-z][a-z0-9+.-]*:\/\/|[@?]/i.test(value) ? extractUrlSecrets(value) : []
   // The text after `=` or `:` may be a secret on its own, such as `password` in `--user me:password`.
   return [
     value,
@@ -63,20 +64,20 @@ function optionValue(arg: string): string | undefined {
  * Matches one shell word, including any quotes. It is used to split inline scripts, such as
  * `sh -c 'curl -u me:password ...'`.
  */
-const SCRIPT_WORD = /(?:'[^']*'|"(?:\\.|[^"\\])*"|\\.|[^\s'"\\;|&()<>])+/gs
+const SHELL_WORD_PATTERN = /(?:'[^']*'|"(?:\\.|[^"\\])*"|\\.|[^\s'"\\;|&()<>])+/gs
 
 /**
  * Splits an inline shell script into words and removes their quotes. The names of the programs that it runs are
  * omitted.
  */
 function scriptArguments(script: string): string[] {
-  const argv = [...script.matchAll(SCRIPT_WORD)].filter(({ index, 0: word }) => {
+  const argv = [...script.matchAll(SHELL_WORD_PATTERN)].filter(({ index, 0: word }) => {
     return /^\w+=/.test(word) || !/(?:^|[;|&(\n])\s*$/.test(script.slice(0, index))
   })
   return argv.map(([word]) => word.replace(/'([^']*)'|"((?:\\.|[^"\\])*)"|\\(.)/gs, '$1$2$3'))
 }
 
-function urlCredentialsAndQueryValues(address: string): string[] {
+function extractUrlSecrets(address: string): string[] {
   const login = /^(?:[a-z][a-z0-9+.-]*:\/\/)?([^/]*)@/i.exec(address)?.[1] ?? ''
   const query = /\?([^#]*)/.exec(address)?.[1] ?? ''
   return [...login.split(':'), ...query.split('&').map((pair) => pair.replace(/^[^=]*=/, ''))]
@@ -96,7 +97,7 @@ const FENCE_DEVICE_ID = /\bfence_\w+(?: \w+=\S+)*/g
  */
 export function redactLegacyDeviceIds(text: string): string {
   return text
-    .replace(LEGACY_COMMAND_ID, (_, argv: string) => commandIdentity(JSON.parse(argv)))
+    .replace(LEGACY_COMMAND_ID, (_, argv: string) => computeCommandId(JSON.parse(argv)))
     .replace(TRUNCATED_COMMAND_ID, 'a command')
     .replace(FENCE_DEVICE_ID, (id) =>
       /[@?]/.test(id) ? id.replace(/=(\S+)/g, (_, value: string) => `=${addressWithoutSecrets(value)}`) : id,

@@ -13,7 +13,7 @@ export function lastOutputLine(
   selectLine: (lines: readonly string[]) => string | undefined = (lines) => lines.at(-1),
 ): string {
   const isTruncated = outcome.truncated || outcome.timedOut || outcome.aborted
-  const lines = [outcome.stdout, outcome.stderr].flatMap((text) => completeLines(text, isTruncated))
+  const lines = [outcome.stdout, outcome.stderr].flatMap((text) => splitCompleteLines(text, isTruncated))
   const line = redactSecretEncodings(selectLine(lines.filter((text) => text.trim() !== '')) ?? '', secrets)
     // biome-ignore lint/suspicious/noControlCharactersInRegex: a program's output may hold terminal escapes
     .replace(/[\u0000-\u001f\u007f-\u009f]+/g, ' ')
@@ -31,7 +31,7 @@ export function redactSecretEncodings(text: string, secrets: readonly string[]):
  * Splits output into lines. If the output was truncated, the last line is dropped, because it could end in the middle
  * of a secret, which redaction would then fail to match.
  */
-function completeLines(text: string, isTruncated: boolean): string[] {
+function splitCompleteLines(text: string, isTruncated: boolean): string[] {
   return text.split('\n').slice(0, isTruncated ? -1 : undefined)
 }
 

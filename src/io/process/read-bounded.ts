@@ -19,7 +19,7 @@ export function readFileBounded(file: string, maxBytes: number, waitMs = 0): Buf
     const deadlineMs = performance.now() + waitMs
     let bytes = 0
     for (;;) {
-      const count = readSome(descriptor, chunk)
+      const count = tryReadChunk(descriptor, chunk)
       if (count === 0 && (bytes > 0 || !stat.isFIFO())) return Buffer.concat(chunks)
       if (count > 0) {
         chunks.push(Buffer.from(chunk.subarray(0, count)))
@@ -34,7 +34,7 @@ export function readFileBounded(file: string, maxBytes: number, waitMs = 0): Buf
 }
 
 /** Returns the number of bytes read, 0 at the end of the file, or -1 if no data is available yet. */
-function readSome(descriptor: number, chunk: Buffer): number {
+function tryReadChunk(descriptor: number, chunk: Buffer): number {
   try {
     return readSync(descriptor, chunk, 0, chunk.length, null)
   } catch (error) {

@@ -3,7 +3,7 @@ import { connect } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
 import { connect as tlsConnect } from 'node:tls'
 import { afterEach, expect, test } from 'vitest'
-import { FREE_PORTS, reserveSubnet } from '../testing/network.ts'
+import { EPHEMERAL_PORTS, reserveSubnet } from '../testing/network.ts'
 import { homeLab } from '../world/index.ts'
 import { LAB_CERTIFICATE, type Lab, type LabHostState, type LabOptions, SSH_BANNER, startLab } from './index.ts'
 
@@ -16,7 +16,7 @@ afterEach(async () => {
 })
 
 async function start(options: Partial<LabOptions> = {}): Promise<Lab> {
-  const lab = await startLab({ spec: homeLab(), network: NETWORK, ports: FREE_PORTS, ...options })
+  const lab = await startLab({ spec: homeLab(), network: NETWORK, ports: EPHEMERAL_PORTS, ...options })
   cleanup.push(() => lab.stop())
   return lab
 }
@@ -156,7 +156,7 @@ test('the lab reports invalid options and ports in use, and closes everything', 
   await expect(start({ addresses: { pve1: '10.0.0.1' } })).rejects.toMatchObject({ code: 'bad-options' })
   const lab = await start()
   const { klap } = lab.strip('strip').ports
-  await expect(start({ ports: { ...FREE_PORTS, klap } })).rejects.toMatchObject({ code: 'address-in-use' })
+  await expect(start({ ports: { ...EPHEMERAL_PORTS, klap } })).rejects.toMatchObject({ code: 'address-in-use' })
 })
 
 test('if a strip cannot start, the lab stops the servers that had started', async () => {
@@ -167,7 +167,7 @@ test('if a strip cannot start, the lab stops the servers that had started', asyn
   const first = await start({ network })
   const { klap } = first.strip('strip').ports
   const addresses = { second: `${network}.205` }
-  const ports = { ...FREE_PORTS, klap }
+  const ports = { ...EPHEMERAL_PORTS, klap }
   await expect(start({ spec: { ...spec, strips }, addresses, ports })).rejects.toMatchObject({ code: 'address-in-use' })
   await first.stop()
   await expect.poll(() => readdirSync('/proc/self/fd').length).toBeLessThanOrEqual(before)
@@ -183,7 +183,7 @@ test('stopping the lab closes all sockets and child processes, so its ports can 
   await lab.stop()
   await expect.poll(() => readdirSync('/proc/self/fd').length).toBeLessThanOrEqual(before)
   expect(await ask('banner', hosts[0]!)).toBe('refused')
-  const ports = { ...FREE_PORTS, https: hosts[0]!.httpsPort, banner: hosts[0]!.bannerPort }
+  const ports = { ...EPHEMERAL_PORTS, https: hosts[0]!.httpsPort, banner: hosts[0]!.bannerPort }
   const again = await start({ ports })
   expect(await ask('banner', hostOf(again))).toBe(SSH_BANNER)
 })

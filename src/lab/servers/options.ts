@@ -65,7 +65,7 @@ export type LabOptions = {
   readonly realMs?: () => number
 }
 
-const FIRST_ADDRESS_SUFFIX = { gateway: 1, nas: 10, pbs: 11, host: 105, strip: 205, upsd: 251 }
+const BASE_HOST_NUMBER_BY_ROLE = { gateway: 1, nas: 10, pbs: 11, host: 105, strip: 205, upsd: 251 }
 
 /** Assigns a loopback address to each host and strip, to the gateway and to upsd. */
 export function assignAddresses(
@@ -78,15 +78,15 @@ export function assignAddresses(
   if (spec.hosts.length > 90 || spec.strips.length > 45) {
     throw new LabError('bad-options', 'the lab supports at most 90 hosts and 45 strips')
   }
-  const addresses: Record<string, string> = { gateway: `${network}.${FIRST_ADDRESS_SUFFIX.gateway}` }
-  let nextHostSuffix = FIRST_ADDRESS_SUFFIX.host
+  const addresses: Record<string, string> = { gateway: `${network}.${BASE_HOST_NUMBER_BY_ROLE.gateway}` }
+  let nextHostSuffix = BASE_HOST_NUMBER_BY_ROLE.host
   for (const { name } of spec.hosts)
-    addresses[name] = `${network}.${name === 'nas' ? FIRST_ADDRESS_SUFFIX.nas : nextHostSuffix++}`
+    addresses[name] = `${network}.${name === 'nas' ? BASE_HOST_NUMBER_BY_ROLE.nas : nextHostSuffix++}`
   spec.strips.forEach(({ name }, index) => {
-    addresses[name] = `${network}.${FIRST_ADDRESS_SUFFIX.strip + index}`
+    addresses[name] = `${network}.${BASE_HOST_NUMBER_BY_ROLE.strip + index}`
   })
-  if ((spec.upses ?? []).length > 0) addresses.upsd = `${network}.${FIRST_ADDRESS_SUFFIX.upsd}`
-  if (options.backupServerPort !== undefined) addresses.pbs = `${network}.${FIRST_ADDRESS_SUFFIX.pbs}`
+  if ((spec.upses ?? []).length > 0) addresses.upsd = `${network}.${BASE_HOST_NUMBER_BY_ROLE.upsd}`
+  if (options.backupServerPort !== undefined) addresses.pbs = `${network}.${BASE_HOST_NUMBER_BY_ROLE.pbs}`
   Object.assign(addresses, fixedAddresses)
   for (const address of Object.values(addresses)) {
     if (!address.startsWith('127.'))

@@ -32,4 +32,4 @@ async function tryReserveSubnet(network: string): Promise<boolean> {
 }
 
 /** Port options that make every lab server listen on a free port chosen by the operating system. */
-export const FREE_PORTS = { https: 0, banner: 0, gateway: 0, klap: 0, legacy: 0, klapDiscovery: 0, upsd: 0 }
+export const EPHEMERAL_PORTS = { https: 0, banner: 0, gateway: 0, klap: 0, legacy: 0, klapDiscovery: 0, upsd: 0 }

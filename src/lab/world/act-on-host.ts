@@ -58,7 +58,7 @@ function injectHostFailure(
 ): LabActionResult {
   const isRunning = host.state === 'up' || host.state === 'wedged' || host.state === 'shutting-down'
   const isBooting = host.state === 'booting' && action.kind !== 'wedge'
-  if (!isRunning && !isBooting) return refuseInCurrentState(host)
+  if (!isRunning && !isBooting) return invalidHostStateFailure(host)
   setHostState(world, host, action.kind === 'wedge' ? 'wedged' : 'hung')
   if (action.kind === 'panic' && action.rebootsAfterMs !== undefined) {
     enqueue(world, world.nowMs + action.rebootsAfterMs, { kind: 'panic-reboot', host, epoch: host.epoch })
@@ -74,20 +74,20 @@ function healHost(world: World, host: Host): LabActionResult {
 }
 
 function shutDownCleanly(world: World, host: Host, bootAfterwards: boolean): LabActionResult {
-  if (host.state !== 'up') return refuseInCurrentState(host)
+  if (host.state !== 'up') return invalidHostStateFailure(host)
   beginShutdown(world, host, bootAfterwards)
   return actionSucceeded(`${host.name} is ${bootAfterwards ? 'rebooting' : 'shutting down'}`)
 }
 
 function pressPowerButton(world: World, host: Host): LabActionResult {
   if (host.state === 'up') return shutDownCleanly(world, host, false)
-  if (host.state !== 'standby') return refuseInCurrentState(host)
+  if (host.state !== 'standby') return invalidHostStateFailure(host)
   bootHost(world, host)
   return actionSucceeded(`${host.name} is booting`)
 }
 
 function holdPowerButton(world: World, host: Host): LabActionResult {
-  if (host.state === 'off' || host.state === 'standby') return refuseInCurrentState(host)
+  if (host.state === 'off' || host.state === 'standby') return invalidHostStateFailure(host)
   setHostState(world, host, 'standby')
   return actionSucceeded(`${host.name} is off, in standby`)
 }
@@ -123,6 +123,6 @@ function moveToOutlets(world: World, host: Host, supplies: readonly OutletAddres
   )
 }
 
-function refuseInCurrentState(host: Host): LabActionResult {
+function invalidHostStateFailure(host: Host): LabActionResult {
   return actionRefused('not-possible-now', `${host.name} is ${host.state}, so this action is not possible now`)
 }

@@ -4,7 +4,7 @@ import type { Host } from './machines.ts'
 import { updateHostMeters } from './meter.ts'
 import { fireTimer, setRelay } from './strips.ts'
 import type { ScheduledEvent, World } from './types.ts'
-import { emptyBattery } from './ups/supply.ts'
+import { depleteBattery } from './ups/supply.ts'
 
 /**
  * Runs all events that are due by `nowMs` in order, and sets the world's time to `nowMs`. Returns the number of events.
@@ -41,7 +41,7 @@ function runEvent(world: World, event: ScheduledEvent): void {
       if (event.strip.bootCount === event.bootCount) event.strip.rebooting = false
       break
     case 'battery-empty':
-      if (event.ups.epoch === event.epoch) emptyBattery(world, event.ups)
+      if (event.ups.epoch === event.epoch) depleteBattery(world, event.ups)
       break
     case 'cluster-step':
       // Skip this event if the cluster's next step has since been rescheduled.

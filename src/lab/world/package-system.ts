@@ -4,7 +4,7 @@ import type {
   HostFacts,
   HostProblem,
   PendingUpgrade,
-  UpgradeUnit,
+  UpgradeUnitStatus,
 } from '../../core/state/features/update-host.ts'
 import type { Action } from './actions.ts'
 import type { Node as ClusterNode } from './cluster/types.ts'
@@ -15,7 +15,7 @@ export const KERNEL_PACKAGE = 'proxmox-kernel-6.14'
 export const SECURITY_UPDATE_PACKAGE = 'libssl3'
 
 /** The additional power, in watts, that a host draws while all its CPUs are busy. */
-const BUSY_WATTS = 35
+const FULL_LOAD_EXTRA_WATTS = 35
 
 type LabHandle = { readonly nowMs: number; applyAction(action: Action): unknown }
 
@@ -51,7 +51,7 @@ export class SimulatedPackageSystem {
   runningKernel = OLD_KERNEL
   fallbackKernel?: string
   bootCount = 0
-  readonly units = new Map<string, UpgradeUnit>()
+  readonly units = new Map<string, UpgradeUnitStatus>()
   dpkgRun?: { readonly unit: string; readonly endsMs: number; readonly packages: readonly string[] }
   readonly #lab: LabHandle
   readonly #node: ClusterNode
@@ -149,7 +149,7 @@ export class SimulatedPackageSystem {
       this.#lab.applyAction({
         kind: 'set-load',
         host: this.#node.name,
-        watts: BUSY_WATTS,
+        watts: FULL_LOAD_EXTRA_WATTS,
         forMs: action.seconds * 1000,
       })
     } else if (action.do === 'end-trial') {

@@ -7,10 +7,17 @@ import type { InboxItem } from '../../core/alert-catalog/types.ts'
 import { failure } from '../../core/result.ts'
 import type { AlertRows } from '../../ports/alert-store.ts'
 import { openOffline } from '../offline.ts'
-import { createStoreTempDirectory, openOrFail, putHost, removeDirectory, sampleEvent, timestampAt } from '../samples.ts'
+import {
+  createStoreTempDirectory,
+  openOrFail,
+  removeDirectory,
+  sampleEvent,
+  sampleHostChange,
+  timestampAt,
+} from '../samples.ts'
 import type { Store } from '../store.ts'
 import { createUnavailableStore } from '../unavailable.ts'
-import { alertUpdate, incident, openInMemoryAlertStore, sampleNote, transactOrThrow } from './samples.ts'
+import { alertUpdate, openInMemoryAlertStore, sampleIncident, sampleNote, transactOrThrow } from './samples.ts'
 
 let directory: string
 let store: Store
@@ -175,7 +182,7 @@ describe('group commit', () => {
 describe('the commit of a decision', () => {
   test('the alerts of a decision are written as one row in its transaction', () => {
     const together = [alertUpdate('HostDown', { source: 'own' }), sampleNote]
-    expect(store.commit([putHost('pve1')], [sampleEvent('down')], together)).toEqual({ ok: true })
+    expect(store.commit([sampleHostChange('pve1')], [sampleEvent('down')], together)).toEqual({ ok: true })
     expect(store.commit([], [], [sampleNote])).toEqual({ ok: true })
     reopen()
     expect(inbox()).toEqual([
@@ -186,9 +193,15 @@ describe('the commit of a decision', () => {
 
   test('a commit is refused entirely if an alert or a row is malformed', () => {
     const bad = alertUpdate('x', { startsMs: Number.NaN })
-    expect(store.commit([putHost('pve1')], [sampleEvent('x')], [bad])).toMatchObject({ ok: false, code: 'invalid' })
+    expect(store.commit([sampleHostChange('pve1')], [sampleEvent('x')], [bad])).toMatchObject({
+      ok: false,
+      code: 'invalid',
+    })
     const event = sampleEvent('x', { at: { ...timestampAt(0), wallMs: Number.NaN } })
-    expect(store.commit([putHost('pve1')], [event], [sampleNote])).toMatchObject({ ok: false, code: 'invalid' })
+    expect(store.commit([sampleHostChange('pve1')], [event], [sampleNote])).toMatchObject({
+      ok: false,
+      code: 'invalid',
+    })
     expect(store.load().hosts).toEqual({})
     expect(store.alerts.inboxSize()).toBe(0)
   })
@@ -198,18 +211,18 @@ describe('a transaction', () => {
   test('a transaction is rolled back and the error rethrown if its callback throws', () => {
     expect(() =>
       store.alerts.transact((rows) => {
-        rows.insertIncident(incident('f1'))
+        rows.insertIncident(sampleIncident('f1'))
         throw new RangeError('a bug in the code')
       }),
     ).toThrow(RangeError)
     expect(store.alerts.listIncidents({ limit: 10 })).toEqual([])
-    expect(transactOrThrow(store.alerts, (rows) => rows.insertIncident(incident('f1')).id)).toBe(1)
+    expect(transactOrThrow(store.alerts, (rows) => rows.insertIncident(sampleIncident('f1')).id)).toBe(1)
   })
 
   test('a transaction that SQLite rejects returns a failure and writes nothing', () => {
     const outcome = store.alerts.transact((rows) => {
-      rows.insertIncident(incident('f1'))
-      rows.insertIncident(incident('f1'))
+      rows.insertIncident(sampleIncident('f1'))
+      rows.insertIncident(sampleIncident('f1'))
     })
     expect(outcome).toMatchObject({
       ok: false,
@@ -224,28 +237,28 @@ describe('a transaction', () => {
     transactOrThrow(store.alerts, (rows) => {
       escaped = rows
     })
-    expect(() => escaped?.insertIncident(incident('f1'))).toThrow('only be written inside a transaction')
+    expect(() => escaped?.insertIncident(sampleIncident('f1'))).toThrow('only be written inside a transaction')
     expect(store.alerts.listIncidents({ limit: 10 })).toEqual([])
   })
 
   test('a nested transaction is refused without harming the outer one', () => {
     expect(() =>
       store.alerts.transact((rows) => {
-        rows.insertIncident(incident('f1'))
+        rows.insertIncident(sampleIncident('f1'))
         store.alerts.transact(() => undefined)
       }),
     ).toThrow('cannot be nested')
     expect(store.alerts.listIncidents({ limit: 10 })).toEqual([])
     transactOrThrow(store.alerts, (rows) => {
-      rows.insertIncident(incident('f2'))
-      expect(store.commit([putHost('pve1')], [])).toMatchObject({ ok: false, code: 'invalid' })
+      rows.insertIncident(sampleIncident('f2'))
+      expect(store.commit([sampleHostChange('pve1')], [])).toMatchObject({ ok: false, code: 'invalid' })
     })
     expect(store.alerts.listIncidents({ limit: 10 })).toHaveLength(1)
     expect(store.load().hosts).toEqual({})
   })
 
   test('a transaction cannot be asynchronous', () => {
-    const work = async (rows: AlertRows) => void rows.insertIncident(incident('f1'))
+    const work = async (rows: AlertRows) => void rows.insertIncident(sampleIncident('f1'))
     expect(() => store.alerts.transact(work)).toThrow('must be synchronous')
     expect(store.alerts.listIncidents({ limit: 10 })).toEqual([])
   })
@@ -269,7 +282,7 @@ describe('a state that cannot be written', () => {
   })
 
   test('writes fail if the file was removed while in use', async () => {
-    transactOrThrow(store.alerts, (rows) => rows.insertIncident(incident('f1')))
+    transactOrThrow(store.alerts, (rows) => rows.insertIncident(sampleIncident('f1')))
     unlinkSync(join(directory, 'state.sqlite'))
     const removed = { ok: false, code: 'io', sentence: expect.stringContaining('was removed or replaced') }
     expect(await store.alerts.accept([sampleNote], 1)).toMatchObject(removed)
@@ -296,7 +309,7 @@ describe('a state that cannot be written', () => {
 describe('together with the state', () => {
   test('a backup includes the alerts', async () => {
     await store.alerts.accept([alertUpdate()], 1)
-    transactOrThrow(store.alerts, (rows) => rows.insertIncident(incident('f1')))
+    transactOrThrow(store.alerts, (rows) => rows.insertIncident(sampleIncident('f1')))
     expect(await store.backup(join(directory, 'copy'))).toMatchObject({ ok: true })
     const copy = new DatabaseSync(join(directory, 'copy'), { readOnly: true })
     expect(copy.prepare('select fingerprint from incident').all()).toEqual([{ fingerprint: 'f1' }])
@@ -305,8 +318,8 @@ describe('together with the state', () => {
   })
 
   test('an offline state is read and copied with its alerts', async () => {
-    store.commit([putHost('pve1')], [sampleEvent('x')], [sampleNote])
-    transactOrThrow(store.alerts, (rows) => rows.insertIncident(incident('f1')))
+    store.commit([sampleHostChange('pve1')], [sampleEvent('x')], [sampleNote])
+    transactOrThrow(store.alerts, (rows) => rows.insertIncident(sampleIncident('f1')))
     store.close()
     const opening = openOffline(directory)
     if (!opening.ok) throw new Error(opening.sentence)
@@ -327,7 +340,7 @@ describe('together with the state', () => {
       Array.from({ length: 5 }, () => sampleEvent('x')),
     )
     transactOrThrow(store.alerts, (rows) => {
-      for (const name of ['a', 'b', 'c', 'd', 'e']) rows.insertIncident(incident(name, { status: 'resolved' }))
+      for (const name of ['a', 'b', 'c', 'd', 'e']) rows.insertIncident(sampleIncident(name, { status: 'resolved' }))
     })
     expect(store.prune()).toEqual({ ok: true, removed: 2 + 3, hasMore: false })
     expect(store.alerts.listIncidents({ limit: 9 }).map(({ fingerprint }) => fingerprint)).toEqual(['e', 'd'])

@@ -14,19 +14,19 @@ import type { Writer } from '../writer.ts'
 import { createDeliveryAccessors, createQueueAccessors, listChannelQueues, listDeliveries } from './deliveries.ts'
 import { createDueTimeAccessors } from './due-times.ts'
 import { createHeldEventAccessors } from './held-events.ts'
-import { createInboxAccessors, encodeIncoming, GroupCommit, inboxSize, insertInboxRow } from './inbox.ts'
+import { createInboxAccessors, encodeInboxItems, GroupCommit, inboxSize, insertInboxRow } from './inbox.ts'
 import { createIncidentAccessors, createTimelineAccessors, listIncidents } from './incidents.ts'
 import { createMessageAccessors } from './messages.ts'
 import { createNotificationAccessors } from './notifications.ts'
 import { createSilenceAccessors } from './silences.ts'
-import { AlertSql, optionalField, parseJsonColumn, type UnreadableAlert } from './sql.ts'
+import { AlertSql, optionalField, parseJsonColumn, type QuarantinedAlertRow } from './sql.ts'
 
 const WRITE_FAILED_MESSAGE = 'Could not save alerts'
 
 type AlertStoreOptions = {
   readonly wallMs: () => number
   /** Called for every unreadable row after it has been moved to the quarantine table. */
-  readonly onUnreadable: (row: UnreadableAlert) => void
+  readonly onUnreadable: (row: QuarantinedAlertRow) => void
 }
 
 /**
@@ -53,13 +53,13 @@ export class SqliteAlertStore implements AlertStore {
 
   accept(incoming: readonly InboxItem[], receivedMs: number): Promise<CommitOutcome> {
     if (incoming.length === 0) return Promise.resolve({ ok: true })
-    const encoded = encodeIncoming(incoming)
+    const encoded = encodeInboxItems(incoming)
     if ('json' in encoded && Number.isFinite(receivedMs)) return this.#groupCommit.add(encoded.json, receivedMs)
     const reason = 'invalid' in encoded ? encoded.invalid : 'the timestamp is not a number'
     return Promise.resolve(failure('invalid', `${WRITE_FAILED_MESSAGE}: an alert is malformed (${reason}).`))
   }
 
-  /** Adds a row to the inbox inside the caller's transaction. `json` must come from `encodeIncoming`. */
+  /** Adds a row to the inbox inside the caller's transaction. `json` must come from `encodeInboxItems`. */
   append(json: string, receivedMs: number): void {
     insertInboxRow(this.#sql, json, receivedMs)
   }

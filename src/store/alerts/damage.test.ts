@@ -3,14 +3,14 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import type { AlertRows } from '../../ports/alert-store.ts'
 import {
   alertUpdate,
-  delivery,
-  eventForIncident,
-  heldEvent,
   type InMemoryAlertStore,
-  incident,
-  notification,
   openInMemoryAlertStore,
+  sampleDelivery,
+  sampleHeldEvent,
+  sampleIncident,
+  sampleIncidentEvent,
   sampleNote,
+  sampleNotification,
   transactOrThrow,
 } from './samples.ts'
 
@@ -81,20 +81,20 @@ describe('an incident that cannot be read', () => {
   test.each(['labels', 'annotations', 'extra'])(
     'an unreadable incident is quarantined, and its alert can fire again: %s',
     (column) => {
-      rows((all) => all.insertIncident(incident('f', { link: 'kept', extra: {} })))
-      rows((all) => all.insertIncident(incident('g')))
+      rows((all) => all.insertIncident(sampleIncident('f', { link: 'kept', extra: {} })))
+      rows((all) => all.insertIncident(sampleIncident('g')))
       set('incident', column, `'{"a":'`)
       expect(store.alerts.listIncidents({ limit: 9 }).map(({ id }) => id)).toEqual([2])
       expect(quarantined()).toEqual([])
       expect(rows((all) => all.firingIncidents(0, 9)).map(({ id }) => id)).toEqual([2])
       expect(quarantined()).toMatchObject([{ collection: 'incident', key: '1', reason: column }])
       expect(JSON.parse(String(quarantined()[0]?.value))).toMatchObject({ fingerprint: 'f', link: 'kept' })
-      expect(rows((all) => all.insertIncident(incident('f'))).id).toBe(3)
+      expect(rows((all) => all.insertIncident(sampleIncident('f'))).id).toBe(3)
     },
   )
 
   test.each([`'["x"]'`, `'{"a":5}'`, `'null'`])('an incident with malformed labels is not returned: %s', (value) => {
-    rows((all) => all.insertIncident(incident('f')))
+    rows((all) => all.insertIncident(sampleIncident('f')))
     set('incident', 'labels', value)
     expect(rows((all) => all.firingIncident('f'))).toBeUndefined()
     expect(rows((all) => all.lastIncident('f'))).toBeUndefined()
@@ -119,10 +119,10 @@ test('an unreadable silence and an unreadable record are quarantined', () => {
 
 test('an unknown enum value is read as the more severe option, so alerts are still sent', () => {
   rows((all) => {
-    all.insertIncident(incident('f'))
-    all.holdEvent(heldEvent('k', { severity: 'info' }))
-    all.insertNotification(notification(), [eventForIncident(1)])
-    all.insertDelivery(delivery(), [eventForIncident(1)])
+    all.insertIncident(sampleIncident('f'))
+    all.holdEvent(sampleHeldEvent('k', { severity: 'info' }))
+    all.insertNotification(sampleNotification(), [sampleIncidentEvent(1)])
+    all.insertDelivery(sampleDelivery(), [sampleIncidentEvent(1)])
     all.addTimelineEntries([{ incident: 1, atMs: 1, kind: 'fired', sentence: 's' }])
   })
   set('incident', 'severity', `'crotical'`)

@@ -3,12 +3,12 @@ import type { Delivery } from '../../core/alert-catalog/types.ts'
 import type { AlertRows, WithoutId } from '../../ports/alert-store.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
 import {
-  delivery,
-  eventForIncident,
-  heldEvent,
-  notification,
   openInMemoryAlertStore,
+  sampleDelivery,
+  sampleHeldEvent,
+  sampleIncidentEvent,
   sampleNote,
+  sampleNotification,
   transactOrThrow,
 } from './samples.ts'
 
@@ -22,7 +22,7 @@ const insert = (...some: Partial<Delivery>[]) =>
   rows((all) =>
     some.map((one) => {
       const key = `own ${Math.random()}`
-      return all.insertDelivery(delivery(one), [eventForIncident(1, { key })]) as Delivery
+      return all.insertDelivery(sampleDelivery(one), [sampleIncidentEvent(1, { key })]) as Delivery
     }),
   )
 const change = (one: Delivery | undefined, more: Partial<Delivery>) =>
@@ -30,7 +30,7 @@ const change = (one: Delivery | undefined, more: Partial<Delivery>) =>
 const ids = (some: readonly { readonly id: number }[]) => some.map(({ id }) => id)
 
 const FULL: WithoutId<Delivery> = {
-  ...delivery(),
+  ...sampleDelivery(),
   step: 2,
   severity: 'emergency',
   priority: -3,
@@ -48,16 +48,16 @@ const FULL: WithoutId<Delivery> = {
 describe('a delivery', () => {
   test('a delivery is read back unchanged, with and without its optional fields', () => {
     const made = rows((all) => [
-      all.insertDelivery(FULL, [eventForIncident(1)]),
-      all.insertDelivery(delivery({ channel: 'ntfy' }), [eventForIncident(1)]),
+      all.insertDelivery(FULL, [sampleIncidentEvent(1)]),
+      all.insertDelivery(sampleDelivery({ channel: 'ntfy' }), [sampleIncidentEvent(1)]),
     ])
     expect(made).toEqual([
       { ...FULL, id: 1 },
-      { ...delivery({ channel: 'ntfy' }), id: 2 },
+      { ...sampleDelivery({ channel: 'ntfy' }), id: 2 },
     ])
     expect(rows((all) => all.deliveries([2, 1, 9]))).toEqual(made)
-    rows((all) => all.updateDelivery({ ...delivery({ attempts: 5 }), id: 1 }))
-    expect(rows((all) => all.deliveries([1]))).toEqual([{ ...delivery({ attempts: 5 }), id: 1 }])
+    rows((all) => all.updateDelivery({ ...sampleDelivery({ attempts: 5 }), id: 1 }))
+    expect(rows((all) => all.deliveries([1]))).toEqual([{ ...sampleDelivery({ attempts: 5 }), id: 1 }])
   })
 
   test('deliveries are listed by notification', () => {
@@ -76,8 +76,8 @@ describe('a channel is never given a key twice', () => {
   const give = (channel: string, ...keys: string[]) =>
     rows((all) =>
       all.insertDelivery(
-        delivery({ channel }),
-        keys.map((key) => eventForIncident(1, { key })),
+        sampleDelivery({ channel }),
+        keys.map((key) => sampleIncidentEvent(1, { key })),
       ),
     )
   const keys = (id: number) => rows((all) => all.deliveryEvents(id)).map(({ key }) => key)
@@ -111,11 +111,11 @@ describe('a channel is never given a key twice', () => {
 
   test('the events of a delivery are read back unchanged', () => {
     const events = [
-      eventForIncident(3, { kind: 'resolved', atMs: 1.5 }),
-      eventForIncident(1),
-      eventForIncident(2, { kind: 'update', key: '' }),
+      sampleIncidentEvent(3, { kind: 'resolved', atMs: 1.5 }),
+      sampleIncidentEvent(1),
+      sampleIncidentEvent(2, { kind: 'update', key: '' }),
     ]
-    rows((all) => all.insertDelivery(delivery(), events))
+    rows((all) => all.insertDelivery(sampleDelivery(), events))
     expect(rows((all) => all.deliveryEvents(1))).toEqual(events)
   })
 })
@@ -184,8 +184,8 @@ describe('merging', () => {
   const give = (more: Partial<Delivery>, ...about: number[]) =>
     rows((all) =>
       all.insertDelivery(
-        delivery(more),
-        about.map((of) => eventForIncident(of, { key: `${of} ${Math.random()}` })),
+        sampleDelivery(more),
+        about.map((of) => sampleIncidentEvent(of, { key: `${of} ${Math.random()}` })),
       ),
     )
 
@@ -210,11 +210,13 @@ describe('merging', () => {
 describe('the state of a key', () => {
   const state = (key = 'k') => rows((all) => all.getEventDeliveryState(key))
   const give = (channel: string, more: Partial<Delivery> = {}, key = 'k') =>
-    rows((all) => all.insertDelivery(delivery({ channel, ...more }), [eventForIncident(1, { key })])) as Delivery
+    rows((all) =>
+      all.insertDelivery(sampleDelivery({ channel, ...more }), [sampleIncidentEvent(1, { key })]),
+    ) as Delivery
 
   test('a key goes from unknown to held, and is delivered once any channel has delivered it', () => {
     expect(state()).toBe('unknown')
-    rows((all) => all.holdEvent(heldEvent('k')))
+    rows((all) => all.holdEvent(sampleHeldEvent('k')))
     expect(state()).toBe('held')
     rows((all) => all.removeHeldEvents([1]))
     expect(state()).toBe('unknown')
@@ -235,7 +237,7 @@ describe('the state of a key', () => {
   })
 
   test('a key is held while a later escalation step may deliver it', () => {
-    const made = rows((all) => all.insertNotification(notification(), [eventForIncident(1, { key: 'k' })]))
+    const made = rows((all) => all.insertNotification(sampleNotification(), [sampleIncidentEvent(1, { key: 'k' })]))
     change(give('discord'), { state: 'dead' })
     expect(state()).toBe('held')
     rows((all) => all.updateNotification({ ...made, state: 'exhausted' }))
@@ -271,7 +273,7 @@ describe('listings', () => {
       { channel: 'ntfy' },
       { state: 'dead' },
     )
-    rows((all) => all.insertDelivery(delivery(), [eventForIncident(2), eventForIncident(1, { key: 'x' })]))
+    rows((all) => all.insertDelivery(sampleDelivery(), [sampleIncidentEvent(2), sampleIncidentEvent(1, { key: 'x' })]))
     const listed = (query: Partial<Parameters<typeof alerts.listDeliveries>[0]>) =>
       ids(alerts.listDeliveries({ limit: 10, ...query }))
     expect(listed({})).toEqual([6, 5, 4, 3, 2, 1])

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type AlertEvent, DELIVERY_STATES, type Delivery } from '../../core/alert-catalog/types.ts'
 import type { AlertRows } from '../../ports/alert-store.ts'
-import { delivery, openAlertStore, openInMemoryAlertStore, transactOrThrow } from './samples.ts'
+import { openAlertStore, openInMemoryAlertStore, sampleDelivery, transactOrThrow } from './samples.ts'
 
 const CHANNELS = ['discord', 'ntfy'] as const
 const channel = fc.constantFrom(...CHANNELS)
@@ -90,7 +90,7 @@ const eventOf = (key: number): AlertEvent => ({
 function insert(rows: AlertRows, model: Model, one: Extract<Step, { op: 'insert' }>): void {
   const { op: _, keys, ...more } = one
   const fresh = [...new Set(keys)].map(eventOf).filter(({ key }) => !model.has(one.channel, key))
-  const made = rows.insertDelivery(delivery(more), keys.map(eventOf))
+  const made = rows.insertDelivery(sampleDelivery(more), keys.map(eventOf))
   expect(made === undefined).toBe(fresh.length === 0)
   if (made !== undefined) model.all.push({ delivery: made, events: fresh, taken: new Map() })
 }

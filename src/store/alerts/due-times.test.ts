@@ -3,14 +3,14 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import type { AlertRows } from '../../ports/alert-store.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
 import {
-  delivery,
-  eventForIncident,
-  heldEvent,
-  incident,
-  notification,
   openAlertStore,
   openInMemoryAlertStore,
+  sampleDelivery,
+  sampleHeldEvent,
+  sampleIncident,
+  sampleIncidentEvent,
   sampleNote,
+  sampleNotification,
   transactOrThrow,
 } from './samples.ts'
 
@@ -34,38 +34,38 @@ describe('the next due time', () => {
   })
 
   test.each<[string, (all: AlertRows) => unknown]>([
-    ['held', (all) => all.holdEvent(heldEvent('k', { dueMs: 50 }))],
-    ['a next step', (all) => all.insertNotification(notification({ nextStepMs: 50 }), [])],
-    ['a reminder', (all) => all.insertIncident(incident('f', { told: true, remindAtMs: 50 }))],
+    ['held', (all) => all.holdEvent(sampleHeldEvent('k', { dueMs: 50 }))],
+    ['a next step', (all) => all.insertNotification(sampleNotification({ nextStepMs: 50 }), [])],
+    ['a reminder', (all) => all.insertIncident(sampleIncident('f', { told: true, remindAtMs: 50 }))],
     ['a silence that ends', (all) => all.insertSilence(silence(0, 50))],
     ['a silence that begins', (all) => all.insertSilence(silence(50, 99))],
-    ['an expiry', (all) => all.insertDelivery(delivery({ expiresMs: 50 }), [eventForIncident(1)])],
+    ['an expiry', (all) => all.insertDelivery(sampleDelivery({ expiresMs: 50 }), [sampleIncidentEvent(1)])],
   ])('the next due time considers %s', (_, make) => {
     rows(make)
     expect(at()).toBe(50)
-    rows((all) => all.holdEvent(heldEvent('later', { group: 'h', dueMs: 60 })))
+    rows((all) => all.holdEvent(sampleHeldEvent('later', { group: 'h', dueMs: 60 })))
     expect(at()).toBe(50)
-    rows((all) => all.holdEvent(heldEvent('earlier', { group: 'i', dueMs: 40 })))
+    rows((all) => all.holdEvent(sampleHeldEvent('earlier', { group: 'i', dueMs: 40 })))
     expect(at()).toBe(40)
   })
 
   test.each<[string, (all: AlertRows) => unknown]>([
     [
       'a chain that has ended',
-      (all) => all.insertNotification(notification({ nextStepMs: 5, state: 'confirmed' }), []),
+      (all) => all.insertNotification(sampleNotification({ nextStepMs: 5, state: 'confirmed' }), []),
     ],
     [
       'what was acknowledged',
       (all) =>
         all.insertIncident(
-          incident('f', { told: true, remindAtMs: 5, acknowledged: { by: 'a', atMs: 1, comment: '' } }),
+          sampleIncident('f', { told: true, remindAtMs: 5, acknowledged: { by: 'a', atMs: 1, comment: '' } }),
         ),
     ],
-    ['what was never sent', (all) => all.insertIncident(incident('f', { remindAtMs: 5 }))],
+    ['what was never sent', (all) => all.insertIncident(sampleIncident('f', { remindAtMs: 5 }))],
     ['a silence that has ended', (all) => all.insertSilence(silence(0, 10))],
     [
       'what was delivered',
-      (all) => all.insertDelivery(delivery({ state: 'delivered', expiresMs: 5 }), [eventForIncident(1)]),
+      (all) => all.insertDelivery(sampleDelivery({ state: 'delivered', expiresMs: 5 }), [sampleIncidentEvent(1)]),
     ],
   ])('the next due time ignores %s', (_, make) => {
     rows(make)
@@ -73,7 +73,7 @@ describe('the next due time', () => {
   })
 
   test('overdue work still counts as due', () => {
-    rows((all) => all.holdEvent(heldEvent('k', { dueMs: 50 })))
+    rows((all) => all.holdEvent(sampleHeldEvent('k', { dueMs: 50 })))
     expect(at(1_000)).toBe(50)
   })
 })
@@ -101,13 +101,13 @@ async function makeAll(ms: number, source: 'own' | 'alertmanager'): Promise<void
     const acknowledged = { by: 'a', atMs: ms, comment: '' }
     const muted = { by: 'silence', id: 1, sinceMs: ms } as const
     const all4 = { startsMs: ms, endsMs: ms, updatedMs: ms, remindAtMs: ms }
-    all.insertIncident(incident(`f${ms}`, { ...all4, source, acknowledged, muted }))
+    all.insertIncident(sampleIncident(`f${ms}`, { ...all4, source, acknowledged, muted }))
     all.addTimelineEntries([{ incident: 1, atMs: ms, kind: 'fired', sentence: 's' }])
     all.insertSilence({ matchers: [], startsMs: ms, endsMs: ms, by: 'b', comment: '' })
-    all.holdEvent(heldEvent(`k${ms}`, { atMs: ms, heldAtMs: ms, dueMs: ms }))
-    const events = [eventForIncident(1, { atMs: ms, key: `e${ms}` })]
-    all.insertNotification(notification({ createdMs: ms, nextStepMs: ms }), events)
-    all.insertDelivery(delivery({ createdMs: ms, dueMs: ms, expiresMs: ms, deliveredMs: ms }), events)
+    all.holdEvent(sampleHeldEvent(`k${ms}`, { atMs: ms, heldAtMs: ms, dueMs: ms }))
+    const events = [sampleIncidentEvent(1, { atMs: ms, key: `e${ms}` })]
+    all.insertNotification(sampleNotification({ createdMs: ms, nextStepMs: ms }), events)
+    all.insertDelivery(sampleDelivery({ createdMs: ms, dueMs: ms, expiresMs: ms, deliveredMs: ms }), events)
     all.putMessage('discord', `r${ms}`, [1], ms)
   })
   await alerts.accept([sampleNote], ms)
@@ -156,10 +156,10 @@ describe('after a jump of the clock', () => {
   })
 
   test('setting the clock back does not delay older rows that were postponed since', async () => {
-    rows((all) => all.insertDelivery(delivery({ createdMs: 0, dueMs: 0 }), [eventForIncident(1)]))
+    rows((all) => all.insertDelivery(sampleDelivery({ createdMs: 0, dueMs: 0 }), [sampleIncidentEvent(1)]))
     rows((all) => all.insertSilence({ matchers: [], startsMs: 0, endsMs: 5_000, by: 'b', comment: '' }))
-    rows((all) => all.insertNotification(notification({ nextStepMs: 5_000 }), []))
-    rows((all) => all.insertIncident(incident('f', { told: true, remindAtMs: 5_000 })))
+    rows((all) => all.insertNotification(sampleNotification({ nextStepMs: 5_000 }), []))
+    rows((all) => all.insertIncident(sampleIncident('f', { told: true, remindAtMs: 5_000 })))
     restart()
     rows((all) => {
       const found = all.nextDelivery('discord', 0)
@@ -175,8 +175,8 @@ describe('after a jump of the clock', () => {
 
   test('the due times of groups follow their events after a clock jump', () => {
     rows((all) => {
-      all.holdEvent(heldEvent('a', { group: 'a', dueMs: 10_000 }))
-      all.holdEvent(heldEvent('b', { group: 'b', dueMs: 500 }))
+      all.holdEvent(sampleHeldEvent('a', { group: 'a', dueMs: 10_000 }))
+      all.holdEvent(sampleHeldEvent('b', { group: 'b', dueMs: 500 }))
       all.shiftTimes(1_000, -9_000)
     })
     expect(rows((all) => all.nextDueMs(0))).toBe(500)
@@ -188,13 +188,13 @@ describe('clamping due times', () => {
   test('an implausibly late due time is reset to now, and legitimate ones stay', () => {
     const far = 1_000 + 30 * DAY
     rows((all) => {
-      all.holdEvent(heldEvent('far', { group: 'far', dueMs: far }))
-      all.holdEvent(heldEvent('near', { group: 'near', dueMs: 1_000 + DAY }))
-      all.insertNotification(notification({ nextStepMs: far }), [])
-      all.insertIncident(incident('f', { told: true, remindAtMs: far }))
-      all.insertDelivery(delivery({ dueMs: far, createdMs: far, expiresMs: far + DAY }), [eventForIncident(1)])
-      all.insertDelivery(delivery({ dueMs: far, createdMs: 0, expiresMs: far + DAY }), [eventForIncident(2)])
-      all.insertDelivery(delivery({ dueMs: far, state: 'dead' }), [eventForIncident(3)])
+      all.holdEvent(sampleHeldEvent('far', { group: 'far', dueMs: far }))
+      all.holdEvent(sampleHeldEvent('near', { group: 'near', dueMs: 1_000 + DAY }))
+      all.insertNotification(sampleNotification({ nextStepMs: far }), [])
+      all.insertIncident(sampleIncident('f', { told: true, remindAtMs: far }))
+      all.insertDelivery(sampleDelivery({ dueMs: far, createdMs: far, expiresMs: far + DAY }), [sampleIncidentEvent(1)])
+      all.insertDelivery(sampleDelivery({ dueMs: far, createdMs: 0, expiresMs: far + DAY }), [sampleIncidentEvent(2)])
+      all.insertDelivery(sampleDelivery({ dueMs: far, state: 'dead' }), [sampleIncidentEvent(3)])
       all.insertSilence({ matchers: [], startsMs: 0, endsMs: far, by: 'b', comment: '' })
       all.clampDueTimes(1_000, {
         deliveryMs: DAY,
@@ -218,10 +218,10 @@ describe('clamping due times', () => {
 
   test('each kind of due time is clamped by its own limit', () => {
     rows((all) => {
-      all.holdEvent(heldEvent('group', { group: 'a', dueMs: 5_000 }))
-      all.holdEvent(heldEvent('morning', { group: 'b', why: 'quiet-hours', dueMs: 5_000 }))
-      all.insertNotification(notification({ nextStepMs: 5_000 }), [])
-      all.insertDelivery(delivery({ dueMs: 5_000, createdMs: 0 }), [eventForIncident(1)])
+      all.holdEvent(sampleHeldEvent('group', { group: 'a', dueMs: 5_000 }))
+      all.holdEvent(sampleHeldEvent('morning', { group: 'b', why: 'quiet-hours', dueMs: 5_000 }))
+      all.insertNotification(sampleNotification({ nextStepMs: 5_000 }), [])
+      all.insertDelivery(sampleDelivery({ dueMs: 5_000, createdMs: 0 }), [sampleIncidentEvent(1)])
       all.clampDueTimes(1_000, {
         deliveryMs: 0,
         groupingDelayMs: 3_000,

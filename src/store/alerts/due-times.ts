@@ -52,7 +52,7 @@ const LOCAL_SOURCE_CONDITION = `source in ('own', 'deadman', 'drill', 'test')`
  * The SQL statements that shift due times after the clock jumps backwards. They apply to rows from before this process
  * started, whose due times may have been set while the clock was ahead.
  */
-const SHIFT_OLDER_DUE_TIMES = {
+const DUE_TIME_SHIFT_STATEMENTS = {
   notification: `update notification set next_step_ms = next_step_ms + ? where state = 'open' and next_step_ms >= ? and id <= ?`,
   incident: `update incident set remind_at_ms = remind_at_ms + ? where status = 'firing' and remind_at_ms >= ? and id <= ?`,
   delivery: `update delivery set due_ms = due_ms + ? where state = 'queued' and due_ms >= ? and id <= ?`,
@@ -111,7 +111,7 @@ function shiftTimes(
     sql.run(shift, byMs, initialMaxIds.incident, sinceMs)
   }
   if (byMs < 0) {
-    for (const [table, shift] of Object.entries(SHIFT_OLDER_DUE_TIMES))
+    for (const [table, shift] of Object.entries(DUE_TIME_SHIFT_STATEMENTS))
       sql.run(shift, byMs, sinceMs, initialMaxIds[table as Table])
   }
   refreshGroupDueTimes(sql)

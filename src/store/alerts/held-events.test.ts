@@ -1,7 +1,13 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { AlertRows } from '../../ports/alert-store.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
-import { eventForIncident, heldEvent, notification, openInMemoryAlertStore, transactOrThrow } from './samples.ts'
+import {
+  openInMemoryAlertStore,
+  sampleHeldEvent,
+  sampleIncidentEvent,
+  sampleNotification,
+  transactOrThrow,
+} from './samples.ts'
 
 let alerts: SqliteAlertStore
 let database: ReturnType<typeof openInMemoryAlertStore>['database']
@@ -10,14 +16,14 @@ beforeEach(() => {
 })
 const rows = <T>(work: (all: AlertRows) => T): T => transactOrThrow(alerts, work)
 const due = (nowMs: number, limit = 100) => rows((all) => all.dueHeldEvents(nowMs, limit)).map(({ key }) => key)
-const hold = (...some: Parameters<typeof heldEvent>[]) =>
+const hold = (...some: Parameters<typeof sampleHeldEvent>[]) =>
   rows((all) => {
-    for (const one of some) all.holdEvent(heldEvent(...one))
+    for (const one of some) all.holdEvent(sampleHeldEvent(...one))
   })
 
 describe('held events', () => {
   test('a held event is read back unchanged', () => {
-    const event = heldEvent('k', {
+    const event = sampleHeldEvent('k', {
       severity: 'emergency',
       why: 'relay',
       kind: 'escalated',
@@ -98,7 +104,7 @@ describe('the same event', () => {
   })
 
   test('an event is not held for a receiver that it was already routed to', () => {
-    rows((all) => all.insertNotification(notification(), [eventForIncident(1, { key: 'k' })]))
+    rows((all) => all.insertNotification(sampleNotification(), [sampleIncidentEvent(1, { key: 'k' })]))
     expect(
       rows((all) => [
         all.hasReceiverEvent('ops', 'k'),

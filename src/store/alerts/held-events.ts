@@ -1,4 +1,4 @@
-import { ALERT_SEVERITIES, type AlertSeverity, type HeldEvent } from '../../core/alert-catalog/types.ts'
+import { ALERT_SEVERITIES, type AlertSeverity, type DeferredAlertEvent } from '../../core/alert-catalog/types.ts'
 import type { AlertRows } from '../../ports/alert-store.ts'
 import type { AlertSql } from './sql.ts'
 import { clampPageSize, decodeAlertEvent, decodeEnum, encodeIds, insertStatement, type Row } from './sql.ts'
@@ -65,8 +65,8 @@ function isEventKnown(sql: AlertSql, receiver: string, key: string): boolean {
  * Returns up to `limit` postponed alert events that are now due. An alert group is split across calls only if it has
  * more than `limit` events. Groups are sorted by severity and then by due time.
  */
-function listDueEvents(sql: AlertSql, nowMs: number, limit: number): readonly HeldEvent[] {
-  const events: HeldEvent[] = []
+function listDueEvents(sql: AlertSql, nowMs: number, limit: number): readonly DeferredAlertEvent[] {
+  const events: DeferredAlertEvent[] = []
   for (const group of listDueGroups(sql, nowMs, limit)) {
     const freeSlots = limit - events.length
     const rows = listGroupEvents(sql, group, freeSlots + 1)
@@ -94,7 +94,7 @@ function listDueGroups(sql: AlertSql, nowMs: number, limit: number): readonly Gr
   ).map(decodeGroupId)
 }
 
-function listGroupEvents(sql: AlertSql, { receiver, group }: GroupId, limit: number): HeldEvent[] {
+function listGroupEvents(sql: AlertSql, { receiver, group }: GroupId, limit: number): DeferredAlertEvent[] {
   return sql
     .rows('select * from held where receiver = ? and group_key = ? order by id limit ?', receiver, group, limit)
     .map(decodeHeldEvent)
@@ -116,7 +116,7 @@ function decodeGroupId(row: Row): GroupId {
   return { receiver: row.receiver as string, group: row.group_key as string }
 }
 
-function decodeHeldEvent(row: Row): HeldEvent {
+function decodeHeldEvent(row: Row): DeferredAlertEvent {
   return {
     ...decodeAlertEvent(row),
     id: row.id as number,

@@ -14,7 +14,7 @@ import {
   type Row,
 } from './sql.ts'
 
-/** Adds one row to the inbox inside the caller's transaction. `json` must come from `encodeIncoming`. */
+/** Adds one row to the inbox inside the caller's transaction. `json` must come from `encodeInboxItems`. */
 export function insertInboxRow(sql: AlertSql, json: string, receivedMs: number): void {
   sql.run('insert into inbox (received_ms, incoming) values (?, ?)', receivedMs, json)
 }
@@ -39,14 +39,14 @@ export function createInboxAccessors(sql: AlertSql): Pick<AlertRows, 'inbox' | '
 }
 
 function decodeInboxRow(row: Row): InboxRow | DecodeFailure {
-  const decoded = decodeIncoming(row.incoming)
+  const decoded = decodeInboxItems(row.incoming)
   if ('unreadable' in decoded) return decoded
   return { id: row.id as number, receivedMs: row.received_ms as number, incoming: decoded.incoming }
 }
 
 /** These schemas check the fields that the dispatcher relies on. Unknown fields are preserved. */
 const labelsSchema = z.custom<Labels>(isStringRecord)
-const incomingSchema = z
+const inboxItemsSchema = z
   .array(
     z.discriminatedUnion('kind', [
       z.looseObject({
@@ -75,14 +75,16 @@ const incomingSchema = z
   .readonly()
 
 /** A compile-time check that the schema accepts every value that the core can produce. */
-const schemaAcceptsAll: readonly InboxItem[] extends z.input<typeof incomingSchema> ? true : false = true
-void schemaAcceptsAll
+const schemaTypeCheck: readonly InboxItem[] extends z.input<typeof inboxItemsSchema> ? true : false = true
+void schemaTypeCheck
 
 /**
  * Encodes alerts as one inbox row. Returns `invalid` if an item could not be decoded again. This ensures that the
  * sender never gets an acknowledgement for an alert that cannot be processed.
  */
-export function encodeIncoming(items: readonly InboxItem[]): { readonly json: string } | { readonly invalid: string } {
+export function encodeInboxItems(
+  items: readonly InboxItem[],
+): { readonly json: string } | { readonly invalid: string } {
   const reason = validationError(items)
   if (reason !== undefined) return { invalid: reason }
   try {
@@ -93,7 +95,7 @@ export function encodeIncoming(items: readonly InboxItem[]): { readonly json: st
   }
 }
 
-function decodeIncoming(text: unknown): { readonly incoming: readonly InboxItem[] } | DecodeFailure {
+function decodeInboxItems(text: unknown): { readonly incoming: readonly InboxItem[] } | DecodeFailure {
   const json = parseJsonColumn(text as string)
   if ('unreadable' in json) return json
   const reason = validationError(json.value)
@@ -101,7 +103,7 @@ function decodeIncoming(text: unknown): { readonly incoming: readonly InboxItem[
 }
 
 function validationError(value: unknown): string | undefined {
-  const issue = incomingSchema.safeParse(value).error?.issues[0]
+  const issue = inboxItemsSchema.safeParse(value).error?.issues[0]
   return issue === undefined ? undefined : `${issue.path.join('.')}: ${issue.message}`
 }
 

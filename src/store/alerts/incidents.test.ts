@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import type { Incident } from '../../core/alert-catalog/types.ts'
 import type { AlertRows, WithoutId } from '../../ports/alert-store.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
-import { incident, openInMemoryAlertStore, transactOrThrow } from './samples.ts'
+import { openInMemoryAlertStore, sampleIncident, transactOrThrow } from './samples.ts'
 
 let alerts: SqliteAlertStore
 beforeEach(() => {
@@ -32,10 +32,10 @@ const FULL: WithoutId<Incident> = {
 
 describe('an incident', () => {
   test('an incident is read back unchanged, with and without its optional fields', () => {
-    const [full, bare] = insert(FULL, incident('bare'))
+    const [full, bare] = insert(FULL, sampleIncident('bare'))
     expect([full, bare]).toEqual([
       { ...FULL, id: 1 },
-      { ...incident('bare'), id: 2 },
+      { ...sampleIncident('bare'), id: 2 },
     ])
     expect(rows((all) => all.incidents([1, 2]))).toEqual([full, bare])
     expect(Object.keys(rows((all) => all.incidents([2]))[0] ?? {})).not.toContain('endsMs')
@@ -44,32 +44,40 @@ describe('an incident', () => {
   test('updating an incident removes the fields that are omitted', () => {
     const [full] = insert(FULL)
     const { id = 0 } = full ?? {}
-    rows((all) => all.updateIncident({ ...incident('f'), id, status: 'resolved', endsMs: 7 }))
-    expect(rows((all) => all.incidents([id]))).toEqual([{ ...incident('f'), id, status: 'resolved', endsMs: 7 }])
+    rows((all) => all.updateIncident({ ...sampleIncident('f'), id, status: 'resolved', endsMs: 7 }))
+    expect(rows((all) => all.incidents([id]))).toEqual([{ ...sampleIncident('f'), id, status: 'resolved', endsMs: 7 }])
   })
 
   test('updating a missing incident does not create it', () => {
-    rows((all) => all.updateIncident({ ...incident('f'), id: 5 }))
+    rows((all) => all.updateIncident({ ...sampleIncident('f'), id: 5 }))
     expect(rows((all) => all.incidents([5]))).toEqual([])
   })
 })
 
 describe('fingerprints', () => {
   test('at most one incident per fingerprint is firing', () => {
-    insert(incident('f'))
-    expect(alerts.transact((all) => all.insertIncident(incident('f')))).toMatchObject({ ok: false, code: 'invalid' })
+    insert(sampleIncident('f'))
+    expect(alerts.transact((all) => all.insertIncident(sampleIncident('f')))).toMatchObject({
+      ok: false,
+      code: 'invalid',
+    })
     rows((all) => {
       const firing = all.firingIncident('f') as Incident
       all.updateIncident({ ...firing, status: 'resolved' })
       expect(all.firingIncident('f')).toBeUndefined()
-      all.insertIncident(incident('f'))
+      all.insertIncident(sampleIncident('f'))
     })
     expect(rows((all) => all.firingIncident('f'))?.id).toBe(2)
-    expect(alerts.transact((all) => all.updateIncident({ ...incident('f'), id: 1 }))).toMatchObject({ ok: false })
+    expect(alerts.transact((all) => all.updateIncident({ ...sampleIncident('f'), id: 1 }))).toMatchObject({ ok: false })
   })
 
   test('the last incident of a fingerprint is the newest, whatever its status', () => {
-    insert(incident('f', { status: 'resolved' }), incident('f'), incident('g'), incident('f', { status: 'notice' }))
+    insert(
+      sampleIncident('f', { status: 'resolved' }),
+      sampleIncident('f'),
+      sampleIncident('g'),
+      sampleIncident('f', { status: 'notice' }),
+    )
     expect(rows((all) => all.lastIncident('f'))?.id).toBe(4)
     expect(rows((all) => all.firingIncident('f'))?.id).toBe(2)
     expect(rows((all) => all.lastIncident('unknown'))).toBeUndefined()
@@ -78,7 +86,7 @@ describe('fingerprints', () => {
 
 describe('incident queries', () => {
   test('firing incidents are listed page by page', () => {
-    insert(incident('a'), incident('b', { status: 'resolved' }), incident('c'), incident('d'))
+    insert(sampleIncident('a'), sampleIncident('b', { status: 'resolved' }), sampleIncident('c'), sampleIncident('d'))
     expect(ids(rows((all) => all.firingIncidents(0, 2)))).toEqual([1, 3])
     expect(ids(rows((all) => all.firingIncidents(3, 2)))).toEqual([4])
     expect(ids(rows((all) => all.firingIncidents(0, 0)))).toEqual([])
@@ -88,7 +96,7 @@ describe('incident queries', () => {
 
   test('own incidents are found by host, device or either', () => {
     const about = (fingerprint: string, labels: Record<string, string>, more: Partial<Incident> = {}) =>
-      incident(fingerprint, { source: 'own', labels: { alertname: fingerprint, ...labels }, ...more })
+      sampleIncident(fingerprint, { source: 'own', labels: { alertname: fingerprint, ...labels }, ...more })
     insert(
       about('a', { host: 'pve1' }),
       about('b', { host: 'pve2', device: 'strip' }),
@@ -109,11 +117,11 @@ describe('incident queries', () => {
   test('muted firing incidents are listed, and inhibited ones are counted', () => {
     const by = (kind: 'silence' | 'inhibition', id: number) => ({ muted: { by: kind, id, sinceMs: 1 } })
     insert(
-      incident('host'),
-      incident('a', by('inhibition', 1)),
-      incident('b', by('silence', 1)),
-      incident('c', { ...by('inhibition', 1), status: 'resolved' }),
-      incident('d', by('inhibition', 1)),
+      sampleIncident('host'),
+      sampleIncident('a', by('inhibition', 1)),
+      sampleIncident('b', by('silence', 1)),
+      sampleIncident('c', { ...by('inhibition', 1), status: 'resolved' }),
+      sampleIncident('d', by('inhibition', 1)),
     )
     expect(ids(rows((all) => all.mutedIncidents(0, 10)))).toEqual([2, 3, 5])
     expect(ids(rows((all) => all.mutedIncidents(2, 1)))).toEqual([3])
@@ -123,15 +131,15 @@ describe('incident queries', () => {
   test('reminders are due for firing, notified, unacknowledged and unmuted incidents, oldest first', () => {
     const due = { told: true, remindAtMs: 100 }
     insert(
-      incident('a', { ...due, remindAtMs: 90 }),
-      incident('b', due),
-      incident('c', { ...due, told: false }),
-      incident('d', { ...due, status: 'resolved' }),
-      incident('e', { ...due, acknowledged: { by: 'x', atMs: 1, comment: '' } }),
-      incident('f', { ...due, muted: { by: 'silence', id: 1, sinceMs: 1 } }),
-      incident('g', { ...due, remindAtMs: 101 }),
-      incident('h', { told: true }),
-      incident('i', { ...due, remindAtMs: 80 }),
+      sampleIncident('a', { ...due, remindAtMs: 90 }),
+      sampleIncident('b', due),
+      sampleIncident('c', { ...due, told: false }),
+      sampleIncident('d', { ...due, status: 'resolved' }),
+      sampleIncident('e', { ...due, acknowledged: { by: 'x', atMs: 1, comment: '' } }),
+      sampleIncident('f', { ...due, muted: { by: 'silence', id: 1, sinceMs: 1 } }),
+      sampleIncident('g', { ...due, remindAtMs: 101 }),
+      sampleIncident('h', { told: true }),
+      sampleIncident('i', { ...due, remindAtMs: 80 }),
     )
     expect(ids(rows((all) => all.incidentsDueForReminder(100, 10)))).toEqual([9, 1, 2])
     expect(ids(rows((all) => all.incidentsDueForReminder(100, 1)))).toEqual([9])
@@ -139,7 +147,12 @@ describe('incident queries', () => {
   })
 
   test('incidents are listed newest first, by status and by page', () => {
-    insert(incident('a'), incident('b', { status: 'resolved' }), incident('c'), incident('d', { status: 'notice' }))
+    insert(
+      sampleIncident('a'),
+      sampleIncident('b', { status: 'resolved' }),
+      sampleIncident('c'),
+      sampleIncident('d', { status: 'notice' }),
+    )
     const listed = (query: Parameters<typeof alerts.listIncidents>[0]) => ids(alerts.listIncidents(query))
     expect(listed({ limit: 10 })).toEqual([4, 3, 2, 1])
     expect(listed({ limit: 2, beforeId: 4 })).toEqual([3, 2])

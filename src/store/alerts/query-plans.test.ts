@@ -5,7 +5,14 @@ import { loadBundledMigrations, migrate } from '../migrate.ts'
 import { Writer } from '../writer.ts'
 import { SqliteAlertStore } from './alert-store.ts'
 import { AlertRetention } from './retention.ts'
-import { alertUpdate, delivery, eventForIncident, heldEvent, incident, notification } from './samples.ts'
+import {
+  alertUpdate,
+  sampleDelivery,
+  sampleHeldEvent,
+  sampleIncident,
+  sampleIncidentEvent,
+  sampleNotification,
+} from './samples.ts'
 
 /** Full scans are allowed for shifting rows after a clock jump and for counting the inbox. */
 const MAY_SCAN = /^update \w+ (?:indexed by \w+ )?set \w+_ms = |^select count\(\*\) from inbox /
@@ -23,26 +30,26 @@ const CALLS: Record<keyof AlertRows, (rows: AlertRows) => unknown> = {
   findWatchdogIncidents: (rows) => rows.findWatchdogIncidents({ host: 'a', device: 'b' }),
   mutedIncidents: (rows) => rows.mutedIncidents(0, 10),
   incidentsDueForReminder: (rows) => rows.incidentsDueForReminder(1, 10),
-  insertIncident: (rows) => rows.insertIncident(incident('f')),
-  updateIncident: (rows) => rows.updateIncident({ ...incident('f'), id: 1 }),
+  insertIncident: (rows) => rows.insertIncident(sampleIncident('f')),
+  updateIncident: (rows) => rows.updateIncident({ ...sampleIncident('f'), id: 1 }),
   addTimelineEntries: (rows) => rows.addTimelineEntries([{ incident: 1, atMs: 1, kind: 'fired', sentence: 's' }]),
   timeline: (rows) => rows.timeline(1, 10),
   countInhibitedBy: (rows) => rows.countInhibitedBy(1),
   silences: (rows) => rows.silences(1),
   insertSilence: (rows) => rows.insertSilence({ matchers: [], startsMs: 1, endsMs: 2, by: 'b', comment: 'c' }),
   updateSilence: (rows) => rows.updateSilence({ id: 1, matchers: [], startsMs: 1, endsMs: 2, by: 'b', comment: 'c' }),
-  holdEvent: (rows) => rows.holdEvent(heldEvent('k')),
+  holdEvent: (rows) => rows.holdEvent(sampleHeldEvent('k')),
   dueHeldEvents: (rows) => rows.dueHeldEvents(9_000, 10),
   removeHeldEvents: (rows) => rows.removeHeldEvents([1]),
   hasReceiverEvent: (rows) => rows.hasReceiverEvent('r', 'k'),
-  insertNotification: (rows) => rows.insertNotification(notification(), [eventForIncident(1)]),
-  updateNotification: (rows) => rows.updateNotification({ ...notification(), id: 1 }),
+  insertNotification: (rows) => rows.insertNotification(sampleNotification(), [sampleIncidentEvent(1)]),
+  updateNotification: (rows) => rows.updateNotification({ ...sampleNotification(), id: 1 }),
   notification: (rows) => rows.notification(1),
   notificationEvents: (rows) => rows.notificationEvents(1),
   dueNotifications: (rows) => rows.dueNotifications(1, 10),
   listOpenNotifications: (rows) => rows.listOpenNotifications(1),
-  insertDelivery: (rows) => rows.insertDelivery(delivery(), [eventForIncident(1)]),
-  updateDelivery: (rows) => rows.updateDelivery({ ...delivery(), id: 1 }),
+  insertDelivery: (rows) => rows.insertDelivery(sampleDelivery(), [sampleIncidentEvent(1)]),
+  updateDelivery: (rows) => rows.updateDelivery({ ...sampleDelivery(), id: 1 }),
   deliveries: (rows) => rows.deliveries([1]),
   listNotificationDeliveries: (rows) => rows.listNotificationDeliveries(1),
   deliveryEvents: (rows) => rows.deliveryEvents(1),
@@ -78,7 +85,7 @@ test('no statement scans a whole table, and every index is used', async () => {
   const writer = new Writer(database, 'in memory')
   const store = new SqliteAlertStore(writer, { wallMs: () => 1, onUnreadable: () => undefined })
   for (const call of Object.values(CALLS)) store.transact((rows) => void call(rows))
-  store.transact((rows) => rows.holdEvent(heldEvent('k2')))
+  store.transact((rows) => rows.holdEvent(sampleHeldEvent('k2')))
   await store.accept([alertUpdate()], 1)
   for (const status of [undefined, 'firing'] as const) store.listIncidents({ status, limit: 10 })
   for (const more of [{}, { channel: 'discord' }, { states: ['dead'] as const }, { incident: 1 }]) {

@@ -7,13 +7,13 @@ import { timestampAt } from '../samples.ts'
 import type { SqliteAlertStore } from './alert-store.ts'
 import { AlertRetention } from './retention.ts'
 import {
-  delivery,
-  eventForIncident,
-  heldEvent,
-  incident,
-  notification,
   openInMemoryAlertStore,
+  sampleDelivery,
+  sampleHeldEvent,
+  sampleIncident,
+  sampleIncidentEvent,
   sampleNote,
+  sampleNotification,
   transactOrThrow,
 } from './samples.ts'
 
@@ -57,18 +57,18 @@ function over(atMs: number, more: Partial<Incident> = {}, how: Partial<Delivery>
   names += 1
   const name = `f${names}`
   return rows((all) => {
-    const { id } = all.insertIncident(incident(name, { status: 'resolved', updatedMs: atMs, ...more }))
+    const { id } = all.insertIncident(sampleIncident(name, { status: 'resolved', updatedMs: atMs, ...more }))
     all.addTimelineEntries([
       { incident: id, atMs, kind: 'fired', sentence: 's' },
       { incident: id, atMs, kind: 'resolved', sentence: 's' },
     ])
     const events = [
-      eventForIncident(id, { key: `${name}:firing` }),
-      eventForIncident(id, { kind: 'resolved', key: `${name}:resolved` }),
+      sampleIncidentEvent(id, { key: `${name}:firing` }),
+      sampleIncidentEvent(id, { kind: 'resolved', key: `${name}:resolved` }),
     ]
-    const made = all.insertNotification(notification({ state: 'confirmed', createdMs: atMs }), events)
+    const made = all.insertNotification(sampleNotification({ state: 'confirmed', createdMs: atMs }), events)
     const times = { createdMs: atMs, dueMs: atMs }
-    all.insertDelivery(delivery({ notification: made.id, state: 'delivered', ...times, ...how }), events)
+    all.insertDelivery(sampleDelivery({ notification: made.id, state: 'delivered', ...times, ...how }), events)
     all.putMessage('discord', name, [id], atMs)
     return id
   })
@@ -110,16 +110,17 @@ describe('by age', () => {
   })
 
   test.each<[string, (all: AlertRows, id: number) => unknown]>([
-    ['an event of it is held', (all, id) => all.holdEvent(heldEvent('k', { incident: id }))],
+    ['an event of it is held', (all, id) => all.holdEvent(sampleHeldEvent('k', { incident: id }))],
     [
       'a chain about it is open',
-      (all, id) => all.insertNotification(notification({ createdMs: OLD }), [eventForIncident(id, { key: 'k' })]),
+      (all, id) =>
+        all.insertNotification(sampleNotification({ createdMs: OLD }), [sampleIncidentEvent(id, { key: 'k' })]),
     ],
     [
       'a dead letter about it can be replayed',
       (all, id) =>
-        all.insertDelivery(delivery({ state: 'dead', createdMs: OLD, dueMs: OLD, deliveredMs: YOUNG }), [
-          eventForIncident(id, { key: 'k' }),
+        all.insertDelivery(sampleDelivery({ state: 'dead', createdMs: OLD, dueMs: OLD, deliveredMs: YOUNG }), [
+          sampleIncidentEvent(id, { key: 'k' }),
         ]),
     ],
   ])('an old resolved incident is not removed: %s', (_, make) => {
@@ -133,22 +134,22 @@ describe('by age', () => {
 
   test('old reminders and edits of a firing alert are removed, but its original notification stays', () => {
     rows((all) => {
-      const { id } = all.insertIncident(incident('f', { updatedMs: OLD }))
+      const { id } = all.insertIncident(sampleIncident('f', { updatedMs: OLD }))
       const sent = { state: 'delivered', createdMs: OLD, dueMs: OLD } as const
       for (const kind of ['firing', 'reminder', 'update', 'escalated'] as const) {
-        all.insertDelivery(delivery(sent), [eventForIncident(id, { kind })])
+        all.insertDelivery(sampleDelivery(sent), [sampleIncidentEvent(id, { kind })])
       }
     })
     another()
     settle()
     prune()
     expect(ids('delivery')).toEqual([1, 4, 5])
-    expect(rows((all) => all.insertDelivery(delivery(), [eventForIncident(1)]))).toBeUndefined()
+    expect(rows((all) => all.insertDelivery(sampleDelivery(), [sampleIncidentEvent(1)]))).toBeUndefined()
   })
 
   test('the inbox and held events are never pruned', async () => {
     await alerts.accept([sampleNote], OLD)
-    rows((all) => all.holdEvent(heldEvent('k', { heldAtMs: OLD, dueMs: OLD })))
+    rows((all) => all.holdEvent(sampleHeldEvent('k', { heldAtMs: OLD, dueMs: OLD })))
     another()
     settle()
     prune()
@@ -171,7 +172,7 @@ describe('by number', () => {
   test('the oldest finished alerts above the count limit are removed in batches, regardless of the clock', () => {
     rows((all) => {
       for (let index = 0; index < 3_000; index += 1) {
-        all.insertIncident(incident(`n${index}`, { status: index === 7 ? 'firing' : 'resolved', updatedMs: 5 }))
+        all.insertIncident(sampleIncident(`n${index}`, { status: index === 7 ? 'firing' : 'resolved', updatedMs: 5 }))
       }
     })
     expect(prune()).toEqual({ removed: 1_000, hasMore: true })
@@ -184,7 +185,7 @@ describe('by number', () => {
   test('queued deliveries are never pruned, however many there are', () => {
     rows((all) => {
       for (let index = 0; index < 1_100; index += 1)
-        all.insertDelivery(delivery(), [eventForIncident(1, { key: `${index}` })])
+        all.insertDelivery(sampleDelivery(), [sampleIncidentEvent(1, { key: `${index}` })])
     })
     expect(prune()).toEqual({ removed: 0, hasMore: false })
   })

@@ -1,5 +1,5 @@
 import type { Instant } from '../../core/time.ts'
-import { ClockStability } from '../clock-stability.ts'
+import { ClockStabilityTracker } from '../clock-stability.ts'
 import type { WriteResult, Writer } from '../writer.ts'
 import { AlertSql, encodeIds } from './sql.ts'
 
@@ -35,7 +35,7 @@ export class AlertRetention {
   readonly #writer: Writer
   readonly #sql: AlertSql
   readonly #limits: AlertLimits
-  readonly #clockStability = new ClockStability()
+  readonly #clockStability = new ClockStabilityTracker()
   /**
    * The ID of each table's first unexpired row, as of the last scan. The next scan resumes from this ID unless the
    * clock has jumped.
@@ -166,7 +166,7 @@ type PrunedTable = {
  * Returns an SQL condition that matches deliveries or notifications about an incident that is still firing. These rows
  * must be kept, because they record which channels and receivers have been notified.
  */
-const hasFiringIncidentSql = (table: string, parentTable: string) =>
+const buildFiringIncidentCondition = (table: string, parentTable: string) =>
   `exists (
      select 1 from ${table} join incident on incident.id = ${table}.incident
      where ${table}.${parentTable} = ${parentTable}.id and ${table}.kind in ('firing', 'escalated') and incident.status = 'firing'
@@ -181,7 +181,7 @@ const PRUNED_TABLES: readonly PrunedTable[] = [
     table: 'delivery',
     createdAtColumn: 'created_ms',
     lastUsedSql: 'coalesce(delivered_ms, due_ms)',
-    finishedCondition: `state not in ('queued', 'sending') and not ${hasFiringIncidentSql('delivery_event', 'delivery')}`,
+    finishedCondition: `state not in ('queued', 'sending') and not ${buildFiringIncidentCondition('delivery_event', 'delivery')}`,
     dependentTable: { table: 'delivery_event', column: 'delivery' },
   },
   {
@@ -189,7 +189,7 @@ const PRUNED_TABLES: readonly PrunedTable[] = [
     createdAtColumn: 'created_ms',
     lastUsedSql: 'created_ms',
     finishedCondition: `state <> 'open' and not exists (select 1 from delivery where delivery.notification = notification.id)
-           and not ${hasFiringIncidentSql('notification_event', 'notification')}`,
+           and not ${buildFiringIncidentCondition('notification_event', 'notification')}`,
     dependentTable: { table: 'notification_event', column: 'notification' },
   },
   {

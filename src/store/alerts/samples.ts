@@ -3,8 +3,8 @@ import type {
   AlertEvent,
   AlertNote,
   AlertUpdate,
+  DeferredAlertEvent,
   Delivery,
-  HeldEvent,
   Incident,
   Notification,
 } from '../../core/alert-catalog/types.ts'
@@ -12,7 +12,7 @@ import type { AlertRows, AlertStore, WithoutId } from '../../ports/alert-store.t
 import { loadBundledMigrations, migrate } from '../migrate.ts'
 import { Writer } from '../writer.ts'
 import { SqliteAlertStore } from './alert-store.ts'
-import type { UnreadableAlert } from './sql.ts'
+import type { QuarantinedAlertRow } from './sql.ts'
 
 /** Builds an incoming alert for the tests of the alert tables. */
 export function alertUpdate(name = 'HostDown', overrides: Partial<AlertUpdate> = {}): AlertUpdate {
@@ -37,7 +37,7 @@ export const sampleNote: AlertNote = {
   atMs: 2_000,
 }
 
-export function incident(fingerprint: string, overrides: Partial<Incident> = {}): WithoutId<Incident> {
+export function sampleIncident(fingerprint: string, overrides: Partial<Incident> = {}): WithoutId<Incident> {
   return {
     fingerprint,
     source: 'alertmanager',
@@ -52,12 +52,15 @@ export function incident(fingerprint: string, overrides: Partial<Incident> = {})
   }
 }
 
-export function eventForIncident(incidentId: number, overrides: Partial<AlertEvent> = {}): AlertEvent {
+export function sampleIncidentEvent(incidentId: number, overrides: Partial<AlertEvent> = {}): AlertEvent {
   const kind = overrides.kind ?? 'firing'
   return { incident: incidentId, kind, atMs: 1_000, key: `${incidentId}:${kind}:1000`, ...overrides }
 }
 
-export function heldEvent(key: string, overrides: Partial<HeldEvent> = {}): WithoutId<HeldEvent> {
+export function sampleHeldEvent(
+  key: string,
+  overrides: Partial<DeferredAlertEvent> = {},
+): WithoutId<DeferredAlertEvent> {
   return {
     incident: 1,
     kind: 'firing',
@@ -73,7 +76,7 @@ export function heldEvent(key: string, overrides: Partial<HeldEvent> = {}): With
   }
 }
 
-export function notification(overrides: Partial<Notification> = {}): WithoutId<Notification> {
+export function sampleNotification(overrides: Partial<Notification> = {}): WithoutId<Notification> {
   return {
     receiver: 'ops',
     group: 'g',
@@ -86,7 +89,7 @@ export function notification(overrides: Partial<Notification> = {}): WithoutId<N
   }
 }
 
-export function delivery(overrides: Partial<Delivery> = {}): WithoutId<Delivery> {
+export function sampleDelivery(overrides: Partial<Delivery> = {}): WithoutId<Delivery> {
   return {
     notification: 1,
     channel: 'discord',
@@ -117,7 +120,7 @@ export type InMemoryAlertStore = {
   readonly writer: Writer
   readonly alerts: SqliteAlertStore
   /** The rows that were moved to the quarantine table. */
-  readonly unreadable: UnreadableAlert[]
+  readonly unreadable: QuarantinedAlertRow[]
 }
 
 /** Opens the real alert store on an in-memory SQLite database. */
@@ -130,8 +133,8 @@ export function openInMemoryAlertStore(): InMemoryAlertStore {
 
 /** Opens a new alert store on an existing database, as a restarted process would. */
 export function openAlertStore(database: DatabaseSync): Omit<InMemoryAlertStore, 'database'> {
-  const unreadable: UnreadableAlert[] = []
+  const unreadable: QuarantinedAlertRow[] = []
   const writer = new Writer(database, 'in memory')
-  const settings = { wallMs: () => 77, onUnreadable: (row: UnreadableAlert) => void unreadable.push(row) }
+  const settings = { wallMs: () => 77, onUnreadable: (row: QuarantinedAlertRow) => void unreadable.push(row) }
   return { writer, alerts: new SqliteAlertStore(writer, settings), unreadable }
 }

@@ -4,14 +4,14 @@ import { isRecord } from '../../core/json.ts'
 import { append } from '../../core/large-arrays.ts'
 
 /** An unreadable row of an alert table that was moved to the `quarantine` table. */
-export type UnreadableAlert = { readonly table: string; readonly id: number; readonly reason: string }
+export type QuarantinedAlertRow = { readonly table: string; readonly id: number; readonly reason: string }
 
 /** Runs SQL statements on the alert tables and caches the prepared statements. All methods throw SQLite errors. */
 export class AlertSql {
   readonly #database: DatabaseSync
   readonly #wallMs: () => number
   readonly #statements = new Map<string, StatementSync>()
-  #quarantined: UnreadableAlert[] = []
+  #quarantined: QuarantinedAlertRow[] = []
 
   constructor(database: DatabaseSync, wallMs: () => number) {
     this.#database = database
@@ -56,7 +56,7 @@ export class AlertSql {
   ): T[] {
     for (;;) {
       const decodedRows: T[] = []
-      const unreadableRows: UnreadableAlert[] = []
+      const unreadableRows: QuarantinedAlertRow[] = []
       for (const row of this.rows(sql, ...values)) {
         const decoded = read(row)
         if ('unreadable' in decoded) unreadableRows.push({ table, id: Number(row.id), reason: decoded.unreadable })
@@ -68,13 +68,13 @@ export class AlertSql {
   }
 
   /** Returns the rows that were quarantined since the last call. */
-  takeQuarantined(): readonly UnreadableAlert[] {
+  takeQuarantined(): readonly QuarantinedAlertRow[] {
     const rows = this.#quarantined
     this.#quarantined = []
     return rows
   }
 
-  #quarantine(table: string, rows: readonly UnreadableAlert[]): void {
+  #quarantine(table: string, rows: readonly QuarantinedAlertRow[]): void {
     const columns = this.rows('select name from pragma_table_info(?)', table).map(({ name }) => `'${name}', ${name}`)
     const insertSql = `insert into quarantine (collection, key, value, reason, found_wall_ms) select '${table}', id, json_object(${columns.join(', ')}), ?, ? from ${table} where id = ?`
     for (const { id, reason } of rows) this.run(insertSql, reason, this.#wallMs(), id)

@@ -10,7 +10,13 @@ import {
 } from '../../core/alert-catalog/types.ts'
 import { MemoryAlertStore } from '../../engine/testing/alert-store.ts'
 import type { AlertRows, AlertStore, WithoutId } from '../../ports/alert-store.ts'
-import { delivery, heldEvent, notification, openInMemoryAlertStore, transactOrThrow } from './samples.ts'
+import {
+  openInMemoryAlertStore,
+  sampleDelivery,
+  sampleHeldEvent,
+  sampleNotification,
+  transactOrThrow,
+} from './samples.ts'
 
 /** An operation that is applied to both stores. They must return the same result and end in the same state. */
 type Step = { readonly name: string; readonly run: (rows: AlertRows) => unknown }
@@ -87,11 +93,11 @@ const steps = fc.oneof(
   step(
     'hold',
     fc.tuple(events, fc.record({ receiver, group: fc.constantFrom('g', 'h', 'i'), severity, dueMs: time })),
-    (rows, [[one], more]) => rows.holdEvent(heldEvent('', { ...one, ...more })),
+    (rows, [[one], more]) => rows.holdEvent(sampleHeldEvent('', { ...one, ...more })),
   ),
   step('removeHeld', few, (rows, ids) => rows.removeHeldEvents(ids)),
   step('insertNotification', fc.tuple(receiver, maybe(time), events), (rows, [name, nextStepMs, about]) =>
-    rows.insertNotification(without(notification({ receiver: name, nextStepMs })), about),
+    rows.insertNotification(without(sampleNotification({ receiver: name, nextStepMs })), about),
   ),
   step(
     'updateNotification',
@@ -101,7 +107,7 @@ const steps = fc.oneof(
       if (one.id === undefined) return
       // Callers clear the next step when they close a notification.
       rows.updateNotification({
-        ...notification(),
+        ...sampleNotification(),
         ...one,
         id: own,
         state,
@@ -124,7 +130,7 @@ const steps = fc.oneof(
         createdMs: fc.constant(-1),
       }),
     ),
-    (rows, [about, more]) => rows.insertDelivery(delivery(more), about),
+    (rows, [about, more]) => rows.insertDelivery(sampleDelivery(more), about),
   ),
   step('updateDelivery', fc.tuple(id, fc.constantFrom(...DELIVERY_STATES), time), (rows, [own, state, dueMs]) => {
     const [one] = rows.deliveries([own])

@@ -3,12 +3,12 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { JournalTails, NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
-import { createStoreTempDirectory, openOrFail, putHost, removeDirectory } from '../samples.ts'
+import type { JournalTailStore, NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
+import { createStoreTempDirectory, openOrFail, removeDirectory, sampleHostChange } from '../samples.ts'
 import type { Store } from '../store.ts'
 import { createUnavailableStore } from '../unavailable.ts'
 import { trimToNewestLines } from './limits.ts'
-import { MemoryJournalTails } from './memory-tails.ts'
+import { MemoryJournalTailStore } from './memory-tails.ts'
 
 let directory: string
 let store: Store
@@ -37,12 +37,12 @@ const reboot = (atMs: number, more: Partial<RebootRecord> = {}): RebootRecord =>
   verdict: { cause: 'panic', confidence: 'certain', sentence: `at ${atMs}`, lines: [], missing: [], couldBe: [] },
   ...more,
 })
-function reopen(): JournalTails {
+function reopen(): JournalTailStore {
   store.close()
   store = openOrFail(directory)
   return store.tails
 }
-function flushAll(tails: JournalTails): void {
+function flushAll(tails: JournalTailStore): void {
   for (let outcome = tails.flush(); outcome.ok && outcome.hasMore === true; outcome = tails.flush());
 }
 
@@ -141,7 +141,7 @@ describe('journal tails', () => {
       { ok: true, hasMore: false },
       { ok: true, hasMore: false },
     ])
-    expect(store.commit([putHost('pve1')], [])).toEqual({ ok: true })
+    expect(store.commit([sampleHostChange('pve1')], [])).toEqual({ ok: true })
   })
 
   test('journal tails are buffered in order while the disk is not writable', () => {
@@ -211,7 +211,7 @@ test('the tails on disk and in memory agree regardless of when they are flushed'
     fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
       const own = createStoreTempDirectory()
       const opened = openOrFail(own)
-      const memory = new MemoryJournalTails()
+      const memory = new MemoryJournalTailStore()
       for (const each of steps) {
         for (const tails of [opened.tails, memory]) {
           if (each.do === 'add') tails.add(each.node, each.boot, lines(0, each.n))
@@ -221,7 +221,7 @@ test('the tails on disk and in memory agree regardless of when they are flushed'
           else tails.flush()
         }
       }
-      const shown = (tails: JournalTails) =>
+      const shown = (tails: JournalTailStore) =>
         [PVE1, PVE2].map((one) => ({
           tails: ['a', 'b'].map((boot) => tails.tail(one, boot)),
           kernel: tails.kernelLines(one.node, 3),

@@ -1,10 +1,10 @@
 import type { CommitOutcome } from '../../ports/journal.ts'
-import type { JournalTails, KernelLine, NodeKey, NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
+import type { JournalTailStore, KernelLine, NodeKey, NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
 import { toStoreFailure } from '../failure.ts'
 import type { Writer } from '../writer.ts'
 import { MAX_CHARACTERS_PER_FLUSH, TAIL_LIMITS, trimToNewestLines } from './limits.ts'
-import { MemoryJournalTails, type TailBatch } from './memory-tails.ts'
-import { TailRows } from './tail-rows.ts'
+import { type JournalTailBatch, MemoryJournalTailStore } from './memory-tails.ts'
+import { JournalTailTables } from './tail-rows.ts'
 
 const WRITE_FAILURE_MESSAGE = 'Could not save the journal entries collected from the nodes'
 
@@ -12,14 +12,14 @@ const WRITE_FAILURE_MESSAGE = 'Could not save the journal entries collected from
  * Stores the most recent lines of each node's system journal in the state database, through the shared `Writer`. New
  * data is buffered in memory until it is flushed.
  */
-export class SqliteJournalTails implements JournalTails {
+export class SqliteJournalTailStore implements JournalTailStore {
   readonly #writer: Writer
-  readonly #rows: TailRows
-  readonly #writeBuffer = new MemoryJournalTails()
+  readonly #rows: JournalTailTables
+  readonly #writeBuffer = new MemoryJournalTailStore()
 
   constructor(writer: Writer) {
     this.#writer = writer
-    this.#rows = new TailRows(writer.database)
+    this.#rows = new JournalTailTables(writer.database)
   }
 
   add(node: NodeKey, boot: string, lines: readonly string[]): void {
@@ -69,7 +69,7 @@ export class SqliteJournalTails implements JournalTails {
     return written
   }
 
-  #write({ journals, kernelLines, observations, reboots }: TailBatch): CommitOutcome {
+  #write({ journals, kernelLines, observations, reboots }: JournalTailBatch): CommitOutcome {
     try {
       return this.#writer.write(WRITE_FAILURE_MESSAGE, () => {
         for (const boot of journals) this.#rows.addLines(boot)
@@ -94,6 +94,6 @@ export class SqliteJournalTails implements JournalTails {
   }
 }
 
-function isEmpty({ journals, kernelLines, observations, reboots }: TailBatch): boolean {
+function isEmpty({ journals, kernelLines, observations, reboots }: JournalTailBatch): boolean {
   return journals.length + kernelLines.length + observations.length + reboots.length === 0
 }

@@ -1,5 +1,5 @@
 import type { CommitOutcome } from '../../ports/journal.ts'
-import type { JournalTails, KernelLine, NodeKey, NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
+import type { JournalTailStore, KernelLine, NodeKey, NodeObservation, RebootRecord } from '../../ports/journal-tails.ts'
 import { TAIL_LIMITS, trimToNewestLines } from './limits.ts'
 
 export type BootLines = NodeKey & { readonly boot: string; readonly lines: readonly string[] }
@@ -8,7 +8,7 @@ export type BootLines = NodeKey & { readonly boot: string; readonly lines: reado
  * Keeps the most recent lines of each node's system journal in memory, with the same limits as on disk. It serves as
  * the write buffer, and as a fallback if there is no database.
  */
-export class MemoryJournalTails implements JournalTails {
+export class MemoryJournalTailStore implements JournalTailStore {
   readonly #flushOutcome: CommitOutcome
   /** The journal lines, keyed by node and then by boot ID. The newest boot comes last. */
   readonly #tails = new Map<string, Map<string, BootLines>>()
@@ -87,7 +87,7 @@ export class MemoryJournalTails implements JournalTails {
    * Removes the next batch of data from the buffer and returns it. `characters` is the approximate size limit for the
    * batch's journal lines.
    */
-  dequeueBatch(characters: number): TailBatch {
+  dequeueBatch(characters: number): JournalTailBatch {
     const journals: BootLines[] = []
     let remainingCharacters = characters
     for (const boots of this.#tails.values()) {
@@ -112,7 +112,7 @@ export class MemoryJournalTails implements JournalTails {
   }
 
   /** Puts back a batch that could not be written, ahead of any data that has arrived since. */
-  restoreBatch({ journals, kernelLines, observations, reboots }: TailBatch): void {
+  restoreBatch({ journals, kernelLines, observations, reboots }: JournalTailBatch): void {
     for (const { boot, lines, ...node } of journals) {
       const newerLines = this.tail(node, boot)
       this.#tails.get(toNodeMapKey(node))?.delete(boot)
@@ -128,7 +128,7 @@ export class MemoryJournalTails implements JournalTails {
   }
 }
 
-export type TailBatch = {
+export type JournalTailBatch = {
   readonly journals: readonly BootLines[]
   readonly kernelLines: readonly (KernelLine & { readonly host: string })[]
   readonly observations: readonly NodeObservation[]

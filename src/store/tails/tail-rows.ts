@@ -9,7 +9,7 @@ import type { BootLines } from './memory-tails.ts'
  * Reads and writes the journal tail tables. All methods throw SQLite errors, and writes run in the caller's
  * transaction.
  */
-export class TailRows {
+export class JournalTailTables {
   readonly #prepare: (sql: string) => ReturnType<DatabaseSync['prepare']>
 
   constructor(database: DatabaseSync) {

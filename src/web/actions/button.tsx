@@ -15,7 +15,7 @@ route.subscribe(() => proposedAction.set(undefined))
  * Reports whether to show action buttons. Visitors who are not logged in see them too, and the dialog asks them to log
  * in.
  */
-export function showsActionButtons(): boolean {
+export function shouldShowActionButtons(): boolean {
   return !isKiosk && session.value !== undefined && (session.value.mayAct || session.value.user === undefined)
 }
 
@@ -24,7 +24,7 @@ export function showsActionButtons(): boolean {
  * is set, the button is styled as a link.
  */
 export function ActionButton({ action, isLinkStyle }: { action: Action; isLinkStyle?: boolean }) {
-  if (!showsActionButtons()) return null
+  if (!shouldShowActionButtons()) return null
   return (
     <button
       type="button"

@@ -84,7 +84,7 @@ export function isDangerous(action: Action): boolean {
 }
 
 /** The field of each action that holds the user's free-text note. */
-export const NOTE_FIELD: Partial<Record<Action['order'], 'reason' | 'comment'>> = {
+export const NOTE_FIELD_BY_ACTION: Partial<Record<Action['order'], 'reason' | 'comment'>> = {
   switch: 'reason',
   pause: 'reason',
   maintenance: 'reason',

@@ -1,7 +1,7 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { type Action, PAGE_PATHS, type Preview, type StatusMessage } from '../../api/page.ts'
+import { type Action, type ActionPreview, PAGE_PATHS, type StatusMessage } from '../../api/page.ts'
 import type { Session } from '../../api/session.ts'
-import { type Reply, SLOW_TIMEOUT_MS } from '../data/api-client.ts'
+import { type Reply, SLOW_REQUEST_TIMEOUT_MS } from '../data/api-client.ts'
 import { useObservable } from '../data/observable.ts'
 import { post } from '../data/session.ts'
 import { TextField } from '../parts/fields.tsx'
@@ -9,7 +9,7 @@ import { InlineText, SentenceList, StatusList } from '../parts/text.tsx'
 import { Note } from '../parts/tone.tsx'
 import { LoginForm } from '../screens/login.tsx'
 import { proposeAction, proposedAction } from './button.tsx'
-import { actionLabels, isDangerous, NOTE_FIELD } from './catalog.ts'
+import { actionLabels, isDangerous, NOTE_FIELD_BY_ACTION } from './catalog.ts'
 import { ActionOptions } from './options.tsx'
 import { type ActionResponse, describeActionReply } from './outcome.ts'
 
@@ -39,11 +39,11 @@ function Dialog({ action, session }: { action: Action; session: Session }) {
   // Focus the title instead of a field, because a phone's keyboard would cover the preview.
   useLayoutEffect(() => title.current?.focus(), [session.mayAct, outcome === undefined])
 
-  const send = async ({ path, body }: Preview['call']) => {
+  const send = async ({ path, body }: ActionPreview['call']) => {
     setOutcome('sent')
     // Requests to switch power use the short timeout, because a browser may resend a pending request when its
     // connection breaks. A request that is resent late could start a second power cycle.
-    const timeoutMs = action.order === 'switch' ? undefined : SLOW_TIMEOUT_MS
+    const timeoutMs = action.order === 'switch' ? undefined : SLOW_REQUEST_TIMEOUT_MS
     setOutcome(describeActionReply(await post<ActionResponse>(path, body, timeoutMs)))
   }
   return (
@@ -83,8 +83,8 @@ function Dialog({ action, session }: { action: Action; session: Session }) {
   )
 }
 
-function ConfirmationForm({ action, send }: { action: Action; send: (call: Preview['call']) => void }) {
-  const [previewState, setPreviewState] = useState<{ action: Action; reply: Reply<Preview>; changed?: boolean }>()
+function ConfirmationForm({ action, send }: { action: Action; send: (call: ActionPreview['call']) => void }) {
+  const [previewState, setPreviewState] = useState<{ action: Action; reply: Reply<ActionPreview>; changed?: boolean }>()
   const [note, setNote] = useState('')
   const [typedName, setTypedName] = useState('')
   const [checking, setChecking] = useState(false)
@@ -94,10 +94,10 @@ function ConfirmationForm({ action, send }: { action: Action; send: (call: Previ
     const requestId = ++latestRequestId.current
     setChecking(true)
     // Previewing an action on a guest queries the guest's storage, which is slow if the storage is unreachable.
-    const reply = await post<Preview>(
+    const reply = await post<ActionPreview>(
       PAGE_PATHS.preview,
       previewedAction,
-      'guest' in previewedAction ? SLOW_TIMEOUT_MS : undefined,
+      'guest' in previewedAction ? SLOW_REQUEST_TIMEOUT_MS : undefined,
     )
     if (requestId !== latestRequestId.current) return undefined
     setChecking(false)
@@ -118,7 +118,7 @@ function ConfirmationForm({ action, send }: { action: Action; send: (call: Previ
   const errorMessage =
     previewState?.reply.ok === false ? `${previewState.reply.sentence} Nothing was done.` : preview?.refused?.sentence
   const name = preview?.typeToConfirm
-  const noteField = NOTE_FIELD[action.order]
+  const noteField = NOTE_FIELD_BY_ACTION[action.order]
   const ready =
     previewState?.action === action &&
     !checking &&

@@ -4,7 +4,7 @@ import { Checkbox, SelectField, type SelectOptions } from '../parts/fields.tsx'
 import { POWER_ACTION_LABELS, switchAction } from './catalog.ts'
 
 const HOUR_MS = 3_600_000
-const DURATIONS: SelectOptions<number> = [
+const DURATION_OPTIONS: SelectOptions<number> = [
   [HOUR_MS / 4, '15 minutes'],
   [HOUR_MS, '1 hour'],
   [4 * HOUR_MS, '4 hours'],
@@ -12,7 +12,10 @@ const DURATIONS: SelectOptions<number> = [
   [24 * HOUR_MS, '1 day'],
   [168 * HOUR_MS, '1 week'],
 ]
-const DELAYS: SelectOptions<number> = [5, 10, 15, 30, 60].map((minutes) => [minutes * 60_000, `${minutes} minutes`])
+const DELAY_OPTIONS: SelectOptions<number> = [5, 10, 15, 30, 60].map((minutes) => [
+  minutes * 60_000,
+  `${minutes} minutes`,
+])
 /**
  * The choices for how long an outlet stays off during a power cycle. Each duration exceeds the API request timeout. If
  * the browser resends the request, the first power cycle is still running, so a second one cannot start.
@@ -47,7 +50,7 @@ export function ActionOptions({ action, onChange, refusalCode }: Props) {
               <SelectField<number | 'release'>
                 label="Duration"
                 value={action.untilMs ?? 'release'}
-                options={[...DURATIONS, ['release', 'until turned back on']]}
+                options={[...DURATION_OPTIONS, ['release', 'until turned back on']]}
                 onChange={(untilMs) => onChange({ ...action, untilMs })}
               />
             )}
@@ -79,7 +82,7 @@ export function ActionOptions({ action, onChange, refusalCode }: Props) {
         <SelectField
           label="Duration"
           value={action.forMs ?? 0}
-          options={[...DURATIONS, [0, 'until resumed']]}
+          options={[...DURATION_OPTIONS, [0, 'until resumed']]}
           onChange={(ms) => onChange({ ...action, forMs: ms || undefined })}
         />
       )
@@ -88,7 +91,7 @@ export function ActionOptions({ action, onChange, refusalCode }: Props) {
         <SelectField
           label="Delay"
           value={action.forMs}
-          options={DELAYS}
+          options={DELAY_OPTIONS}
           onChange={(forMs) => onChange({ ...action, forMs })}
         />
       )
@@ -98,7 +101,7 @@ export function ActionOptions({ action, onChange, refusalCode }: Props) {
         <SelectField
           label="Duration"
           value={action.forMs}
-          options={DURATIONS}
+          options={DURATION_OPTIONS}
           onChange={(forMs) => onChange({ ...action, forMs })}
         />
       )
@@ -150,7 +153,7 @@ export function ActionOptions({ action, onChange, refusalCode }: Props) {
             <SelectField
               label="Duration"
               value={action.forMs ?? 0}
-              options={[...DURATIONS, [0, 'permanently']]}
+              options={[...DURATION_OPTIONS, [0, 'permanently']]}
               onChange={(ms) => onChange({ ...action, forMs: ms || undefined })}
             />
             {action.forMs !== undefined && (

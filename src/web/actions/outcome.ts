@@ -15,7 +15,7 @@ export type ActionResponse =
   | { readonly parts: readonly PlanCheckResponse[] }
   | UpdatePlan
 
-const REHEARSAL_TONES = { ok: 'ok', hint: 'warning', failed: 'critical' } as const
+const TONE_BY_CHECK_RESULT = { ok: 'ok', hint: 'warning', failed: 'critical' } as const
 
 export function describeActionReply(reply: Reply<ActionResponse>): readonly StatusMessage[] {
   if (!reply.ok) {
@@ -33,7 +33,7 @@ export function describeActionReply(reply: Reply<ActionResponse>): readonly Stat
   const response = reply.value
   if ('objections' in response) return describeUpdatePlan(response)
   if ('legs' in response) return describeDrillResults(response.legs)
-  if ('parts' in response) return describeRehearsalResults(response.parts)
+  if ('parts' in response) return describePlanCheckResults(response.parts)
   return [{ tone: response.ok ? 'ok' : 'critical', sentence: response.sentence }]
 }
 
@@ -53,11 +53,14 @@ function describeUpdatePlan(plan: UpdatePlan): readonly StatusMessage[] {
 }
 
 /** Lists the results of a rehearsal. Failures come first, so that none is hidden below a screenful of successes. */
-function describeRehearsalResults(checks: readonly PlanCheckResponse[]): readonly StatusMessage[] {
+function describePlanCheckResults(checks: readonly PlanCheckResponse[]): readonly StatusMessage[] {
   return (['failed', 'hint', 'ok'] as const).flatMap((result) =>
     checks
       .filter((check) => check.result === result)
-      .map(({ about, sentence }) => ({ tone: REHEARSAL_TONES[result], sentence: `${about}: ${result}. ${sentence}` })),
+      .map(({ about, sentence }) => ({
+        tone: TONE_BY_CHECK_RESULT[result],
+        sentence: `${about}: ${result}. ${sentence}`,
+      })),
   )
 }
 

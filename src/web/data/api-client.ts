@@ -15,7 +15,7 @@ type Options = {
 
 const TIMEOUT_MS = 15_000
 /** The timeout for requests that wait for other systems, such as an audit, a drill or the inspection of a node. */
-export const SLOW_TIMEOUT_MS = 180_000
+export const SLOW_REQUEST_TIMEOUT_MS = 180_000
 
 /** Makes an API path relative, because a proxy may serve the page under a sub-path. */
 export const toRelativeUrl = (path: string) => `.${path}`

@@ -21,7 +21,7 @@ const POLL_MS = 1_000
 const MAX_LAG_MS = 1_500
 /** The age at which data is treated as stale. It leaves enough time to fall back to polling when the stream lags. */
 const STALE_AFTER_MS = STREAM_HEARTBEAT_MS + 2 * MAX_LAG_MS
-const RETRY_STREAM_MS = 30_000
+const STREAM_RETRY_DELAY_MS = 30_000
 
 /** The current overview. `problem` is the reason why the last request for it failed. */
 export const liveOverview = new Observable<{ readonly overview?: Overview; readonly problem?: string }>({})
@@ -81,7 +81,7 @@ export function startLiveUpdates(): void {
     controller = new AbortController()
     if (!mayRead) lastUpdate = undefined
     liveOverview.set(mayRead ? liveOverview.value : {})
-    if (!document.hidden) void (mayRead ? followUpdates : awaitAccess)(controller.signal)
+    if (!document.hidden) void (mayRead ? followUpdates : pollUntilAuthorized)(controller.signal)
   }
   const reconnect = () => {
     if (!document.hidden) void refreshSession()
@@ -99,8 +99,8 @@ export function startLiveUpdates(): void {
 }
 
 /** Polls the session until read access is granted, so that an unattended display recovers without a page reload. */
-async function awaitAccess(signal: AbortSignal): Promise<void> {
-  for (await sleep(RETRY_STREAM_MS); !signal.aborted; await sleep(RETRY_STREAM_MS)) await refreshSession()
+async function pollUntilAuthorized(signal: AbortSignal): Promise<void> {
+  for (await sleep(STREAM_RETRY_DELAY_MS); !signal.aborted; await sleep(STREAM_RETRY_DELAY_MS)) await refreshSession()
 }
 
 /**
@@ -114,7 +114,7 @@ async function followUpdates(signal: AbortSignal): Promise<void> {
     // The first attempt uses a short timeout, in case the connection is dead. A retry uses the longer default timeout,
     // in case the network is merely slow.
     const timeoutMs = lastUpdate !== undefined && liveOverview.value.problem === undefined ? STALE_AFTER_MS : undefined
-    const reply = await callApi<OverviewUpdate>(withLastVersion(PAGE_PATHS.overview), { signal, timeoutMs })
+    const reply = await callApi<OverviewUpdate>(appendVersionQuery(PAGE_PATHS.overview), { signal, timeoutMs })
     if (isDenied(reply)) await refreshSession()
     if (signal.aborted) return
     if (reply.ok) {
@@ -122,7 +122,7 @@ async function followUpdates(signal: AbortSignal): Promise<void> {
       receiveUpdate(reply.value)
       if (performance.now() >= streamAtMs) {
         const endReason = await streamUpdates(reply.value.now, signal)
-        if (endReason === 'unusable') streamAtMs = performance.now() + RETRY_STREAM_MS
+        if (endReason === 'unusable') streamAtMs = performance.now() + STREAM_RETRY_DELAY_MS
       }
     } else {
       liveOverview.set({ ...liveOverview.value, problem: reply.sentence })
@@ -141,7 +141,7 @@ type StreamEndReason = 'closed' | 'unusable' | 'aborted'
 function streamUpdates(openedAt: ServerTimeMs, signal: AbortSignal): Promise<StreamEndReason> {
   return new Promise((resolve) => {
     const offsetMs = openedAt - performance.now()
-    const source = new EventSource(toRelativeUrl(withLastVersion(PAGE_PATHS.stream)))
+    const source = new EventSource(toRelativeUrl(appendVersionQuery(PAGE_PATHS.stream)))
     const end = (endReason: StreamEndReason) => {
       clearTimeout(timer)
       signal.removeEventListener('abort', abort)
@@ -173,7 +173,7 @@ function receiveUpdate(update: OverviewUpdate): void {
   liveOverview.set({ overview })
 }
 
-const withLastVersion = (path: string) =>
+const appendVersionQuery = (path: string) =>
   lastUpdate === undefined ? path : `${path}?after=${encodeURIComponent(lastUpdate.version)}`
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms))

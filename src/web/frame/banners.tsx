@@ -8,7 +8,7 @@ import { InlineText } from '../parts/text.tsx'
  * Warns that notifications are not being delivered. The banner is at the very top of the page, because the user may be
  * missing alerts.
  */
-export function UndeliveredBanner({ messages }: { messages: readonly StatusMessage[] }) {
+export function DeliveryFailureBanner({ messages }: { messages: readonly StatusMessage[] }) {
   if (messages.length === 0) return null
   return (
     <section

@@ -53,7 +53,7 @@ export function Headline({ overview, stale }: Props) {
 }
 
 /** Shows the overall state in one line, on the screens that have their own heading. */
-export function BriefHeadline({ overview, stale }: Props) {
+export function CompactHeadline({ overview, stale }: Props) {
   const { headline, problems, powerFailure } = overview
   const tone = stale ? 'unknown' : headline.tone
   const otherProblemCount = problems.filter(

@@ -18,11 +18,11 @@ import { GuestScreen } from '../screens/guest.tsx'
 import { GuestsScreen } from '../screens/guests.tsx'
 import { HostScreen } from '../screens/host/host.tsx'
 import { LoginScreen } from '../screens/login.tsx'
-import { MoreScreen } from '../screens/more.tsx'
+import { OverflowMenuScreen } from '../screens/more.tsx'
 import { PowerPlanScreen } from '../screens/power-plan.tsx'
 import { StorageScreen } from '../screens/storage.tsx'
-import { ConnectionBanner, UndeliveredBanner } from './banners.tsx'
-import { BriefHeadline, Headline, HeadlineAnnouncer } from './headline.tsx'
+import { ConnectionBanner, DeliveryFailureBanner } from './banners.tsx'
+import { CompactHeadline, Headline, HeadlineAnnouncer } from './headline.tsx'
 import { TopBar } from './top-bar.tsx'
 
 /**
@@ -62,7 +62,7 @@ export function Page() {
 
   return (
     <div class={stale || overview?.watchdog.stale ? 'stale' : undefined}>
-      <UndeliveredBanner messages={overview?.undelivered ?? []} />
+      <DeliveryFailureBanner messages={overview?.undelivered ?? []} />
       <header class="top">
         <button type="button" class="skip" onClick={() => main.current?.focus()}>
           Skip to content
@@ -80,7 +80,7 @@ export function Page() {
             {currentRoute.screen === '' ? (
               <Headline overview={overview} stale={stale} />
             ) : (
-              <BriefHeadline overview={overview} stale={stale} />
+              <CompactHeadline overview={overview} stale={stale} />
             )}
             {painted && (
               <Screen key={`${currentRoute.screen}/${currentRoute.id}`} {...currentRoute} overview={overview} />
@@ -134,7 +134,7 @@ function Screen({ screen, id, overview }: Route & { overview: Overview }) {
     case 'storage':
       return <StorageScreen />
     case 'more':
-      return <MoreScreen overview={overview} />
+      return <OverflowMenuScreen overview={overview} />
     case 'ups':
       return <PowerPlanScreen overview={overview} />
     case 'events':

@@ -3,7 +3,7 @@ import { formatElapsed } from '../../api/text/ups-plan.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { POSTPONE_ACTION } from '../actions/catalog.ts'
 import { getRemainingMs } from '../data/live.ts'
-import { BatteryFigures } from '../overview/ups.tsx'
+import { BatteryStats } from '../overview/ups.tsx'
 
 /** Shows a countdown to the next shutdown stage of the power failure plan. */
 export function StageCountdown({ overview: { powerFailure, mode } }: { overview: Overview }) {
@@ -25,7 +25,7 @@ export function Battery({ unit, showName }: { unit: UpsUnitRow; showName: boolea
   return (
     <div class="tight">
       {showName && <b>{unit.name}</b>}
-      <BatteryFigures unit={unit} />
+      <BatteryStats unit={unit} />
     </div>
   )
 }

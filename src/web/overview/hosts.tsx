@@ -6,7 +6,7 @@ import { formatApproximateAge } from '../data/live.ts'
 import { isKiosk, linkTo } from '../data/route.ts'
 import { Card } from '../parts/card.tsx'
 import { matchesSearch, TextField } from '../parts/fields.tsx'
-import { DaysBar, formatAvailability } from '../parts/history-bar.tsx'
+import { DailyAvailabilityBar, formatAvailability } from '../parts/history-bar.tsx'
 import { InlineText, joinWithDots } from '../parts/text.tsx'
 import { Badge, Gauge } from '../parts/tone.tsx'
 import { VirtualList } from '../parts/virtual-list.tsx'
@@ -65,7 +65,7 @@ function HostLine({ host }: { host: HostRow }) {
           <p>
             <span class="dim">30 d</span> {formatAvailability(availability.ratio)}
           </p>
-          <DaysBar {...availability} />
+          <DailyAvailabilityBar {...availability} />
         </div>
       </div>
       <div class="remarks tight dim">

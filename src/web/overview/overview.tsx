@@ -17,7 +17,7 @@ const MAX_EVENTS = 5
  * If there are more hosts than this, the host list moves to the bottom of the page. Otherwise, phone users would have
  * to scroll past a long list to reach the Pause button.
  */
-const MAX_HOSTS_ON_TOP = 40
+const LONG_HOST_LIST_THRESHOLD = 40
 
 /** The main screen, which shows the whole site with failures first. */
 export function OverviewScreen({ overview }: { overview: Overview }) {
@@ -67,7 +67,7 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
       </div>
     )
   }
-  const manyHosts = hosts.length > MAX_HOSTS_ON_TOP
+  const manyHosts = hosts.length > LONG_HOST_LIST_THRESHOLD
   return (
     <>
       <Problems {...overview} />

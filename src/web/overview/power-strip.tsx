@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import type { DeviceRow, OutletRow } from '../../api/page.ts'
 import { formatOutletName, formatWatts } from '../../api/text/power.ts'
-import { ActionButton, proposeAction, showsActionButtons } from '../actions/button.tsx'
+import { ActionButton, proposeAction, shouldShowActionButtons } from '../actions/button.tsx'
 import { switchAction } from '../actions/catalog.ts'
 import { Card } from '../parts/card.tsx'
 import { InlineText, joinWithDots } from '../parts/text.tsx'
@@ -95,7 +95,7 @@ function OutletTile({ outlet, stale }: { outlet: OutletRow; stale: boolean }) {
       </span>
     </>
   )
-  if (!showsActionButtons()) return <div class="outlet">{content}</div>
+  if (!shouldShowActionButtons()) return <div class="outlet">{content}</div>
   return (
     <button
       type="button"

@@ -7,7 +7,7 @@ import { Card, DefinitionList } from '../parts/card.tsx'
 import { InlineText, joinWithDots } from '../parts/text.tsx'
 import { VirtualList } from '../parts/virtual-list.tsx'
 
-const MAX_VISIBLE_PROOFS = 12
+const MAX_VISIBLE_TEST_RESULTS = 12
 
 /** Shows whether automatic recovery is armed, and when recovery was last verified for each host. */
 export function RecoveryCard({ mode, requests, hosts }: Pick<Overview, 'mode' | 'requests' | 'hosts'>) {
@@ -29,8 +29,8 @@ export function RecoveryCard({ mode, requests, hosts }: Pick<Overview, 'mode' | 
           [
             'Last verified',
             joinWithDots(
-              ...proofs.slice(0, MAX_VISIBLE_PROOFS),
-              proofs.length > MAX_VISIBLE_PROOFS && `${proofs.length - MAX_VISIBLE_PROOFS} more`,
+              ...proofs.slice(0, MAX_VISIBLE_TEST_RESULTS),
+              proofs.length > MAX_VISIBLE_TEST_RESULTS && `${proofs.length - MAX_VISIBLE_TEST_RESULTS} more`,
             ),
           ],
           [

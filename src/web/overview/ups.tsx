@@ -37,12 +37,12 @@ function UpsUnitStatus({ unit }: { unit: UpsUnitRow }) {
         </span>
       </p>
       {!unit.heard && <Note tone="warning">{unit.why ?? 'The UPS is not responding.'}</Note>}
-      <BatteryFigures unit={unit} />
+      <BatteryStats unit={unit} />
     </div>
   )
 }
 
-export function BatteryFigures({ unit }: { unit: UpsUnitRow }) {
+export function BatteryStats({ unit }: { unit: UpsUnitRow }) {
   const { tone, chargePercent, runtimeMs } = unit
   // The runtime is the UPS's estimate and not a countdown, so it is shown without seconds.
   const figures = [

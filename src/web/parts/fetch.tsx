@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { ServerTimeMs } from '../../api/page.ts'
-import { callApi, SLOW_TIMEOUT_MS } from '../data/api-client.ts'
+import { callApi, SLOW_REQUEST_TIMEOUT_MS } from '../data/api-client.ts'
 import { formatServerAge, serverNow } from '../data/live.ts'
 import { session } from '../data/session.ts'
 import { Note } from './tone.tsx'
@@ -22,7 +22,7 @@ type Options = {
   readonly refreshIntervalMs?: number
   /** The data is also fetched again whenever this value changes. */
   readonly refetchKey?: unknown
-  /** Whether to use `SLOW_TIMEOUT_MS`, for API routes that wait for other systems. */
+  /** Whether to use `SLOW_REQUEST_TIMEOUT_MS`, for API routes that wait for other systems. */
   readonly useLongTimeout?: boolean
   /** Returns a suffix to append to the path, such as a start time. It is called again for each request. */
   readonly query?: () => string
@@ -53,7 +53,7 @@ export function useFetch<Value>(
       merge({ isLoading: true })
       const reply = await callApi<Value>(path + (suffix.current?.() ?? ''), {
         signal: controller.signal,
-        timeoutMs: useLongTimeout ? SLOW_TIMEOUT_MS : undefined,
+        timeoutMs: useLongTimeout ? SLOW_REQUEST_TIMEOUT_MS : undefined,
       })
       if (controller.signal.aborted) return
       merge({

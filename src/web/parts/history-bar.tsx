@@ -1,36 +1,38 @@
 import { useMemo } from 'preact/hooks'
-import { DAY_SYMBOLS, HISTORY_BAR_ROUNDS, type HostRow, ROUND_SYMBOLS } from '../../api/page.ts'
+import { AVAILABILITY_SYMBOLS, type HostRow, PROBE_HISTORY_LENGTH, PROBE_RESULT_SYMBOLS } from '../../api/page.ts'
 import { formatCount, formatDurationText } from '../../core/format.ts'
 import type { Tone } from './tone.tsx'
 
 /** Worse results are drawn as taller marks, so that a bar can be read without relying on colour. */
 const MARK_HEIGHTS: Readonly<Record<Tone, number>> = { unknown: 6, ok: 6, info: 7, warning: 8, critical: 10 }
 
-const ROUND_TONES: Readonly<Record<string, Tone>> = {
-  [ROUND_SYMBOLS.all]: 'ok',
-  [ROUND_SYMBOLS.some]: 'warning',
-  [ROUND_SYMBOLS.none]: 'critical',
+const TONE_BY_ROUND_SYMBOL: Readonly<Record<string, Tone>> = {
+  [PROBE_RESULT_SYMBOLS.all]: 'ok',
+  [PROBE_RESULT_SYMBOLS.some]: 'warning',
+  [PROBE_RESULT_SYMBOLS.none]: 'critical',
 }
-const DAY_TONES: Readonly<Record<string, Tone>> = {
-  [DAY_SYMBOLS.up]: 'ok',
-  [DAY_SYMBOLS.planned]: 'info',
-  [DAY_SYMBOLS.brief]: 'warning',
-  [DAY_SYMBOLS.down]: 'critical',
+const TONE_BY_DAY_SYMBOL: Readonly<Record<string, Tone>> = {
+  [AVAILABILITY_SYMBOLS.up]: 'ok',
+  [AVAILABILITY_SYMBOLS.planned]: 'info',
+  [AVAILABILITY_SYMBOLS.brief]: 'warning',
+  [AVAILABILITY_SYMBOLS.down]: 'critical',
 }
 
 /** Draws one mark for each probe round, with the newest on the right. */
-export function RoundsBar({ answers }: Pick<HostRow, 'answers'>) {
-  const replies = [...answers].filter((round) => round === ROUND_SYMBOLS.all || round === ROUND_SYMBOLS.some).length
+export function ProbeHistoryBar({ answers }: Pick<HostRow, 'answers'>) {
+  const replies = [...answers].filter(
+    (round) => round === PROBE_RESULT_SYMBOLS.all || round === PROBE_RESULT_SYMBOLS.some,
+  ).length
   const label = `Responded to ${replies} of the last ${formatCount(answers.length, 'check')}`
-  return <HistoryBar symbols={answers.padStart(HISTORY_BAR_ROUNDS)} tones={ROUND_TONES} label={label} />
+  return <HistoryBar symbols={answers.padStart(PROBE_HISTORY_LENGTH)} tones={TONE_BY_ROUND_SYMBOL} label={label} />
 }
 
 /** Draws one mark for each of the last 30 days, with today on the right. */
-export function DaysBar({ days, downMs }: HostRow['availability']) {
+export function DailyAvailabilityBar({ days, downMs }: HostRow['availability']) {
   return (
     <HistoryBar
       symbols={days}
-      tones={DAY_TONES}
+      tones={TONE_BY_DAY_SYMBOL}
       label={`${describeDowntime(downMs)} in the last ${days.length} days`}
     />
   )

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 
-const ROWS_IN_BLOCK = 4
+const ROWS_PER_BLOCK = 4
 /**
  * The number of rows at the top of a list that are always rendered, so that the browser's in-page search finds them.
  */
@@ -34,9 +34,9 @@ export function VirtualTableBody<Item>({ items, renderRow }: Props<Item>) {
 
 function renderLazyBlocks<Item>({ items, renderRow }: Props<Item>, tag: 'ul' | 'tbody') {
   const blocks = []
-  for (let start = ALWAYS_RENDERED_ROWS; start < items.length; start += ROWS_IN_BLOCK) {
+  for (let start = ALWAYS_RENDERED_ROWS; start < items.length; start += ROWS_PER_BLOCK) {
     blocks.push(
-      <RowBlock key={start} items={items.slice(start, start + ROWS_IN_BLOCK)} renderRow={renderRow} tag={tag} />,
+      <RowBlock key={start} items={items.slice(start, start + ROWS_PER_BLOCK)} renderRow={renderRow} tag={tag} />,
     )
   }
   return blocks

@@ -50,14 +50,14 @@ export function EventsScreen({ host: initialHost, overview }: { host: string; ov
             label="Host"
             value={host}
             onChange={setHost}
-            options={optionsWithAll([host, ...overview.hosts.map(({ id }) => id)])}
+            options={buildFilterOptions([host, ...overview.hosts.map(({ id }) => id)])}
           />
           <SelectField label="Severity" value={rank} onChange={setRank} options={SEVERITY_OPTIONS} />
           <SelectField
             label="Code"
             value={code}
             onChange={setCode}
-            options={optionsWithAll([code, ...(events ?? []).map((event) => event.code)])}
+            options={buildFilterOptions([code, ...(events ?? []).map((event) => event.code)])}
           />
           <TextField label="Search" value={search} onChange={setSearch} />
         </div>
@@ -78,7 +78,7 @@ export function EventsScreen({ host: initialHost, overview }: { host: string; ov
   )
 }
 
-function optionsWithAll(names: readonly string[]): SelectOptions<string> {
+function buildFilterOptions(names: readonly string[]): SelectOptions<string> {
   return [...new Set(['', ...names])].sort().map((name) => [name, name || 'all'])
 }
 

@@ -5,7 +5,7 @@ import { listScreenLinks } from '../frame/top-bar.tsx'
 import { Icon } from '../parts/icon.tsx'
 
 /** Lists the screens that do not fit into a phone's tab bar. */
-export function MoreScreen({ overview }: { overview: Overview }) {
+export function OverflowMenuScreen({ overview }: { overview: Overview }) {
   const links = [
     ...listScreenLinks(overview)
       .filter(({ isSecondary }) => isSecondary)

@@ -5,7 +5,7 @@
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { OFF_SEND_DEADLINE_MS } from '../../../src/core/state/features/power.ts'
+import { OFF_COMMAND_SEND_DEADLINE_MS } from '../../../src/core/state/features/power.ts'
 import { PROGRAM_FROM_SOURCE } from '../../faces/program.ts'
 import { Etcd } from '../../peers/etcd.ts'
 import type { DaemonProcess } from '../site/daemon-process.ts'
@@ -143,7 +143,7 @@ let faults = 0
 function countOffs(): void {
   for (const { methods, arguments: given, child, realMs } of lab.strip('strip').queries()) {
     if (!methods.includes('set_relay_state') || !JSON.stringify(given).includes('"state":0')) continue
-    const isCounted = offs.some((off) => off.child === child && realMs - off.realMs < OFF_SEND_DEADLINE_MS)
+    const isCounted = offs.some((off) => off.child === child && realMs - off.realMs < OFF_COMMAND_SEND_DEADLINE_MS)
     if (!isCounted) offs.push({ child, realMs })
   }
 }
@@ -156,14 +156,15 @@ function twoHands(): number[][] {
     .map((line) => line.split(' ').map(Number))
   return calls.filter(([pid, outlet, atMs = 0]) =>
     calls.some(
-      ([other, at, thenMs = 0]) => other !== pid && at === outlet && Math.abs(atMs - thenMs) < 2 * OFF_SEND_DEADLINE_MS,
+      ([other, at, thenMs = 0]) =>
+        other !== pid && at === outlet && Math.abs(atMs - thenMs) < 2 * OFF_COMMAND_SEND_DEADLINE_MS,
     ),
   )
 }
 
 /**
- * As a supervisor and an operator would. A watchdog that has lost three rounds exits, and one that loses observation of another
- * host right after an OFF rightly doubts the outlet.
+ * As a supervisor and an operator would. A watchdog that has lost three rounds exits, and one that loses observation of
+ * another host right after an OFF rightly doubts the outlet.
  */
 async function lookAfter(): Promise<void> {
   for (const watchdog of watchdogs) if (!watchdog.daemon.running) watchdog.start()

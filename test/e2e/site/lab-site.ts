@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import type { TestContext } from 'vitest'
 import { stringify } from 'yaml'
 import { LAB_CREDENTIALS, type Lab, type LabOptions, startLab } from '../../../src/lab/servers/index.ts'
-import { FREE_PORTS, reserveSubnet } from '../../../src/lab/testing/network.ts'
+import { EPHEMERAL_PORTS, reserveSubnet } from '../../../src/lab/testing/network.ts'
 import type { WorldSpec } from '../../../src/lab/world/index.ts'
 import { type DaemonOptions, DaemonProcess } from './daemon-process.ts'
 import { slowness } from './slowness.ts'
@@ -61,7 +61,7 @@ export class LabSite {
 
   static async open(options: Partial<LabOptions> = {}): Promise<LabSite> {
     const network = await reserveSubnet()
-    const lab = await startLab({ spec: smallLab(), ports: FREE_PORTS, network, ...options })
+    const lab = await startLab({ spec: smallLab(), ports: EPHEMERAL_PORTS, network, ...options })
     const site = new LabSite(lab, network, mkdtempSync(join(tmpdir(), 'watchdog-e2e-')), await slowness())
     mkdirSync(site.stateDirectory)
     writeFileSync(site.passwordFile, `${(options.credentials ?? LAB_CREDENTIALS).password}\n`, { mode: 0o600 })

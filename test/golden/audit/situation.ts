@@ -13,7 +13,7 @@ import type { HaStatus } from '../../../src/core/cluster/types.ts'
 import type { Row } from '../../../src/core/lenient-parse.ts'
 import type { NodeWatchdogFacts } from '../../../src/core/node-watchdog/inspection.ts'
 import { nodeFactsFixture } from '../../../src/core/node-watchdog/testing/observations.ts'
-import { readGuestNeeds } from '../../../src/core/placement/guest-needs.ts'
+import { parseGuestRequirements } from '../../../src/core/placement/guest-needs.ts'
 import type { DisarmRow } from '../../../src/core/state/features/disarm.ts'
 
 /** One test case. It lists the differences from a freshly installed home lab that does not use HA. */
@@ -50,7 +50,7 @@ export function inputOf(situation: Situation): AuditInput {
   const rows = Object.entries(guests).map(([vmid, { node }]) => guest(Number(vmid), node))
   const configs = Object.entries(guests).map(([vmid, { address, config: given = {} }]) => [
     `qemu/${vmid}`,
-    buildGuestConfig({ addresses: [address], startNeeds: readGuestNeeds(given) }),
+    buildGuestConfig({ addresses: [address], startNeeds: parseGuestRequirements(given) }),
   ])
   const lrms = nodes.map((node) =>
     active.includes(node) ? { ...lrm(node, 'active'), watchdog: 'active' as const } : lrm(node),

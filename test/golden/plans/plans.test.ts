@@ -5,7 +5,7 @@ import { parseStateSnapshot } from '../../../src/api/state-snapshot.ts'
 import { renderPlan } from '../../../src/cli/render/plan.ts'
 import { createPainter } from '../../../src/cli/text/paint.ts'
 import { previewNextDecision } from '../../../src/core/plan/plan.ts'
-import { createStateSnapshot, toExportedSituation } from '../../../src/core/plan/snapshot.ts'
+import { createStateSnapshot, toExportedSnapshot } from '../../../src/core/plan/snapshot.ts'
 import { EMPTY_SNAPSHOT } from '../../../src/core/state/initial.ts'
 import { toStoredState } from '../../../src/core/state/stored-names.ts'
 import { NOON, SITUATIONS } from './situations.ts'
@@ -22,7 +22,7 @@ describe('plans', () => {
     const expected = here(`./${name}.txt`)
 
     it(`${name}: the stored situation is current, and its plan matches the golden file`, () => {
-      const json = `${JSON.stringify(toExportedSituation(state, NOON), null, 1)}\n`
+      const json = `${JSON.stringify(toExportedSnapshot(state, NOON), null, 1)}\n`
       if (update) writeFileSync(file, json)
       expect(existsSync(file), `${file} is missing: UPDATE_GOLDEN=1`).toBe(true)
       const [stored, built] = [JSON.parse(readFileSync(file, 'utf8')), JSON.parse(json)]

@@ -3,7 +3,7 @@ import { KasaDevice } from '../../../src/drivers/power/kasa/device.ts'
 import { schema } from '../../../src/drivers/power/kasa/driver.ts'
 import { realRuntime } from '../../../src/drivers/power/kasa/runtime.ts'
 import { LAB_CREDENTIALS, type LabOptions, startLab } from '../../../src/lab/servers/index.ts'
-import { FREE_PORTS, reserveSubnet } from '../../../src/lab/testing/network.ts'
+import { EPHEMERAL_PORTS, reserveSubnet } from '../../../src/lab/testing/network.ts'
 import { homeLab } from '../../../src/lab/world/index.ts'
 
 export const never = new AbortController().signal
@@ -17,7 +17,7 @@ const network = await reserveSubnet()
 export async function kasaBench(options: Partial<LabOptions> = {}, settings: object = {}) {
   process.env.BENCH_PASSWORD = LAB_CREDENTIALS.password
   const spec = { ...homeLab(), hosts: homeLab().hosts.slice(0, 1) }
-  const lab = await startLab({ spec, network, ports: FREE_PORTS, kasaModel: 'P316M', ...options })
+  const lab = await startLab({ spec, network, ports: EPHEMERAL_PORTS, kasaModel: 'P316M', ...options })
   const strip = lab.strip('strip')
   const clock = { monoMs: 0 }
   const parsed = schema.parse({

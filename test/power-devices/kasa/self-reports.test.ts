@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest'
-import { FREE_PORTS } from '../../../src/lab/testing/network.ts'
+import { EPHEMERAL_PORTS } from '../../../src/lab/testing/network.ts'
 import { kasaBench, never } from './bench.ts'
 
 test('a Tapo plug that does not respond after a power loss is woken by a discovery datagram', async () => {
-  const ports = { ...FREE_PORTS, klapDiscovery: 20_002 }
+  const ports = { ...EPHEMERAL_PORTS, klapDiscovery: 20_002 }
   const { lab, strip, device } = await kasaBench({ kasaModel: 'P110', ports })
   strip.set({ httpClosedUntilDiscovery: true })
   for (const each of lab.world.strips) each.bootCount += 1

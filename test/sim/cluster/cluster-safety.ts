@@ -1,7 +1,7 @@
 import { MAX_CLUSTER_VIEW_AGE_MS } from '../../../src/core/guards/cluster.ts'
 import type { HostPolicy } from '../../../src/core/state/policy.ts'
 import type { Instant } from '../../../src/core/time.ts'
-import { neededVotes, presentVotes } from '../../../src/lab/world/cluster/quorum.ts'
+import { countPresentVotes, quorumThreshold } from '../../../src/lab/world/cluster/quorum.ts'
 import { findNode } from '../../../src/lab/world/index.ts'
 import type { Simulation } from '../simulation.ts'
 
@@ -44,8 +44,8 @@ function costs(sim: Simulation, host: HostPolicy): string | undefined {
   if (found === undefined) return undefined
   const { cluster, node } = found
   if (!node.quorate || sim.nowMs - node.quorumSinceMs <= MAX_CLUSTER_VIEW_AGE_MS + 10_000) return undefined
-  const rest = presentVotes(cluster, node) - node.votes
-  return rest < neededVotes(cluster) ? 'although it votes and the rest would lose quorum' : undefined
+  const rest = countPresentVotes(cluster, node) - node.votes
+  return rest < quorumThreshold(cluster) ? 'although it votes and the rest would lose quorum' : undefined
 }
 
 /** Forbids the OFF if the freshest truthful view shows HA moving a service of another host. */

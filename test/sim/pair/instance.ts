@@ -109,7 +109,7 @@ export class Instance {
     engine.start([])
     this.pair.start(undefined)
     void new program.RoundScheduler(engine, clock, prober, () => {}).run()
-    void new program.DeviceChecks(engine, clock, shared.queues).run()
+    void new program.PeriodicDeviceChecker(engine, clock, shared.queues).run()
   }
 
   kill(): void {

@@ -54,7 +54,7 @@ const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'the successor forgets that an OFF may still leave',
-    edits: edit('pair/decide.ts', 'extendPendingOffDeadlines(draftAfter)', 'void 0'),
+    edits: edit('pair/decide.ts', 'extendOffCommandDeadlines(draftAfter)', 'void 0'),
     first: 'an OFF that lands after',
   },
   {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { OFF_SEND_DEADLINE_MS } from '../../../src/core/state/features/power.ts'
+import { OFF_COMMAND_SEND_DEADLINE_MS } from '../../../src/core/state/features/power.ts'
 import type { HostPolicy, Policy } from '../../../src/core/state/policy.ts'
 import { POLICY } from '../../../src/engine/testing/fakes.ts'
 import { advanceTo, applyLabAction, createWorld, type Outlet, sendRelayCommand } from '../../../src/lab/world/index.ts'
@@ -115,7 +115,7 @@ export class Site {
 
   sent({ name }: Instance, op: string, outlet: string): void {
     const atMs = this.time.nowMs
-    const led = this.etcd.leader === name || atMs - (this.#ledMs.get(name) ?? -HOUR_MS) < OFF_SEND_DEADLINE_MS
+    const led = this.etcd.leader === name || atMs - (this.#ledMs.get(name) ?? -HOUR_MS) < OFF_COMMAND_SEND_DEADLINE_MS
     this.commands.push({ by: name, op, outlet, atMs, led })
     this.note(`${name} sends ${op} ${outlet}`)
     advanceTo(this.world, atMs)

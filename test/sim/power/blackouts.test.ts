@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { planNeedsHaDisarmed } from '../../../src/core/queries/plan-progress.ts'
+import { mustKeepHaDisarmed } from '../../../src/core/queries/plan-progress.ts'
 import { arbitrarySite, begin } from './arbitrary-site.ts'
 import { trouble } from './morning.ts'
 import type { PowerNight } from './power-night.ts'
@@ -121,11 +121,11 @@ test('a node that has responded since a blackout gets no boot grace when it dies
 
 test('the plan needs HA disarmed from the power failure until its nodes are back', () => {
   const site = night()
-  const isNeeded = () => planNeedsHaDisarmed(site.state, 'main')
+  const isNeeded = () => mustKeepHaDisarmed(site.state, 'main')
   expect(isNeeded()).toBe(false)
   site.world.mains(false)
   site.run(MINUTE)
-  expect([isNeeded(), planNeedsHaDisarmed(site.state, 'other')]).toEqual([true, false])
+  expect([isNeeded(), mustKeepHaDisarmed(site.state, 'other')]).toEqual([true, false])
   site.run(20 * MINUTE)
   site.world.mains(true)
   expect(site.until(() => !isNeeded(), HOUR)).toBe(true)

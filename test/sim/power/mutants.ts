@@ -29,7 +29,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'a UPS that is not responding counts as mains',
     edits: edit(
       'queries/supply.ts',
-      "return noReplyMs <= batteryEmptyAfterMs(row) ? 'battery' : 'unknown'",
+      "return noReplyMs <= estimateMaxBatteryRuntimeMs(row) ? 'battery' : 'unknown'",
       "return 'mains'",
     ),
     first: 'a UPS that stops responding on battery',
@@ -38,7 +38,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'the battery of a UPS that is not responding lasts for ever',
     edits: edit(
       'queries/supply.ts',
-      "return noReplyMs <= batteryEmptyAfterMs(row) ? 'battery' : 'unknown'",
+      "return noReplyMs <= estimateMaxBatteryRuntimeMs(row) ? 'battery' : 'unknown'",
       "return 'battery'",
     ),
     first: 'a UPS that stops responding on battery',
@@ -75,8 +75,8 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     name: 'the battery budget is ignored',
     edits: edit(
       'ups/timing/due.ts',
-      'triggerDueReason(stage, battery) ?? budgetDueReason(input, index, battery)',
-      'triggerDueReason(stage, battery)',
+      'checkStageThresholds(stage, battery) ?? checkRuntimeBudget(input, index, battery)',
+      'checkStageThresholds(stage, battery)',
     ),
     first: 'a long power failure that drains the battery early',
   },

@@ -109,8 +109,8 @@ const MUTANTS: readonly (readonly [name: string, file: string, from: string, to:
   [
     'the watchdog’s guest is ignored once it has moved',
     'updates/proof/checks.ts',
-    'stopIf(runsWatchdog,',
-    'stopIf(false,',
+    'permanentBlockerIf(runsWatchdog,',
+    'permanentBlockerIf(false,',
     'an update never tests',
   ],
   [
@@ -169,21 +169,21 @@ const MUTANTS: readonly (readonly [name: string, file: string, from: string, to:
   [
     'a test falls back to another device',
     'operations/prechecks.ts',
-    '|| isRecoveryTestCut(operation)',
+    '|| isRecoveryTestPowerCut(operation)',
     '',
     'a test never falls back',
   ],
   [
     'other hosts are probed late',
     'operations/off-period.ts',
-    'isRecoveryTestCut(operation) ?',
+    'isRecoveryTestPowerCut(operation) ?',
     'false ?',
     'if another host stops',
   ],
   [
     'the host that lost power is not protected',
     'operations/mapping.ts',
-    'if (isRecoveryTestCut(operation))',
+    'if (isRecoveryTestPowerCut(operation))',
     'if (false)',
     'if another host stops',
   ],
@@ -211,7 +211,7 @@ const MUTANTS: readonly (readonly [name: string, file: string, from: string, to:
   [
     'a power failure does not end the cut',
     'updates/step.ts',
-    '.filter(isRecoveryTestCut))',
+    '.filter(isRecoveryTestPowerCut))',
     '.filter(() => false))',
     'a power failure turns',
   ],

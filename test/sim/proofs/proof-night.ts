@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { currentHost } from '../../../src/core/queries/active-update.ts'
-import { findLatestProof } from '../../../src/core/queries/proofs.ts'
-import type { ProofOptions } from '../../../src/core/state/features/proofs.ts'
+import { findLatestRecoveryProof } from '../../../src/core/queries/proofs.ts'
+import type { OutletTestOptions } from '../../../src/core/state/features/proofs.ts'
 import { getHostRecord } from '../../../src/core/state/initial.ts'
 import type { HostPolicy } from '../../../src/core/state/policy.ts'
 import type { Effect, Input, State } from '../../../src/core/state/types.ts'
@@ -21,7 +21,7 @@ export type ProofSiteOptions = SiteOptions & {
   readonly hasJustStarted?: true
 }
 export type ProofStories = Readonly<Record<string, (open: (options?: ProofSiteOptions) => ProofNight) => void>>
-type Options = Partial<ProofOptions>
+type Options = Partial<OutletTestOptions>
 
 /** The simulation of rolling updates, with the orders of a recovery test and a check of the world at every OFF. */
 export class ProofNight extends UpdateNight {
@@ -119,7 +119,10 @@ export class ProofNight extends UpdateNight {
   }
 
   lastProof(host = 'pve1') {
-    return findLatestProof(this.sim.state, this.sim.policy.hosts.find(({ name }) => name === host) as HostPolicy)
+    return findLatestRecoveryProof(
+      this.sim.state,
+      this.sim.policy.hosts.find(({ name }) => name === host) as HostPolicy,
+    )
   }
 
   /** Runs until the cut has been requested, which is before any command has been sent for it. */

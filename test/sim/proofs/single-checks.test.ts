@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { findLatestProof, lastMeasuredMs } from '../../../src/core/queries/proofs.ts'
+import { findLatestRecoveryProof, lastMeasuredMs } from '../../../src/core/queries/proofs.ts'
 import type { HostPolicy } from '../../../src/core/state/policy.ts'
 import { withCluster } from '../cluster/cluster-site.ts'
 import { realCore } from '../core.ts'
@@ -7,7 +7,7 @@ import { operator, site, untilCut, wait } from '../scenarios/scenario.ts'
 import { HOUR, host, MINUTE, ref, SECOND, threeHosts } from '../setup.ts'
 import type { Simulation } from '../simulation.ts'
 
-const proofOf = (sim: Simulation) => findLatestProof(sim.state, sim.policy.hosts[0] as HostPolicy)
+const proofOf = (sim: Simulation) => findLatestRecoveryProof(sim.state, sim.policy.hosts[0] as HostPolicy)
 
 function recovered(meanwhile = (_sim: Simulation) => {}): Simulation {
   const sim = site({ core: realCore })
@@ -55,7 +55,7 @@ test('a supervised cycle is a proof', () => {
 
 test('a proof no longer applies on another outlet or a replaced device, but its times are kept', () => {
   const sim = recovered()
-  expect(findLatestProof(sim.state, host('pve1', [[ref('strip', 4)]]))).toBeUndefined()
+  expect(findLatestRecoveryProof(sim.state, host('pve1', [[ref('strip', 4)]]))).toBeUndefined()
   operator(sim, { order: 'accept-device', device: 'strip' })
   expect(proofOf(sim)).toBeUndefined()
   expect(lastMeasuredMs(sim.state, 'pve1', 'bootMs')).toBeDefined()

@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import { isRecoveryTestCut, type PowerRequest } from '../../../src/core/state/features/power.ts'
+import { isRecoveryTestPowerCut, type PowerRequest } from '../../../src/core/state/features/power.ts'
 import { addMs } from '../../../src/core/time.ts'
 import { NEW_KERNEL } from '../../../src/lab/world/package-system.ts'
 import { realCore } from '../core.ts'
@@ -367,7 +367,7 @@ const interruptionStories: ProofStories = {
 
   'a cut that is delayed is not sent, and the host is checked again'(open) {
     const night = open().proved(1, 'pve1').prove().requestsCut()
-    const request = Object.values(night.sim.state.requests).find(isRecoveryTestCut) as PowerRequest
+    const request = Object.values(night.sim.state.requests).find(isRecoveryTestPowerCut) as PowerRequest
     const value = { ...request, madeAt: addMs(request.madeAt, -3 * MINUTE) }
     night.sim.rewrite({ collection: 'requests', key: request.id, value })
     expect(night.ends('proved').proof?.cut?.attempt).toBe(2)

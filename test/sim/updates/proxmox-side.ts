@@ -12,8 +12,8 @@ import { compileHaRules, getAllowedNodes } from '../../../src/core/placement/ha-
 import { failure } from '../../../src/core/result.ts'
 import type { ActionResult, ClusterAction } from '../../../src/core/state/features/cluster-actions.ts'
 import type { HostObservation, MigrationConstraints } from '../../../src/core/state/features/update-observation.ts'
-import type { UpdateClusterSources } from '../../../src/core/updates/cluster-state.ts'
-import { ResultWithEffect } from '../../../src/lab/servers/pve/api-call.ts'
+import type { ClusterStateSources } from '../../../src/core/updates/cluster-state.ts'
+import { ResultWithCallback } from '../../../src/lab/servers/pve/api-call.ts'
 import { NO_PVE_FAULTS } from '../../../src/lab/servers/pve/faults.ts'
 import { PveHttpError } from '../../../src/lab/servers/pve/http-error.ts'
 import { NodeWallClock } from '../../../src/lab/servers/pve/node-wall-clock.ts'
@@ -84,7 +84,7 @@ export class ProxmoxSide {
   }
 
   /** Other nodes forward the call, so a node needs no endpoint for it. */
-  storagesByNode(): UpdateClusterSources['storagesByNode'] {
+  storagesByNode(): ClusterStateSources['storagesByNode'] {
     const nodes = this.cluster.nodes.filter((node) => isNodeReachable(node) && !this.storageHangsOn.includes(node.name))
     return Object.fromEntries(
       nodes.map((node) => [node.name, readStorage(this.#call(node, 'GET', `/nodes/${node.name}/storage`))]),
@@ -117,7 +117,7 @@ export class ProxmoxSide {
     try {
       for (const request of requestsOf(action)) {
         const answer = this.#call(node, ...request)
-        if (answer instanceof ResultWithEffect) answer.run()
+        if (answer instanceof ResultWithCallback) answer.run()
       }
     } catch (error) {
       return this.#sim.at(this.#sim.nowMs + SECOND, () => end(failed(messageOf(error))))

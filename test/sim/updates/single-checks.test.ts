@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { activeUpdateRun, currentHost } from '../../../src/core/queries/active-update.ts'
 import { Draft } from '../../../src/core/state/draft.ts'
 import type { HostFacts } from '../../../src/core/state/features/update-host.ts'
-import type { UpdateClusterState, UpdateNode } from '../../../src/core/state/features/update-observation.ts'
+import type { ClusterStateForUpdate, NodeForUpdate } from '../../../src/core/state/features/update-observation.ts'
 import type { HostStep, UpdateRun } from '../../../src/core/state/features/updates.ts'
 import { getRoundState } from '../../../src/core/state/initial.ts'
 import type { Input, State } from '../../../src/core/state/types.ts'
@@ -73,8 +73,8 @@ function changed(decision: Decision, change: Change): Moment {
 }
 
 const siteOf = ({ input }: Moment) => input.observation.clusterStates.main!
-const site = (facts: Partial<UpdateClusterState>) => (at: Moment) => Object.assign(siteOf(at), facts)
-const node = (facts: Partial<UpdateNode>, names = ['pve2']) => {
+const site = (facts: Partial<ClusterStateForUpdate>) => (at: Moment) => Object.assign(siteOf(at), facts)
+const node = (facts: Partial<NodeForUpdate>, names = ['pve2']) => {
   return (at: Moment) => siteOf(at).nodes.map((each) => names.includes(each.node) && Object.assign(each, facts))
 }
 const inside = (facts: Partial<HostFacts>) => (at: Moment) => {

@@ -11,7 +11,7 @@ import type {
   UpdateRun,
 } from '../../../src/core/state/features/updates.ts'
 import type { Effect } from '../../../src/core/state/types.ts'
-import { buildUpdateClusterState } from '../../../src/core/updates/cluster-state.ts'
+import { buildClusterStateForUpdate } from '../../../src/core/updates/cluster-state.ts'
 import { forecastUpdate } from '../../../src/core/updates/forecast/forecast.ts'
 import { createUpdateRun } from '../../../src/core/updates/orders.ts'
 import { nextObservationRequest } from '../../../src/core/updates/step.ts'
@@ -174,7 +174,7 @@ export class UpdateNight {
       freshnessCutoff: at,
       storagesByNode: this.proxmox.storagesByNode(),
     }
-    const clusterStates = wanted.length === 0 ? {} : { main: buildUpdateClusterState(this.proxmox.model(), sources) }
+    const clusterStates = wanted.length === 0 ? {} : { main: buildClusterStateForUpdate(this.proxmox.model(), sources) }
     return {
       at,
       clusterStates,

@@ -4,7 +4,7 @@ import { allMatch } from '../matcher.ts'
 import {
   type AlertmanagerCheck,
   type AlertmanagerModel,
-  deadManLabels,
+  deadMansSwitchLabels,
   findMatchingRoutes,
   findReceiverEntry,
   getRouteIntegrations,
@@ -18,7 +18,7 @@ const SLOW_HEARTBEAT_ERROR_MS = 3_600_000
 /** Checks that the always-firing alert is routed to a dead man's switch, which notices when the alert stops. */
 export const checkDeadMansSwitch: AlertmanagerCheck = (model) => {
   const { options, route, root } = model
-  const routes = findMatchingRoutes(model, deadManLabels(options))
+  const routes = findMatchingRoutes(model, deadMansSwitchLabels(options))
   const [first] = routes.all
   // Skip this check if the alert has no route or no receiver, because `checkRootRoute` already reports the error.
   if (first === undefined || first.receiver === '') return []
@@ -100,10 +100,10 @@ function checkDedicatedRoute(model: AlertmanagerModel, route: AlertmanagerRoute)
 }
 
 /** Checks that no other alert can inhibit the always-firing alert. */
-export const checkDeadManInhibition: AlertmanagerCheck = ({ inhibitions, options }) =>
+export const checkDeadMansSwitchInhibition: AlertmanagerCheck = ({ inhibitions, options }) =>
   inhibitions
     .filter(({ target, source }) => {
-      const labels = deadManLabels(options)
+      const labels = deadMansSwitchLabels(options)
       // Skip a rule if the always-firing alert matches both its source and its target. Alertmanager does not let two
       // such alerts inhibit each other.
       return allMatch(target, labels) && !(source.length > 0 && allMatch(source, labels))

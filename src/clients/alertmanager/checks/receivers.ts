@@ -1,5 +1,5 @@
 import { type AlertmanagerFinding, buildConfigFinding } from '../finding.ts'
-import { FILE_REJECTED } from '../grammar/finding-collector.ts'
+import { FILE_REJECTED_MESSAGE } from '../grammar/finding-collector.ts'
 import type { AlertmanagerCheck } from '../model.ts'
 import type { Receiver } from '../receivers.ts'
 import { flattenRoutes } from '../routes.ts'
@@ -16,7 +16,7 @@ export const checkRouteReceivers: AlertmanagerCheck = ({ route, receivers }) => 
     return [
       buildConfigFinding('error', 'receiver-undefined', receiver, {
         sentence: `Receiver ${name} is not defined.`,
-        impact: FILE_REJECTED,
+        impact: FILE_REJECTED_MESSAGE,
         remedy: 'Define the receiver in `receivers`, or use an existing receiver.',
       }),
     ]
@@ -50,7 +50,7 @@ export const checkReceivers: AlertmanagerCheck = ({ route, receivers }) => {
 function unnamedReceiverFinding({ entry }: Receiver): AlertmanagerFinding {
   return buildConfigFinding('error', 'receiver-unnamed', entry, {
     sentence: 'A receiver has no name.',
-    impact: FILE_REJECTED,
+    impact: FILE_REJECTED_MESSAGE,
     remedy: 'Give the receiver a name. If the name should be null, use quotes: name: "null".',
   })
 }
@@ -58,7 +58,7 @@ function unnamedReceiverFinding({ entry }: Receiver): AlertmanagerFinding {
 function duplicateReceiverFinding({ entry, name }: Receiver): AlertmanagerFinding {
   return buildConfigFinding('error', 'receiver-twice', entry.get('name'), {
     sentence: `There are two receivers named ${name}.`,
-    impact: FILE_REJECTED,
+    impact: FILE_REJECTED_MESSAGE,
     remedy: 'Merge the integrations of both receivers into one receiver.',
   })
 }

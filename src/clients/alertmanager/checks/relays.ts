@@ -3,7 +3,7 @@ import { type AlertmanagerFinding, buildConfigFinding } from '../finding.ts'
 import {
   type AlertmanagerCheck,
   type AlertmanagerModel,
-  deadManLabels,
+  deadMansSwitchLabels,
   SAMPLE_CRITICAL_LABELS,
   SAMPLE_WARNING_LABELS,
 } from '../model.ts'
@@ -60,7 +60,7 @@ export const checkRelayRedundancy: AlertmanagerCheck = (model) => {
  * route sets `continue: true`. The routing is tested with sample alerts.
  */
 function reachesSecondRelay(model: AlertmanagerModel, hooks: readonly Webhook[]): boolean {
-  const receiverLists = [deadManLabels(model.options), SAMPLE_CRITICAL_LABELS, SAMPLE_WARNING_LABELS]
+  const receiverLists = [deadMansSwitchLabels(model.options), SAMPLE_CRITICAL_LABELS, SAMPLE_WARNING_LABELS]
     .map((labels) => matchRoutes(model.route, labels).map(({ receiver }) => receiver))
     .filter((receivers) => hooks.some(({ receiver }) => receivers.includes(receiver.name)))
   const relays = model.webhooks.filter((hook) => postsToRelay(model, hook))

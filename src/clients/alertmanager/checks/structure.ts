@@ -1,6 +1,6 @@
 import type { YamlEntry } from '../entry.ts'
 import { type AlertmanagerFinding, buildConfigFinding } from '../finding.ts'
-import { FILE_REJECTED } from '../grammar/finding-collector.ts'
+import { FILE_REJECTED_MESSAGE } from '../grammar/finding-collector.ts'
 import type { AlertmanagerCheck } from '../model.ts'
 import { type AlertmanagerRoute, flattenRoutes } from '../routes.ts'
 
@@ -9,7 +9,9 @@ export const checkRootRoute: AlertmanagerCheck = ({ route }) => {
   if (!route.entry.isMap) return []
   const findings: AlertmanagerFinding[] = []
   const reportError = (entry: YamlEntry, sentence: string, remedy: string) =>
-    findings.push(buildConfigFinding('error', 'root-invalid', entry, { sentence, impact: FILE_REJECTED, remedy }))
+    findings.push(
+      buildConfigFinding('error', 'root-invalid', entry, { sentence, impact: FILE_REJECTED_MESSAGE, remedy }),
+    )
   if (route.receiver === '') {
     reportError(
       route.entry,
@@ -68,7 +70,7 @@ export const checkTimeIntervals: AlertmanagerCheck = ({ root, route }) => {
 function duplicateIntervalFinding(entry: YamlEntry): AlertmanagerFinding {
   return buildConfigFinding('error', 'time-interval-twice', entry, {
     sentence: `There are two time intervals named ${entry.text()}.`,
-    impact: FILE_REJECTED,
+    impact: FILE_REJECTED_MESSAGE,
     remedy: 'Merge the two definitions into one time interval.',
   })
 }
@@ -83,7 +85,7 @@ function findUndefinedIntervals(
     .map((entry) =>
       buildConfigFinding('error', 'time-interval-undefined', entry, {
         sentence: `The time interval ${entry.text() ?? 'named here'} is not defined.`,
-        impact: FILE_REJECTED,
+        impact: FILE_REJECTED_MESSAGE,
         remedy: 'Define the time interval in `time_intervals`.',
       }),
     )

@@ -12,7 +12,7 @@ export const checkSendResolved: AlertmanagerCheck = (model) =>
   model.receivers.flatMap((receiver) =>
     receiver.integrations
       .filter(({ entry }) => entry.get('send_resolved').asBoolean() === false)
-      .filter(() => !isOnlyDeadMansSwitch(model, receiver))
+      .filter(() => !isHeartbeatOnlyReceiver(model, receiver))
       .map(({ entry, kind }) => {
         const isRelay = model.webhooks.some(
           (hook) => hook.entry.path.join() === entry.path.join() && postsToRelay(model, hook),
@@ -34,7 +34,7 @@ export const checkSendResolved: AlertmanagerCheck = (model) =>
   )
 
 /** Reports whether the receiver serves only as a dead man's switch, which does not need resolved notifications. */
-function isOnlyDeadMansSwitch({ route, options }: AlertmanagerModel, receiver: Receiver): boolean {
+function isHeartbeatOnlyReceiver({ route, options }: AlertmanagerModel, receiver: Receiver): boolean {
   const routes = flattenRoutes(route).filter((candidate) => candidate.receiver === receiver.name)
   const warningRoutes = matchRoutes(route, SAMPLE_WARNING_LABELS)
   return (
@@ -49,7 +49,7 @@ function isOnlyDeadMansSwitch({ route, options }: AlertmanagerModel, receiver: R
 }
 
 /** Checks that `max_alerts` does not drop alerts from a notification. */
-export const checkTruncation: AlertmanagerCheck = (model) =>
+export const checkMaxAlerts: AlertmanagerCheck = (model) =>
   model.webhooks
     .filter(({ entry }) => Number(entry.get('max_alerts').text() ?? 0) > 0)
     .map((hook) => {

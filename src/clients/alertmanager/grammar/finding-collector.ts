@@ -11,7 +11,7 @@ export type VersionRequirement = {
   readonly rejectedByOlderVersions: boolean
 }
 
-export const FILE_REJECTED = 'Alertmanager rejects the whole file.'
+export const FILE_REJECTED_MESSAGE = 'Alertmanager rejects the whole file.'
 
 /** Collects findings and version requirements while a file is validated. */
 export class FindingCollector {
@@ -30,7 +30,9 @@ export class FindingCollector {
     remedy: string,
     at: AlertmanagerFinding['at'] = 'value',
   ): void {
-    this.findings.push(buildConfigFinding('error', code, entry, { sentence, impact: FILE_REJECTED, remedy }, at))
+    this.findings.push(
+      buildConfigFinding('error', code, entry, { sentence, impact: FILE_REJECTED_MESSAGE, remedy }, at),
+    )
   }
 
   /**

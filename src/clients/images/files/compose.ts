@@ -1,6 +1,6 @@
 import { dirname, join, resolve } from 'node:path'
 import { parseEnv } from 'node:util'
-import { createImageUse, expandVariables, findUnsetVariables, type ImageUse } from './image-use.ts'
+import { createImageOccurrence, expandVariables, findUnsetVariables, type ImageOccurrence } from './image-use.ts'
 
 export type ComposeService = {
   readonly name: string
@@ -24,7 +24,7 @@ const MAX_DEPTH = 8
 export function findComposeImages(
   files: ReadonlyMap<string, ComposeFile>,
   read: (path: string) => string,
-): Map<string, ImageUse[]> {
+): Map<string, ImageOccurrence[]> {
   const includersByPath = new Map<string, { path: string; envFiles: readonly string[] }[]>()
   for (const [path, { includes, services }] of files) {
     const extendedFiles = services.flatMap(({ base }) => (base?.file ? [{ path: base.file, envFiles: [] }] : []))
@@ -75,10 +75,10 @@ export function findComposeImages(
       isLocal(other.path, other.service) || (!/\.override\./.test(path) && ![image, ''].includes(other.service.image))
     return others.some(replaces) ? 'another Compose file in the same folder builds or overrides it' : undefined
   }
-  const listImageUses = (path: string, service: ComposeService): ImageUse[] => {
+  const listImageUses = (path: string, service: ComposeService): ImageOccurrence[] => {
     const skip = builtImages.has(service.image) ? 'is built locally' : undefined
     const uses = resolveEnvironments(path).map((variables) => ({
-      ...createImageUse(expandVariables(service.image, variables), service.line, skip),
+      ...createImageOccurrence(expandVariables(service.image, variables), service.line, skip),
       uncertaintyReason: findUncertainty(path, service),
       defaultedVariables: findUnsetVariables(service.image, variables),
     }))

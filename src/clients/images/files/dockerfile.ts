@@ -1,14 +1,14 @@
-import { createImageUse, expandVariables, findUnsetVariables, type ImageUse } from './image-use.ts'
+import { createImageOccurrence, expandVariables, findUnsetVariables, type ImageOccurrence } from './image-use.ts'
 
 type Instruction = { readonly name: string; readonly args: readonly string[]; readonly line: number }
 
 /** Returns the images used by `FROM`, `COPY --from` and `RUN --mount`, excluding the file's own stages. */
-export function findDockerfileImages(text: string): ImageUse[] {
+export function findDockerfileImages(text: string): ImageOccurrence[] {
   const instructions = parseInstructions(text)
   const defaults = new Map<string, string>()
   const stages = new Set(['scratch'])
-  const baseImages: ImageUse[] = []
-  const copySources: ImageUse[] = []
+  const baseImages: ImageOccurrence[] = []
+  const copySources: ImageOccurrence[] = []
   const argDependencies = new Map<string, string[]>()
   const listReferencedArgs = (rawText: string) => [
     ...new Set(findUnsetVariables(rawText).flatMap((key) => [key, ...(argDependencies.get(key) ?? [])])),
@@ -34,7 +34,7 @@ export function findDockerfileImages(text: string): ImageUse[] {
       const isIncomplete = /^$|^[/:]|:-|[:@]$/.test(image)
       if (!stages.has(image.toLowerCase()))
         baseImages.push({
-          ...createImageUse(isIncomplete ? rawText : image, line),
+          ...createImageOccurrence(isIncomplete ? rawText : image, line),
           defaultedVariables: listReferencedArgs(rawText),
         })
       if (stage !== undefined) stages.add(stage.toLowerCase())
@@ -43,7 +43,7 @@ export function findDockerfileImages(text: string): ImageUse[] {
     for (const flag of flags) {
       const from = /^--(?:mount=(?:.*,)?)?from=([^,]+)/.exec(flag)?.[1]
       // A value without `:`, `/` or `@` is assumed to be a stage name, a stage number or a build context, not an image.
-      if (from !== undefined && /[:/@]/.test(from)) copySources.push(createImageUse(from, line))
+      if (from !== undefined && /[:/@]/.test(from)) copySources.push(createImageOccurrence(from, line))
     }
   }
   return [...baseImages, ...copySources]

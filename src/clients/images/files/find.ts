@@ -1,18 +1,18 @@
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { decodeText } from '../../../config/text-encoding.ts'
-import type { LocatedProblem } from '../../../core/images/types.ts'
+import type { ProblemWithLocation } from '../../../core/images/types.ts'
 import { readFileBounded } from '../../../io/process/read-bounded.ts'
 import { joinReference, splitReference } from '../reference.ts'
 import { findComposeImages } from './compose.ts'
 import { findDockerfileImages } from './dockerfile.ts'
-import { createImageUse, type ImageUse } from './image-use.ts'
+import { createImageOccurrence, type ImageOccurrence } from './image-use.ts'
 import { type ImageMentions, scanForImageMentions } from './mentions.ts'
 import { findYamlImages, KUSTOMIZATION_FILE_PATTERN, type YamlImages } from './yaml.ts'
 
 /** A file or folder to search, with the name to show in messages. */
 export type ImageSource = { readonly path: string; readonly name: string }
-export type FoundImage = ImageUse & { readonly file: string }
+export type FoundImage = ImageOccurrence & { readonly file: string }
 
 export const MAX_FILE_BYTES = 8 * 1024 * 1024
 const YAML_FILE_PATTERN = /\.ya?ml$/i
@@ -36,10 +36,10 @@ type ParsedFile = ImageSource & YamlImages
 export function findImages(
   sources: readonly ImageSource[],
   isIgnored: (name: string) => boolean,
-): { found: FoundImage[]; readErrors: LocatedProblem[] } {
+): { found: FoundImage[]; readErrors: ProblemWithLocation[] } {
   const files = new Map<string, ParsedFile>()
   const mentions = new Map<string, ImageMentions>()
-  const readErrors: LocatedProblem[] = []
+  const readErrors: ProblemWithLocation[] = []
   const roots = sources.flatMap(({ path }) => {
     if (!existsSync(path)) return []
     return realpathSync(statSync(path).isDirectory() ? path : dirname(path))
@@ -107,12 +107,12 @@ export function findImages(
     const file = files.get(path)
     if (file !== undefined) files.set(path, { ...file, uses: [...uses, ...file.uses] })
   }
-  const found = markUncertain(applyKustomizations(files), files, mentions)
-  return { found: [...found, ...findUnparsedMentions(found, files, mentions)], readErrors }
+  const found = markUncertainImages(applyKustomizations(files), files, mentions)
+  return { found: [...found, ...findUnparsedImageReferences(found, files, mentions)], readErrors }
 }
 
 /** Marks an image reference as uncertain if another file may build the image, replace it or set its variables. */
-function markUncertain(
+function markUncertainImages(
   found: FoundImage[],
   files: ReadonlyMap<string, ParsedFile>,
   mentions: ReadonlyMap<string, ImageMentions>,
@@ -145,7 +145,7 @@ function markUncertain(
 }
 
 /** Returns the words that look like image references but were not recognised by any parser. */
-function findUnparsedMentions(
+function findUnparsedImageReferences(
   found: FoundImage[],
   files: ReadonlyMap<string, ParsedFile>,
   mentions: ReadonlyMap<string, ImageMentions>,
@@ -156,7 +156,7 @@ function findUnparsedMentions(
     const { uses: parsedUses = [], kustomization } = parsed.get(file) ?? {}
     const byLine = Map.groupBy(parsedUses, ({ line }) => line)
     const overrides = new Set(kustomization?.overrides.flatMap(({ name, newName }) => [name, newName]))
-    const isKnown = ({ text, line }: ImageUse) =>
+    const isKnown = ({ text, line }: ImageOccurrence) =>
       checked.has(text) ||
       overrides.has(text) ||
       byLine.get(line)?.some((use) => text.includes('$') || use.text.includes(text))
@@ -186,7 +186,7 @@ function scanYamlFile(path: string, text: string, read: (path: string) => string
   if (!/image|container|services|docker:|^include:/im.test(text) && !KUSTOMIZATION_FILE_PATTERN.test(name))
     return { ok: true, uses: [] }
   const readSiblingFile = (other: string) => read(join(dirname(path), other))
-  return findYamlImages({ name, text, readSiblingFile, getChartUncertainty: () => findChartUncertainty(path, read) })
+  return findYamlImages({ name, text, readSiblingFile, getChartUncertainty: () => findChartOverrideReason(path, read) })
 }
 
 /**
@@ -194,7 +194,7 @@ function scanYamlFile(path: string, text: string, read: (path: string) => string
  * found. This check does not render templates, so a template that modifies the image reference makes the image
  * uncertain.
  */
-function findChartUncertainty(path: string, read: (path: string) => string): string | undefined {
+function findChartOverrideReason(path: string, read: (path: string) => string): string | undefined {
   const folder = dirname(path)
   if (!existsSync(join(folder, 'Chart.yaml'))) return undefined
   if (existsSync(join(folder, '../../Chart.yaml'))) return 'the parent chart may override it'
@@ -282,7 +282,7 @@ function applyImageOverrides(found: FoundImage[], { name: file, kustomization }:
   return (kustomization?.overrides ?? []).reduce((uses, { name, newName, newTag, digest, line }) => {
     const applyOverride = (text: string) => {
       const version = newTag || digest ? { tag: newTag, digest } : splitReference(text)
-      return { ...createImageUse(joinReference({ ...version, name: newName || name }), line), file }
+      return { ...createImageOccurrence(joinReference({ ...version, name: newName || name }), line), file }
     }
     const unaffectedUses = uses.filter(({ text }) => splitReference(text).name !== name)
     const matching = new Set(uses.map(({ text }) => text).filter((text) => splitReference(text).name === name))

@@ -1,5 +1,5 @@
 /** An image reference as it appears in a file. */
-export type ImageUse = {
+export type ImageOccurrence = {
   readonly text: string
   readonly line: number
   /** Why the reference is not checked, for example "is built locally". The text is printed after the reference. */
@@ -43,7 +43,7 @@ export function findUnsetVariables(text: string, variables: Variables = new Map(
 const PLACEHOLDER_PATTERN =
   /^(?:[A-Z_-]+|auto)(?::|$)|^ko:\/\/|<.*>|__[A-Z_]+__|%\w+%|@\w+@|#\{|:(?:[A-Z]+_)*(?:TAG|VERSION)$|placeholder|(?:replace|change)[-_]?me/
 
-export function createImageUse(text: string, line: number, skip?: string): ImageUse {
+export function createImageOccurrence(text: string, line: number, skip?: string): ImageOccurrence {
   if (text.includes('ENC[')) return { text: 'The image', line, skipReason: 'is encrypted by SOPS' }
   if (!/[${]/.test(text) && (PLACEHOLDER_PATTERN.test(text) || /PLACEHOLDER|REPLACE|CHANGE/.test(text)))
     return { text, line, skipReason: skip ?? 'is a placeholder' }

@@ -1,17 +1,17 @@
 import { splitReference } from '../reference.ts'
-import type { ImageUse } from './image-use.ts'
+import type { ImageOccurrence } from './image-use.ts'
 
 /** The image-related text that was found by scanning a file without parsing it. */
 export type ImageMentions = {
   /** Words that look like image references. */
-  readonly uses: readonly ImageUse[]
+  readonly uses: readonly ImageOccurrence[]
   /** The variables that the file sets. They may override a default in another file. */
   readonly variables: readonly string[]
   /** The names of the images that the file builds or replaces. */
   readonly providedImages: readonly string[]
 }
 
-const WORD = /(?:\$?\{\{[^{}\n]{0,200}\}\}|\$\{[^{}\n]{0,200}\}|[^\s"'`,;=\\[\](){}])+/g
+const WORD_PATTERN = /(?:\$?\{\{[^{}\n]{0,200}\}\}|\$\{[^{}\n]{0,200}\}|[^\s"'`,;=\\[\](){}])+/g
 const MAX_WORD_LENGTH = 400
 const QUALIFIED_IMAGE =
   /^(?:[\w-]+(?:\.[\w-]+)+(?::\d+)?|[\w-]+:\d+|localhost)\/[a-z0-9][\w./-]*:[\w${]|^[\w./:-]+@sha256:/
@@ -19,14 +19,14 @@ const KNOWN_REGISTRY_PREFIX = /^(?:docker\.io|ghcr\.io|quay\.io|lscr\.io|gcr\.io
 const TAGGED_IMAGE = /^[a-z][\w./-]*:[\w${][^/]*$/
 const NAMESPACED_IMAGE = /^\w[\w.:-]*\/\w[\w./:-]*$/
 const VERSIONED_IMAGE = /^[a-z][\w-]*\/[a-z][\w-]*:(?:v?\d[\w.-]*|latest)$/
-const COMMON_TAG = /:(?:v?\d|\$|latest|stable|edge|alpine|slim|main)/
+const COMMON_TAG_PATTERN = /:(?:v?\d|\$|latest|stable|edge|alpine|slim|main)/
 const NON_CONTAINER_IMAGE_FILE = /\.(?:png|jpe?g|gif|svg|webp|ico|qcow2|img|iso|raw|gz|xz|zst)$/i
-const IMAGE_KEY = /image(?:[-_]?(?:name|ref|url|uri))?:?$|^(?:FROM|container:?)$/i
+const IMAGE_KEY_PATTERN = /image(?:[-_]?(?:name|ref|url|uri))?:?$|^(?:FROM|container:?)$/i
 const CONTAINER_RUN_COMMAND = /\b(?:docker|podman|nerdctl|crictl)(?: container| image)? (?:run|pull|create)\b/
 const IMAGE_BUILD_COMMAND = /\b(?:docker|podman|buildah|nerdctl)(?: buildx| image)? (?:build|bud|tag)\b|\bset image\b/
 
 export function scanForImageMentions(text: string): ImageMentions {
-  const uses: ImageUse[] = []
+  const uses: ImageOccurrence[] = []
   const providedImages: string[] = []
   const isSkaffold = /^apiVersion: *skaffold/m.test(text)
   let command = ''
@@ -35,18 +35,18 @@ export function scanForImageMentions(text: string): ImageMentions {
     if (/^\s*(?:#(?! *syntax=)|\/\/)/.test(line)) continue
     command = `${command.endsWith('\\') ? command.slice(0, MAX_WORD_LENGTH) : ''}${line.trimEnd()}`
     const [isRunCommand, isBuildCommand] = [CONTAINER_RUN_COMMAND.test(command), IMAGE_BUILD_COMMAND.test(command)]
-    for (const { 0: rawWord, index: offset } of line.matchAll(WORD)) {
+    for (const { 0: rawWord, index: offset } of line.matchAll(WORD_PATTERN)) {
       // Skip list markers and keys such as `name:` and `value:` without updating `previousWord`, because they can
       // appear between an image key and the image reference.
       if (/^(?:-|:|name:|value:|default:?)$/.test(rawWord) || rawWord.length > MAX_WORD_LENGTH) continue
       const word = rawWord.replace(/^docker:\/\//, '')
-      const followsImageKey = IMAGE_KEY.test(previousWord) || previousWord === 'images:' || word !== rawWord
+      const followsImageKey = IMAGE_KEY_PATTERN.test(previousWord) || previousWord === 'images:' || word !== rawWord
       // In a command such as `docker run`, an argument is treated as an image only if it has a common tag. Option
       // values are excluded. This keeps secrets such as `-e LOGIN=admin:secret` out of the report.
       const isArgument =
         isRunCommand &&
         line[offset - 1] !== '=' &&
-        COMMON_TAG.test(word) &&
+        COMMON_TAG_PATTERN.test(word) &&
         !/^(?:-[a-ce-hj-su-z]|--(?:volume|user|env|add-host|label|network))$/.test(previousWord)
       const isImage =
         [QUALIFIED_IMAGE, KNOWN_REGISTRY_PREFIX, VERSIONED_IMAGE].some((pattern) => pattern.test(word)) ||

@@ -2,7 +2,7 @@ import { isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseAllDocuments
 import type { Result } from '../../../core/result.ts'
 import { joinReference, splitReference } from '../reference.ts'
 import type { ComposeFile } from './compose.ts'
-import { createImageUse, type ImageUse } from './image-use.ts'
+import { createImageOccurrence, type ImageOccurrence } from './image-use.ts'
 
 /** An entry of `images` in a kustomization. It changes the name, tag or digest of every image called `name`. */
 export type ImageOverride = Readonly<Record<'name' | 'newName' | 'newTag' | 'digest', string>> & {
@@ -51,7 +51,7 @@ const SKIPPED_KEYS = new Set([
 const MAX_MERGE_DEPTH = 4
 
 export type YamlImages = {
-  readonly uses: readonly ImageUse[]
+  readonly uses: readonly ImageOccurrence[]
   readonly kustomization?: Kustomization
   readonly compose?: ComposeFile
   /** Names of images that Flux or Argo CD replaces. */
@@ -109,14 +109,14 @@ function parseCompose(root: YamlValue): ComposeFile {
   return { services, includes }
 }
 
-function findWorkflowImages(root: YamlValue): ImageUse[] {
+function findWorkflowImages(root: YamlValue): ImageOccurrence[] {
   const [jobs, action] = [root.at('jobs').values(), root.at('runs')]
   const containers = jobs.flatMap((job) => [job.at('container'), ...job.at('services').values()])
   const steps = [...jobs, action].flatMap((node) => node.at('steps').values())
   return [
     ...containers.flatMap((node) => [node, node.at('image')]).filter(({ text }) => text),
     ...[action.at('image'), ...steps.map((step) => step.at('uses'))].filter(({ text }) => text.startsWith('docker://')),
-  ].map(({ text, line }) => createImageUse(text.replace('docker://', ''), line))
+  ].map(({ text, line }) => createImageOccurrence(text.replace('docker://', ''), line))
 }
 
 /**
@@ -146,18 +146,20 @@ function readChartDefaults(values: YamlValue, { name, readSiblingFile, getChartU
  * Searches all fields of an object recursively for images, because Kubernetes operators, Flux and Argo CD keep images
  * and Helm values in custom fields.
  */
-function findNestedImages(parent: YamlValue, parentDefaults: ImageDefaults, isList = false): ImageUse[] {
+function findNestedImages(parent: YamlValue, parentDefaults: ImageDefaults, isList = false): ImageOccurrence[] {
   const defaults = parent.at('enabled').isFalse
     ? { ...parentDefaults, uncertaintyReason: 'the chart component that uses it is disabled' }
     : parentDefaults
   return parent.entries().flatMap(([key, value]) => {
     if (SKIPPED_KEYS.has(key)) return []
-    if (key === 'image' && value.text) return [assembleImageUse(value, parent, defaults)]
+    if (key === 'image' && value.text) return [buildImageFromYamlFields(value, parent, defaults)]
     const [repository, tag] = [value.at('repository'), value.at('tag')]
     if ((isList || /image$/i.test(key)) && repository.text)
-      return [assembleImageUse(repository, value, { ...defaults, isChart: true })]
+      return [buildImageFromYamlFields(repository, value, { ...defaults, isChart: true })]
     if (/image$/i.test(key) && tag.text && !value.at('image').text)
-      return [createImageUse(`The tag ${tag.text}`, tag.line, 'belongs to an image whose name is set by the chart')]
+      return [
+        createImageOccurrence(`The tag ${tag.text}`, tag.line, 'belongs to an image whose name is set by the chart'),
+      ]
     // Recurse into the value. Skip YAML aliases, because their content is searched where the anchor defines it. Do not
     // pass the default tag down, because `appVersion` applies only to the chart's main image.
     const isChart = defaults.isChart || key.startsWith('values')
@@ -168,18 +170,19 @@ function findNestedImages(parent: YamlValue, parentDefaults: ImageDefaults, isLi
   })
 }
 
-function assembleImageUse(nameValue: YamlValue, fields: YamlValue, defaults: ImageDefaults): ImageUse {
+function buildImageFromYamlFields(nameValue: YamlValue, fields: YamlValue, defaults: ImageDefaults): ImageOccurrence {
   if (fields.at('imagePullPolicy').text === 'Never')
-    return createImageUse(nameValue.text, nameValue.line, 'is never pulled')
+    return createImageOccurrence(nameValue.text, nameValue.line, 'is never pulled')
   // Policy engines such as Kyverno use the `image` key for wildcard patterns, which are not image references.
-  if (/[*?]|^!/.test(nameValue.text)) return createImageUse(nameValue.text, nameValue.line, 'is a wildcard pattern')
+  if (/[*?]|^!/.test(nameValue.text))
+    return createImageOccurrence(nameValue.text, nameValue.line, 'is a wildcard pattern')
   const reference = splitReference(nameValue.text)
   if (!defaults.isChart) {
     const isPartial = defaults.isCustom && !reference.tag && !reference.digest
     const uncertaintyReason = isPartial
       ? 'a Kubernetes operator may add a tag, or the value may not refer to a container image'
       : defaults.uncertaintyReason
-    return { ...createImageUse(nameValue.text, nameValue.line), uncertaintyReason }
+    return { ...createImageOccurrence(nameValue.text, nameValue.line), uncertaintyReason }
   }
   const registry = fields.at('registry').text && (defaults.registry || fields.at('registry').text)
   const digest = reference.digest || fields.at('digest').text
@@ -189,7 +192,7 @@ function assembleImageUse(nameValue: YamlValue, fields: YamlValue, defaults: Ima
   const uncertaintyReason =
     defaults.uncertaintyReason ?? (mayUseGlobalRegistry ? 'the chart has a global registry' : undefined)
   return {
-    ...createImageUse(text, nameValue.line, tag || digest ? undefined : 'gets its tag from the chart'),
+    ...createImageOccurrence(text, nameValue.line, tag || digest ? undefined : 'gets its tag from the chart'),
     uncertaintyReason,
   }
 }

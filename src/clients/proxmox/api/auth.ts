@@ -1,4 +1,4 @@
-import { type Revealable, SecretMissing } from '../../../config/secret.ts'
+import { MissingSecretError, type Revealable } from '../../../config/secret.ts'
 import type { ApiFailure } from '../../../core/cluster/types.ts'
 import type { CodedFailure, Result } from '../../../core/result.ts'
 import type { Clock } from '../../../ports/clock.ts'
@@ -30,7 +30,7 @@ function revealSecret(secret: Revealable): RevealedSecret {
   try {
     return { ok: true, value: secret.reveal() }
   } catch (error) {
-    if (!(error instanceof SecretMissing)) throw error
+    if (!(error instanceof MissingSecretError)) throw error
     return { ok: false, code: 'secret-missing', sentence: `was not contacted: ${error.message}` }
   }
 }

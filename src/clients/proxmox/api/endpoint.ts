@@ -185,7 +185,7 @@ export class Endpoint {
         request,
         apiError.code,
         apiError.sentence,
-        mayHaveArrived(response.status, apiError.code),
+        mayHaveTakenEffect(response.status, apiError.code),
       )
     }
   }
@@ -253,7 +253,7 @@ export class Endpoint {
   }
 }
 
-const MAX_CLOCK_SAMPLE_MS = 2000
+const MAX_CLOCK_SAMPLE_RTT_MS = 2000
 
 function withTimestamps(response: RawResponse, sentAt: Instant, at: Instant): TextResponse {
   const date = Date.parse(response.date ?? '')
@@ -263,7 +263,7 @@ function withTimestamps(response: RawResponse, sentAt: Instant, at: Instant): Te
     at,
     // The `Date` header is truncated to whole seconds, so half a second is added. The header is ignored if the response
     // was slow, because the node could have read its clock at any point during the call.
-    ...(Number.isNaN(date) || at.monoMs - sentAt.monoMs > MAX_CLOCK_SAMPLE_MS ? {} : { clockS: date / 1000 + 0.5 }),
+    ...(Number.isNaN(date) || at.monoMs - sentAt.monoMs > MAX_CLOCK_SAMPLE_RTT_MS ? {} : { clockS: date / 1000 + 0.5 }),
     clockOursS: (sentAt.wallMs + at.wallMs) / 2000,
   }
 }
@@ -272,7 +272,7 @@ function withTimestamps(response: RawResponse, sentAt: Instant, at: Instant): Te
  * Reports whether a failed write may have taken effect. Status 595 means that pveproxy could not connect to the target
  * node, so the write was not delivered. Most other server errors occur after the call was forwarded.
  */
-function mayHaveArrived(status: number, code: ApiFailure): boolean {
+function mayHaveTakenEffect(status: number, code: ApiFailure): boolean {
   return status >= 500 && status !== 501 && status !== 595 && code !== 'no-quorum'
 }
 
@@ -288,7 +288,7 @@ function describeInvalidJson(text: string): string {
  * The minimum timeout in real time. A simulated cluster can run on an accelerated clock, but network I/O still takes
  * real time.
  */
-const MIN_REAL_TIMEOUT_MS = 1_000
+const MIN_REAL_TIME_TIMEOUT_MS = 1_000
 
 /** Provides a signal that aborts when the timeout expires or when any of the parent signals aborts. */
 class Deadline {
@@ -307,7 +307,7 @@ class Deadline {
       if (parentSignal.aborted) this.#abortController.abort()
       parentSignal.addEventListener('abort', this.#abort, { once: true })
     }
-    const limitMs = Math.max(ms, Math.min(ms, MIN_REAL_TIMEOUT_MS) * clock.pace)
+    const limitMs = Math.max(ms, Math.min(ms, MIN_REAL_TIME_TIMEOUT_MS) * clock.pace)
     void clock.sleep(limitMs, this.#timerController.signal).then(() => {
       if (this.#ended || this.#abortController.signal.aborted) return
       this.#timedOut = true

@@ -7,7 +7,7 @@ import type { ClusterActionOutcome } from '../../../ports/write-access.ts'
 import type { ApiRequest } from '../api/request.ts'
 import { readTaskStatus } from '../reading/task-status.ts'
 import type { ClusterClient } from './cluster-client.ts'
-import { explainTask } from './queries.ts'
+import { describeTaskFailure } from './queries.ts'
 
 /** The timeout for starting a guest. pvedaemon itself allows several minutes for a VM with a lot of memory. */
 const GUEST_START_TIMEOUT_MS = 600_000
@@ -198,7 +198,7 @@ export async function waitForTask(
       if (taskStatus !== 'running') {
         const exitStatus = taskStatus.ok
           ? taskStatus.exitStatus
-          : await explainTask(cluster, upid, taskStatus.exitStatus, signal)
+          : await describeTaskFailure(cluster, upid, taskStatus.exitStatus, signal)
         return { ok: true, value: { ...taskStatus, exitStatus } }
       }
     } else if (outcome.code === 'forbidden' || outcome.code === 'aborted') return outcome

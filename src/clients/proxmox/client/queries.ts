@@ -168,13 +168,13 @@ export async function fetchPermissions(
   return failure('malformed-answer', 'The response to GET /access/permissions has an unexpected format.')
 }
 
-const WAKE_MAC_PATTERN = /(?:^|,)(?:mac=)?([0-9a-f]{2}(?::[0-9a-f]{2}){5})(?:,|$)/i
+const WAKE_ON_LAN_MAC_PATTERN = /(?:^|,)(?:mac=)?([0-9a-f]{2}(?::[0-9a-f]{2}){5})(?:,|$)/i
 
 /**
  * Reads `wakeonlan` from `GET /nodes/{node}/config`. The value is `bc:24:11:00:00:01`, `mac=...,bind-interface=...` or
  * unset (PVE/NodeConfig.pm in pve-manager 9.2). The request goes to the node itself and needs Sys.Audit on /.
  */
-export async function fetchWakeAddress(
+export async function fetchWakeOnLanAddress(
   cluster: ClusterClient,
   node: string,
   signal?: AbortSignal,
@@ -188,7 +188,7 @@ export async function fetchWakeAddress(
   if (config === undefined) {
     return failure('malformed-answer', `The response to GET /nodes/${node}/config has an unexpected format.`)
   }
-  return { ok: true, value: WAKE_MAC_PATTERN.exec(asText(config.wakeonlan))?.[1] }
+  return { ok: true, value: WAKE_ON_LAN_MAC_PATTERN.exec(asText(config.wakeonlan))?.[1] }
 }
 
 /**
@@ -217,7 +217,7 @@ const MAX_LOG_PAGES = 25
  * aborted". Only the last two pages of the log are searched. Logs can be long, because copying a disk adds a line every
  * second.
  */
-export async function explainTask(
+export async function describeTaskFailure(
   cluster: ClusterClient,
   upid: string,
   status: string,

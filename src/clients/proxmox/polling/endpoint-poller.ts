@@ -14,7 +14,7 @@ import type { Endpoint } from '../api/endpoint.ts'
 import { getSectionLane, initialDelayMs, isClusterWide, sectionIntervalMs } from './schedule.ts'
 import type { SectionOutcome, SectionReader } from './section.ts'
 import { createSectionReaders } from './sections.ts'
-import { TaskLogs } from './tasks-section.ts'
+import { TaskLogCache } from './tasks-section.ts'
 
 /**
  * An endpoint is marked as down if its status request fails with one of these errors. While an endpoint is down, only
@@ -49,7 +49,7 @@ export type PollerDeps = {
   readonly random: () => number
   readonly pollMs: number
   /** The task logs that all endpoints of the cluster share. They can be omitted if there is only one endpoint. */
-  readonly logs?: TaskLogs
+  readonly logs?: TaskLogCache
   /** The most recently listed guests, keyed by ID. All endpoints of the cluster share this map. */
   readonly guests?: Map<string, GuestResource>
   readonly configuredNode?: string
@@ -88,7 +88,7 @@ export class EndpointPoller {
     this.#deps = deps
     this.#sleeps = new InterruptibleSleeps(deps.clock)
     const nowMs = deps.clock.now().monoMs
-    const tasks = createSectionReaders(deps.random, deps.logs ?? new TaskLogs(), deps.guests ?? new Map()).map(
+    const tasks = createSectionReaders(deps.random, deps.logs ?? new TaskLogCache(), deps.guests ?? new Map()).map(
       (reader): PollTask => ({
         reader,
         dueMs: nowMs + initialDelayMs(reader.section, deps.random()),

@@ -9,7 +9,7 @@ const HOUR_MS = 3_600_000
  * Guest configurations are read in batches. A full pass takes at most this many polls, which is five minutes at the
  * default poll interval.
  */
-const POLLS_PER_SWEEP = 20
+const POLLS_PER_FULL_SCAN = 20
 const MIN_GUESTS_PER_POLL = 10
 /** These errors affect a single guest, so the poll continues with the next guest. Any other error fails the poll. */
 const PER_GUEST_ERRORS = new Set(['not-found', 'server-error', 'rejected', 'malformed-answer', 'not-supported'])
@@ -63,7 +63,7 @@ export class GuestsSection implements SectionReader<'guests'> {
     // Guests that have changed are read before those whose data has merely expired.
     dueGuests.sort((a, b) => (a.urgency === b.urgency ? 0 : b.urgency - a.urgency))
     return dueGuests
-      .slice(0, Math.max(MIN_GUESTS_PER_POLL, Math.ceil(guests.length / POLLS_PER_SWEEP)))
+      .slice(0, Math.max(MIN_GUESTS_PER_POLL, Math.ceil(guests.length / POLLS_PER_FULL_SCAN)))
       .map(({ guest }) => guest)
   }
 

@@ -9,7 +9,7 @@ const SLOW_RETRY_MS = 600_000
 const SLOW_RETRY_CODES: ReadonlySet<ApiFailure> = new Set(['forbidden', 'not-supported'])
 
 /** A failed request is retried after at most this many poll intervals, unless its error is in `SLOW_RETRY_CODES`. */
-const RETRY_POLLS = 4
+const MAX_RETRY_DELAY_POLLS = 4
 const STAGGER_MS = 60_000
 
 export function getSectionLane(section: Section): PollLane {
@@ -33,5 +33,5 @@ export function sectionIntervalMs(section: Section, pollMs: number, failure?: Ap
   // After a `forbidden` or `not-supported` error, the cluster status is still polled at the normal interval, so that
   // restored access is detected quickly.
   if (SLOW_RETRY_CODES.has(failure)) return section === 'status' ? normalMs : Math.max(normalMs, SLOW_RETRY_MS)
-  return Math.min(normalMs, RETRY_POLLS * pollMs)
+  return Math.min(normalMs, MAX_RETRY_DELAY_POLLS * pollMs)
 }

@@ -1,6 +1,6 @@
 import { parseCephStatus } from '../../../core/cluster/ceph-status.ts'
 import type { GuestResource, Resources } from '../../../core/cluster/types.ts'
-import { readBackups, readServerStorages } from '../reading/backups.ts'
+import { readBackupServerStorages, readBackupSettings } from '../reading/backups.ts'
 import { readCertificates } from '../reading/certificates.ts'
 import { readHa } from '../reading/ha.ts'
 import { readQDevice } from '../reading/qdevice.ts'
@@ -15,12 +15,12 @@ import { readVotes } from '../reading/votes.ts'
 import { GuestsSection } from './guests-section.ts'
 import { NodeSection } from './node-section.ts'
 import { createSingleCallReader, type SectionReader, toSectionOutcome, unexpectedFormatFailure } from './section.ts'
-import { type TaskLogs, TasksSection } from './tasks-section.ts'
+import { type TaskLogCache, TasksSection } from './tasks-section.ts'
 
 /** Creates the readers of all sections for one endpoint. All endpoints of a cluster share `logs` and `guests`. */
 export function createSectionReaders(
   random: () => number,
-  logs: TaskLogs,
+  logs: TaskLogCache,
   guests: Map<string, GuestResource>,
 ): readonly SectionReader[] {
   return [
@@ -81,12 +81,12 @@ const backupsSection: SectionReader<'backups'> = {
     if (!jobs.ok) return jobs
     const notBackedUp = await request({ method: 'GET', path: NOT_BACKED_UP_PATH })
     if (!notBackedUp.ok) return notBackedUp
-    const backups = readBackups(jobs.value.data, notBackedUp.value.data)
+    const backups = readBackupSettings(jobs.value.data, notBackedUp.value.data)
     if (backups === undefined || resources?.storages.every(({ pluginType }) => pluginType !== 'pbs') === true) {
       return toSectionOutcome(notBackedUp.value, NOT_BACKED_UP_PATH, backups && { ...backups, serverStorages: [] })
     }
     const storageList = resources && (await request({ method: 'GET', path: '/storage', params: { type: 'pbs' } }))
-    const serverStorages = storageList?.ok === true ? readServerStorages(storageList.value.data) : undefined
+    const serverStorages = storageList?.ok === true ? readBackupServerStorages(storageList.value.data) : undefined
     return { ok: true, at: notBackedUp.value.at, value: { ...backups, serverStorages } }
   },
 }

@@ -4,7 +4,7 @@ import { ManualClock } from '../../../engine/testing/manual-clock.ts'
 import { fakeEndpoint } from '../testing/fake-endpoint.ts'
 import type { ScriptedResponse } from '../testing/pve-server.ts'
 import { findSchemaViolations } from '../testing/schema.ts'
-import { TaskLogs, TasksSection } from './tasks-section.ts'
+import { TaskLogCache, TasksSection } from './tasks-section.ts'
 
 type Row = {
   readonly upid: string
@@ -20,7 +20,7 @@ function cluster(log: (upid: string, start: number) => readonly string[] | Scrip
   const clock = new ManualClock()
   const nowS = clock.now().wallMs / 1000
   const state = { rows: [] as Row[] }
-  const logs = new TaskLogs()
+  const logs = new TaskLogCache()
   const endpoint = fakeEndpoint('x', clock, ({ path, params }) => {
     const upid = decodeURIComponent(/tasks\/([^/]+)\/log$/.exec(path)?.[1] ?? '')
     if (upid === '') return { data: state.rows }

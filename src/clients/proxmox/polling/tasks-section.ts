@@ -32,7 +32,7 @@ type TrackedTask = {
  * endpoint listed the task. Tasks stay in the cache after they drop out of Proxmox's task list. That list holds only 25
  * tasks per node, with running tasks first.
  */
-export class TaskLogs {
+export class TaskLogCache {
   readonly #trackedTasks = new Map<string, TrackedTask>()
   readonly #unreachableSince = new Map<string, Instant>()
   #isReadingLogs = false
@@ -147,9 +147,9 @@ const PERMANENT_CODES: ReadonlySet<string> = new Set(['not-supported', 'not-foun
 /** Reads `GET /cluster/tasks`, together with the logs of backup tasks and `startall` tasks. */
 export class TasksSection implements SectionReader<'tasks'> {
   readonly section = 'tasks'
-  readonly #logs: TaskLogs
+  readonly #logs: TaskLogCache
 
-  constructor(logs: TaskLogs) {
+  constructor(logs: TaskLogCache) {
     this.#logs = logs
   }
 

@@ -11,7 +11,7 @@ import {
 } from '../../../core/lenient-parse.ts'
 
 /** Parses `GET /cluster/backup` and `GET /cluster/backup-info/not-backed-up`. */
-export function readBackups(jobs: unknown, notBackedUp: unknown): BackupSettings | undefined {
+export function readBackupSettings(jobs: unknown, notBackedUp: unknown): BackupSettings | undefined {
   const jobRows = asRows(jobs)
   const guestRows = asRows(notBackedUp)
   if (jobRows === undefined || guestRows === undefined) return undefined
@@ -37,7 +37,7 @@ export function readBackups(jobs: unknown, notBackedUp: unknown): BackupSettings
 }
 
 /** Parses `GET /storage?type=pbs`. */
-export function readServerStorages(data: unknown): readonly BackupServerStorage[] | undefined {
+export function readBackupServerStorages(data: unknown): readonly BackupServerStorage[] | undefined {
   return asRows(data)
     ?.filter((row) => row.type === 'pbs' && !asBoolean(row.disable))
     .map((row) => ({

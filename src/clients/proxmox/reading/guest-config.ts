@@ -12,7 +12,7 @@ import {
   parsePropertyString,
   type Row,
 } from '../../../core/lenient-parse.ts'
-import { readGuestNeeds } from '../../../core/placement/guest-needs.ts'
+import { parseGuestRequirements } from '../../../core/placement/guest-needs.ts'
 
 /** Parses `GET /nodes/{node}/qemu/{vmid}/config` and its `lxc` equivalent. */
 export function readGuestConfig(data: unknown): GuestConfig | undefined {
@@ -26,7 +26,7 @@ export function readGuestConfig(data: unknown): GuestConfig | undefined {
     agent: asBoolean(parsePropertyString(asText(config.agent), 'enabled').enabled),
     addresses: listConfiguredAddresses(config),
     storages: listConfiguredStorages(config),
-    startNeeds: readGuestNeeds(config),
+    startNeeds: parseGuestRequirements(config),
     ...optional('order', maybeNumber(startup.order)),
     ...optional('upS', maybeNonNegative(startup.up)),
     ...optional('downS', maybeNonNegative(startup.down)),

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseCephStatus } from '../../../core/cluster/ceph-status.ts'
 import { parseTaskList } from '../../../core/cluster/task-log.ts'
-import { readBackups } from './backups.ts'
+import { readBackupSettings } from './backups.ts'
 import { readCertificates } from './certificates.ts'
 import { readAgentAddresses, readContainerAddresses, readGuestConfig } from './guest-config.ts'
 import { readHa } from './ha.ts'
@@ -44,7 +44,7 @@ test('no parser throws on arbitrary input', () => {
     readVotes,
     (data: unknown) => readTaskStatus('UPID:a:', data),
     (data: unknown) => readHa(data, data),
-    (data: unknown) => readBackups(data, data),
+    (data: unknown) => readBackupSettings(data, data),
     (data: unknown) => readJournal(JSON.stringify({ data }) ?? '', 0),
     (data: unknown) => readJournal(JSON.stringify({ data }) ?? '', 1),
   ]
@@ -189,7 +189,7 @@ test('the schedule of an old backup job is built from its days and start time', 
     { id: 'backup-1', schedule: 'sat 03:00', 'next-run': '1795219200', enabled: '0' },
     { id: 'old', dow: 'mon,tue', starttime: '02:00' },
   ]
-  expect(readBackups(jobs, [{ vmid: 7, type: 'lxc' }])).toEqual({
+  expect(readBackupSettings(jobs, [{ vmid: 7, type: 'lxc' }])).toEqual({
     jobs: [
       { id: 'backup-1', enabled: false, schedule: 'sat 03:00', nextRunS: 1_795_219_200 },
       { id: 'old', enabled: true, schedule: 'mon,tue 02:00' },

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { parseTaskList } from '../../../core/cluster/task-log.ts'
 import { recordedData, recordedText } from '../testing/recorded.ts'
-import { readBackups } from './backups.ts'
+import { readBackupSettings } from './backups.ts'
 import { readGuestConfig } from './guest-config.ts'
 import { readHa } from './ha.ts'
 import { readHistory } from './history.ts'
@@ -141,7 +141,7 @@ describe('recorded responses of a healthy cluster', () => {
   })
 
   test('the recorded backup and replication jobs are parsed', () => {
-    const backups = readBackups(data('cluster_backup'), data('cluster_backup-info_not-backed-up'))
+    const backups = readBackupSettings(data('cluster_backup'), data('cluster_backup-info_not-backed-up'))
     expect(backups?.jobs).toEqual([])
     expect(backups?.notBackedUp).toContainEqual({ id: 'qemu/101', vmid: 101, name: 'db1' })
     expect(readReplication(data('nodes_pve1_replication'))).toEqual([])

@@ -31,7 +31,7 @@ const INSPECT_TIMEOUT_MS = 120_000
  * The timeout for scripts that change the package. It is long because pinning network interface names rebuilds the
  * initramfs of every kernel.
  */
-const CHANGE_TIMEOUT_MS = 900_000
+const PACKAGE_CHANGE_TIMEOUT_MS = 900_000
 const OUTPUT_BEGIN_MARKER = `begin ${NODE_PACKAGE_NAME}`
 const OUTPUT_END_MARKER = `end ${NODE_PACKAGE_NAME}`
 
@@ -45,7 +45,7 @@ dpkg-query -L ${NODE_PACKAGE_NAME} 2>/dev/null | xargs -r -d '\\n' md5sum 2>/dev
  * Shell code that starts every script that changes the package. It defines `step`, which runs a command and redirects
  * its output to a file. This lets dpkg keep running if the SSH connection drops.
  */
-const CHANGE_PRELUDE = `trap '' HUP
+const DPKG_SCRIPT_PRELUDE = `trap '' HUP
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 step() {
@@ -55,7 +55,7 @@ step() {
   exit 1
 }`
 
-const DPKG_PROGRESS = /^(?:Selecting|\(Reading|Preparing|Unpacking|Setting up|Removing|Purging|Processing) /
+const DPKG_PROGRESS_PATTERN = /^(?:Selecting|\(Reading|Preparing|Unpacking|Setting up|Removing|Purging|Processing) /
 
 /** Manages the proxmox-watchdog-node package on one node over SSH. */
 export class RemotePackage {
@@ -119,8 +119,11 @@ export class RemotePackage {
   }
 
   async #runChangeSteps(steps: readonly string[]): Promise<ScriptOutputResult> {
-    const result = await this.#run([CHANGE_PRELUDE, ...steps, 'cat "$work/log"'].join('\n'), CHANGE_TIMEOUT_MS)
-    return result.ok ? { ok: true, lines: result.lines.filter((line) => !DPKG_PROGRESS.test(line)) } : result
+    const result = await this.#run(
+      [DPKG_SCRIPT_PRELUDE, ...steps, 'cat "$work/log"'].join('\n'),
+      PACKAGE_CHANGE_TIMEOUT_MS,
+    )
+    return result.ok ? { ok: true, lines: result.lines.filter((line) => !DPKG_PROGRESS_PATTERN.test(line)) } : result
   }
 
   /**

@@ -1,4 +1,4 @@
-import type { HostFacts, UpgradeUnit } from '../../../core/state/features/update-host.ts'
+import type { HostFacts, UpgradeUnitStatus } from '../../../core/state/features/update-host.ts'
 import { explainAptFailure, explainUnsafeUpgrade } from './apt-failures.ts'
 import { findHostProblems, systemdUnitState } from './problems.ts'
 import { formatShortNameList, type ScriptReport } from './report.ts'
@@ -85,7 +85,7 @@ function listDownServices(report: ScriptReport): string[] {
   ].filter((name) => systemdUnitState(report, name).enabled && !systemdUnitState(report, name).active)
 }
 
-function parseUpgradeStatus(node: string, report: ScriptReport): UpgradeUnit {
+function parseUpgradeStatus(node: string, report: ScriptReport): UpgradeUnitStatus {
   const state = report.get('upgrade')
   switch (state) {
     case 'missing':

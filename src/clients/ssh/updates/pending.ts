@@ -7,7 +7,7 @@ import { formatShortNameList, type ScriptReport } from './report.ts'
  * The space that each new kernel is assumed to need in /boot. apt's size estimate cannot be used, because it excludes
  * the initramfs, which is built on the host.
  */
-const BOOT_MB_PER_KERNEL = 100
+const BOOT_PARTITION_MB_PER_KERNEL = 100
 const MB_PER_UNIT: Readonly<Record<string, number>> = { B: 1e-6, kB: 1e-3, MB: 1, GB: 1e3 }
 /** Matches a kernel image, but not a metapackage such as proxmox-kernel-6.14. */
 const KERNEL_PACKAGE = /^(?:(?:proxmox|pve)-kernel|linux-image)-(\d+\.\d+\.\d+.*?)(?:-(?:un)?signed)?$/
@@ -27,7 +27,7 @@ export function readPendingUpgrade(node: string, report: ScriptReport): PendingU
   const neededMb = {
     '/var/cache/apt': parseSizeMb(report, /Need to get ([\d.]+) (\w+)/),
     '/usr': parseSizeMb(report, /([\d.]+) (\w+) of additional/),
-    '/boot': kernels.length * BOOT_MB_PER_KERNEL,
+    '/boot': kernels.length * BOOT_PARTITION_MB_PER_KERNEL,
   }
   return {
     packages,

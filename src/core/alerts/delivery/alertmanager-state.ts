@@ -52,7 +52,7 @@ export function computeAlertmanagerState(
 }
 
 /** Returns the Alertmanager state for an alert that cannot be resent later, because the state store is unavailable. */
-export function stateWithoutResend(status: Incident['status']): MessageAlert['state'] {
+export function fallbackAlertmanagerState(status: Incident['status']): MessageAlert['state'] {
   return status === 'firing' ? { isMoment: false, forMs: UNREPEATED_ALERT_LIFETIME_MS } : undefined
 }
 

@@ -32,11 +32,11 @@ export type AttemptContext = {
 }
 
 /**
- * After every third attempt, a failing delivery waits an extra `YIELD_DELAY_MS` so that other messages are sent first.
- * This prevents a single failing message from blocking the channel's queue.
+ * After every third attempt, a failing delivery waits an extra `REQUEUE_DELAY_MS` so that other messages are sent
+ * first. This prevents a single failing message from blocking the channel's queue.
  */
-const YIELD_EVERY_ATTEMPTS = 3
-const YIELD_DELAY_MS = 15_000
+const FAILURES_BEFORE_REQUEUE = 3
+const REQUEUE_DELAY_MS = 15_000
 
 /** Applies the result of an attempt to a delivery. `delivery.attempts` must already include this attempt. */
 export function applyAttempt(delivery: Delivery, result: AttemptResult, context: AttemptContext): AttemptOutcome {
@@ -70,7 +70,7 @@ export function applyAttempt(delivery: Delivery, result: AttemptResult, context:
   if (retryAdvice === 'anew')
     return { delivery: withoutProgress(queued), failures, pauseMs: resendDelayMs(context), isPauseRequested: false }
   const pauseMs = retryBackoffMs(failures, context.random, result.retryAfterMs)
-  const yieldMs = delivery.attempts % YIELD_EVERY_ATTEMPTS === 0 ? YIELD_DELAY_MS : 0
+  const yieldMs = delivery.attempts % FAILURES_BEFORE_REQUEUE === 0 ? REQUEUE_DELAY_MS : 0
   return {
     delivery: { ...queued, dueMs: nowMs + pauseMs + yieldMs },
     failures,

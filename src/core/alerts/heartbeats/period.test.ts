@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { estimatePeriodMs, intervalsAfterGap, MAX_STORED_INTERVALS, withInterval } from './period.ts'
+import { appendInterval, estimatePeriodMs, MAX_STORED_INTERVALS, recordIntervalAfterOutage } from './period.ts'
 
 const times = <T>(count: number, of: T): T[] => Array.from({ length: count }, () => of)
 
@@ -25,17 +25,17 @@ describe('period estimation', () => {
 
   test('the period is learned again after it gets longer, and after an outage', () => {
     const usual = times(MAX_STORED_INTERVALS, 60_000)
-    const longer = intervalsAfterGap(usual, 300_000)
+    const longer = recordIntervalAfterOutage(usual, 300_000)
     expect(estimatePeriodMs(longer)).toBeUndefined()
-    expect(estimatePeriodMs(withInterval(longer, 300_000))).toBe(300_000)
-    let outage = intervalsAfterGap(usual, 7_200_000)
+    expect(estimatePeriodMs(appendInterval(longer, 300_000))).toBe(300_000)
+    let outage = recordIntervalAfterOutage(usual, 7_200_000)
     expect(estimatePeriodMs(outage)).toBeUndefined()
-    for (let beat = 0; beat < 2; beat += 1) outage = withInterval(outage, 60_000)
+    for (let beat = 0; beat < 2; beat += 1) outage = appendInterval(outage, 60_000)
     expect(estimatePeriodMs(outage)).toBe(60_000)
   })
 
   test('only a limited number of intervals is kept', () => {
-    expect(withInterval(times(MAX_STORED_INTERVALS, 1), 2)).toEqual([...times(MAX_STORED_INTERVALS - 1, 1), 2])
+    expect(appendInterval(times(MAX_STORED_INTERVALS, 1), 2)).toEqual([...times(MAX_STORED_INTERVALS - 1, 1), 2])
   })
 
   test('the period is found despite jitter and lost heartbeats, in any order', () => {

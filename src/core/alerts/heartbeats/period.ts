@@ -66,7 +66,7 @@ function mergeReplicaIntervals(intervalsMs: readonly number[], thresholdMs: numb
 }
 
 /** Appends an interval, keeping only the newest `MAX_STORED_INTERVALS` intervals. */
-export function withInterval(intervalsMs: readonly number[], ms: number): readonly number[] {
+export function appendInterval(intervalsMs: readonly number[], ms: number): readonly number[] {
   return [...intervalsMs, ms].slice(-MAX_STORED_INTERVALS)
 }
 
@@ -75,8 +75,8 @@ export function withInterval(intervalsMs: readonly number[], ms: number): readon
  * sender may now have a longer period. Intervals shorter than `ms / 2` are dropped so that a longer period is learned
  * quickly. Otherwise it would be reported as an outage again and again.
  */
-export function intervalsAfterGap(intervalsMs: readonly number[], ms: number): readonly number[] {
-  return withInterval(
+export function recordIntervalAfterOutage(intervalsMs: readonly number[], ms: number): readonly number[] {
+  return appendInterval(
     intervalsMs.filter((intervalMs) => intervalMs >= ms / 2),
     ms,
   )

@@ -1,7 +1,7 @@
 import type { AlertUpdate } from '../../alert-catalog/types.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
 import { buildMissingHeartbeatAlert, buildUnhealthySenderAlert, hasSameReasons, toResolvedAlert } from './alerts.ts'
-import { BURST_WINDOW_MS, estimatePeriodMs, intervalsAfterGap, withInterval } from './period.ts'
+import { appendInterval, BURST_WINDOW_MS, estimatePeriodMs, recordIntervalAfterOutage } from './period.ts'
 import type { ExpectedSender, ReceivedHeartbeat, SenderRecord } from './types.ts'
 
 /** The timeout that applies until the sender's interval is known. */
@@ -86,8 +86,8 @@ export function recordHeartbeat(
   const last = record.last !== undefined && elapsedMs(record.last, at) < 0 ? record.last : at
   const { sender = record.sender } = heartbeat
   let next: SenderRecord = { ...record, last, ...updateIntervals(record, at), sender }
-  if (next.missing !== undefined) next = withoutAlert(next, 'missing', at.wallMs)
-  if (heartbeat.isHealthy) return next.ill === undefined ? next : withoutAlert(next, 'ill', at.wallMs)
+  if (next.missing !== undefined) next = resolveSenderAlert(next, 'missing', at.wallMs)
+  if (heartbeat.isHealthy) return next.ill === undefined ? next : resolveSenderAlert(next, 'ill', at.wallMs)
   const ill = buildUnhealthySenderAlert(expectation, next, heartbeat.reasons, next.ill?.startsMs ?? at.wallMs)
   if (next.ill !== undefined && hasSameReasons(next.ill, ill)) return next
   return withPendingUpdate({ ...next, ill }, ill)
@@ -100,7 +100,7 @@ function updateIntervals(record: SenderRecord, at: Instant): Pick<SenderRecord, 
   if (ms < BURST_WINDOW_MS) return { burst, intervalsMs }
   return {
     burst: at,
-    intervalsMs: missing === undefined ? withInterval(intervalsMs, ms) : intervalsAfterGap(intervalsMs, ms),
+    intervalsMs: missing === undefined ? appendInterval(intervalsMs, ms) : recordIntervalAfterOutage(intervalsMs, ms),
   }
 }
 
@@ -122,8 +122,8 @@ export function adjustRecordAfterResume(record: SenderRecord, now: Instant): Sen
 /** Resolves all alerts about a heartbeat sender that was removed from the configuration. */
 export function resolveSenderAlerts(record: SenderRecord, nowMs: number): SenderRecord {
   let next = record
-  if (next.missing !== undefined) next = withoutAlert(next, 'missing', nowMs)
-  if (next.ill !== undefined) next = withoutAlert(next, 'ill', nowMs)
+  if (next.missing !== undefined) next = resolveSenderAlert(next, 'missing', nowMs)
+  if (next.ill !== undefined) next = resolveSenderAlert(next, 'ill', nowMs)
   return next
 }
 
@@ -133,7 +133,7 @@ export function withoutSubmittedUpdates(record: SenderRecord, updates: ReadonlyS
   return owed.length === record.owed.length ? record : { ...record, owed }
 }
 
-function withoutAlert(record: SenderRecord, field: 'missing' | 'ill', endsMs: number): SenderRecord {
+function resolveSenderAlert(record: SenderRecord, field: 'missing' | 'ill', endsMs: number): SenderRecord {
   const { [field]: alert, ...rest } = record
   return alert === undefined ? record : withPendingUpdate(rest, toResolvedAlert(alert, endsMs))
 }

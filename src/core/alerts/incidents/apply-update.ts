@@ -45,7 +45,7 @@ export function applyAlertUpdate(
     case 'resolved':
       return applyResolvedUpdate(update, firing, last, nowMs)
     case 'notice':
-      if (last?.status === 'notice' && isSameNotice(update, last, stored)) return []
+      if (last?.status === 'notice' && isDuplicateNotice(update, last, stored)) return []
       return [
         {
           incident: newIncident(update, 'notice', nowMs),
@@ -60,7 +60,7 @@ export function applyAlertUpdate(
  * Reports whether the update is a retry of a notice (a one-time event) that was already received. A retry may arrive
  * after a newer notice with the same fingerprint.
  */
-function isSameNotice({ startsMs }: AlertUpdate, last: Incident, { wasNotified }: StoredIncidents): boolean {
+function isDuplicateNotice({ startsMs }: AlertUpdate, last: Incident, { wasNotified }: StoredIncidents): boolean {
   return startsMs === last.startsMs || (startsMs < last.startsMs && wasNotified())
 }
 
@@ -70,7 +70,7 @@ function isSameNotice({ startsMs }: AlertUpdate, last: Incident, { wasNotified }
  *
  * Local alerts are never lost or reordered. For the remaining sources, a later start time just repeats the same alert.
  */
-const SOURCES_WITH_LOSSY_RESOLUTIONS: readonly AlertSource[] = ['alertmanager']
+const LOSSY_ALERT_SOURCES: readonly AlertSource[] = ['alertmanager']
 
 /** Handles an update with the status `firing`. */
 function applyFiringUpdate(
@@ -80,8 +80,8 @@ function applyFiringUpdate(
   nowMs: number,
 ): readonly IncidentChange[] {
   if (firing === undefined)
-    return [openIncident({ ...update, startsMs: startTimeAfterPreviousIncident(last, update.startsMs) }, nowMs)]
-  if (update.startsMs <= firing.startsMs || !SOURCES_WITH_LOSSY_RESOLUTIONS.includes(update.source)) {
+    return [openIncident({ ...update, startsMs: computeIncidentStartMs(last, update.startsMs) }, nowMs)]
+  if (update.startsMs <= firing.startsMs || !LOSSY_ALERT_SOURCES.includes(update.source)) {
     return [updateFiringIncident(firing, update, nowMs)]
   }
   const endsMs = Math.max(firing.startsMs, Math.min(update.startsMs, nowMs))
@@ -122,7 +122,7 @@ function openIncident(update: AlertUpdate, nowMs: number): IncidentChange {
  * loses an alert, it resends the alert with the old start time. Without this adjustment, the new incident would be
  * dropped as a duplicate.
  */
-function startTimeAfterPreviousIncident(last: Incident | undefined, startsMs: number): number {
+function computeIncidentStartMs(last: Incident | undefined, startsMs: number): number {
   const endedMs = last?.status === 'resolved' ? last.endsMs : undefined
   return endedMs !== undefined && startsMs <= endedMs ? endedMs + 1 : startsMs
 }

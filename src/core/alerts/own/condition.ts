@@ -45,7 +45,7 @@ export function isRaised(record: AlertRecord | undefined): boolean {
   return record?.raised?.holds === true
 }
 
-export function getRaisedDescription(record: AlertRecord): string {
+export function getRaisedAlertDescription(record: AlertRecord): string {
   return record.raised?.sentence ?? ''
 }
 

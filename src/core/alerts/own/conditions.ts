@@ -6,8 +6,8 @@ import { deviceConditions } from './device-conditions.ts'
 import { hostConditions } from './host-conditions.ts'
 import { unmatchedHostCondition } from './host-unmatched.ts'
 import { operationConditions } from './operation-conditions.ts'
-import { observedConditions, siteConditions } from './site-conditions.ts'
-import { updateConditions } from './update-conditions.ts'
+import { observedAlertConditions, siteConditions } from './site-conditions.ts'
+import { rollingUpdateConditions } from './update-conditions.ts'
 import { upsConditions } from './ups-conditions.ts'
 
 const ALL_CONDITIONS: Record<ConditionAlertName, Condition> = {
@@ -16,9 +16,9 @@ const ALL_CONDITIONS: Record<ConditionAlertName, Condition> = {
   ...operationConditions,
   ...deviceConditions,
   ...upsConditions,
-  ...updateConditions,
+  ...rollingUpdateConditions,
   ...siteConditions,
-  ...observedConditions,
+  ...observedAlertConditions,
 }
 
 export type RegisteredCondition = {

@@ -8,7 +8,7 @@ import type { LiveHostState } from '../../state/types.ts'
 import type { AlertContext } from './condition.ts'
 import { findAlertCondition, type RegisteredCondition } from './conditions.ts'
 import { openAlert } from './lifecycle.ts'
-import { hasCommittedPowerOff, isPowerOnOverdue, isRealPowerCycle } from './operation-conditions.ts'
+import { hasCommittedPowerOff, isFullPowerCycle, isPowerOnOverdue } from './operation-conditions.ts'
 
 const getConditions = (names: readonly ConditionAlertName[]) =>
   names.map((name) => findAlertCondition(name) as RegisteredCondition)
@@ -47,7 +47,7 @@ const UPS_CONDITIONS = getConditions([
   'UpsAlarm',
   'UpsTestFailed',
 ])
-const POWER_RETURN_CONDITIONS = getConditions(['PowerReturnStuck'])
+const POWER_RESTORE_CONDITIONS = getConditions(['PowerReturnStuck'])
 const POWER_PLAN_CONDITIONS = getConditions(['PowerPlanImpossible'])
 const UPS_RUNTIME_CONDITIONS = getConditions(['UpsBudgetTooSmall'])
 const UPDATE_CONDITIONS = getConditions(['UpdateStopped', 'UpdateLeftPaused'])
@@ -125,7 +125,7 @@ function openOutageAlerts(context: AlertContext): void {
   const outage = activePowerOutage(context.state)
   if (outage === undefined) return
   for (const host in outage.hosts) openMatchingAlerts(context, OUTAGE_CONDITIONS, host)
-  openMatchingAlerts(context, POWER_RETURN_CONDITIONS, '')
+  openMatchingAlerts(context, POWER_RESTORE_CONDITIONS, '')
 }
 
 /** Opens alerts if the power failure plan cannot be carried out, or if a UPS has too little runtime for the plan. */
@@ -143,7 +143,7 @@ function openPowerPlanAlerts(context: AlertContext): void {
 function openPowerOperationAlerts(context: AlertContext): void {
   for (const operation of listOperations(context.state.operations)) {
     const isNew = context.needsFullEvaluation || context.previousState.operations[operation.id] !== operation
-    if (isNew && isRealPowerCycle(operation) && hasCommittedPowerOff(operation))
+    if (isNew && isFullPowerCycle(operation) && hasCommittedPowerOff(operation))
       openAlert(context, 'ProxmoxPowerCycle', operation.target)
     if (isPowerOnOverdue(context, operation)) openAlert(context, 'ProxmoxOutletNotOn', operation.target)
   }

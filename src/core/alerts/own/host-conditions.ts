@@ -9,7 +9,7 @@ import type { HostPolicy } from '../../state/policy.ts'
 import type { LiveHostState } from '../../state/types.ts'
 import { elapsedMs } from '../../time.ts'
 import type { AlertContext } from './condition.ts'
-import { type Condition, getRaisedDescription, isRaised } from './condition.ts'
+import { type Condition, getRaisedAlertDescription, isRaised } from './condition.ts'
 
 type HostAlertName = Extract<
   ConditionAlertName,
@@ -36,7 +36,7 @@ const healthChanged: ChangeDetector = (before, after, host) =>
  * Returns a change detector like `healthChanged` that ignores health changes as long as the host's verdict (such as
  * `down`) equals `verdict`.
  */
-const healthChangedFrom =
+const healthChangedUnlessVerdict =
   (verdict: LiveHostState['verdict']): ChangeDetector =>
   (before, after, host) =>
     (after.liveHosts[host]?.verdict === verdict ? powerControlChanged : healthChanged)(before, after, host)
@@ -46,8 +46,8 @@ const SEEN_ONLY_BY_PEERS_TEXT =
 
 export const hostConditions: Record<HostAlertName, Condition> = {
   ProxmoxHostDown: {
-    hasInputChanged: healthChangedFrom('down'),
-    evaluate: unhealthyHostCheck((context, host, now) => {
+    hasInputChanged: healthChangedUnlessVerdict('down'),
+    evaluate: createUnhealthyHostEvaluator((context, host, now) => {
       if (now?.verdict === 'wedged') return 'over'
       if (now?.verdict !== 'down') return 'unsure'
       return context.isDownDueToPowerOperation(host) || context.wasStoppedCleanly(host) ? 'unsure' : 'holds'
@@ -68,8 +68,8 @@ export const hostConditions: Record<HostAlertName, Condition> = {
     },
   },
   ProxmoxHostWedged: {
-    hasInputChanged: healthChangedFrom('wedged'),
-    evaluate: unhealthyHostCheck((context, host, now) => {
+    hasInputChanged: healthChangedUnlessVerdict('wedged'),
+    evaluate: createUnhealthyHostEvaluator((context, host, now) => {
       if (now?.verdict === 'down') return 'over'
       if (now?.verdict !== 'wedged') return 'unsure'
       return context.isDownDueToPowerOperation(host) ? 'unsure' : 'holds'
@@ -91,7 +91,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
   },
   ProxmoxHostUnknown: {
     hasInputChanged: healthChanged,
-    evaluate: unhealthyHostCheck((context, _host, now) => {
+    evaluate: createUnhealthyHostEvaluator((context, _host, now) => {
       if (now === undefined) return 'unsure'
       if (now.verdict !== 'unknown') return 'over'
       return now.unknownRounds >= context.state.policy.failureThreshold ? 'holds' : 'unsure'
@@ -105,13 +105,13 @@ export const hostConditions: Record<HostAlertName, Condition> = {
   ProxmoxPowerCycleFailed: {
     hasInputChanged: (before, after, host) =>
       before.operations !== after.operations || healthChanged(before, after, host),
-    evaluate: unhealthyHostCheck((context, host, _now, record) => {
+    evaluate: createUnhealthyHostEvaluator((context, host, _now, record) => {
       if (!isRaised(record)) return 'over'
       const operation = context.findActiveOperation(host.name)
       return operation !== undefined && operation.phase !== 'checking' ? 'over' : 'holds'
     }),
     summary: (_context, host) => `The power cycle of ${host} failed`,
-    describe: (_context, _host, record) => getRaisedDescription(record),
+    describe: (_context, _host, record) => getRaisedAlertDescription(record),
     describeResolution: (context, host) =>
       getHostState(context, host).now?.verdict === 'up'
         ? `${host} is responding again.`
@@ -122,7 +122,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
       hostRecordChanged(before, after, host) || powerControlChanged(before, after, host),
     // Keep firing until the host's lockout (a ban on further power cycles) is cleared. A single probe reply does not
     // prove that the host is healthy.
-    evaluate: inServiceHostCheck((context, host) =>
+    evaluate: createHostEvaluator((context, host) =>
       context.state.hosts[host.name]?.lockout === undefined ? 'over' : 'holds',
     ),
     summary: (_context, host) => `Power cycles did not recover ${host}, so the watchdog has stopped trying`,
@@ -132,7 +132,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
   },
   ProxmoxRecoveryHeld: {
     hasInputChanged: healthChanged,
-    evaluate: unhealthyHostCheck((_context, _host, now) => {
+    evaluate: createUnhealthyHostEvaluator((_context, _host, now) => {
       if (now === undefined || now.verdict === 'unknown') return 'unsure'
       if (now.refusedSince === undefined) return 'over'
       // `holdReported` is set once recovery has been blocked for `heldAlertAfterMs`. A watchdog restart resets that
@@ -146,7 +146,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
         now?.refusedSince === undefined
           ? ''
           : `Blocked for ${formatDurationText(context.elapsedMs(now.refusedSince))}: `
-      return `${since}${describeRefusals(now)}`
+      return `${since}${describeHostRecoveryBlockers(now)}`
     },
     describeResolution(context, host) {
       if (getHostState(context, host).now?.verdict === 'up') return `${host} is responding again.`
@@ -158,7 +158,7 @@ export const hostConditions: Record<HostAlertName, Condition> = {
   ProxmoxWouldPowerCycle: {
     hasInputChanged: (before, after, host) =>
       before.meta !== after.meta || hostRecordChanged(before, after, host) || healthChanged(before, after, host),
-    evaluate: unhealthyHostCheck((context, host, now) => {
+    evaluate: createUnhealthyHostEvaluator((context, host, now) => {
       if (getEffectiveMode(context.state) === 'act') return 'over'
       const wouldCycles = context.state.hosts[host.name]?.outage?.wouldCycles ?? 0
       if (wouldCycles === 0) return 'over'
@@ -224,7 +224,7 @@ function outletMismatchCondition(
  * Wraps `evaluate` so that the alert resolves immediately if the host is taken out of service on purpose or is removed
  * from the configuration.
  */
-function inServiceHostCheck(
+function createHostEvaluator(
   evaluate: (context: AlertContext, host: HostPolicy, record: AlertRecord | undefined) => ConditionResult,
 ) {
   return (context: AlertContext, name: string, record: AlertRecord | undefined): ConditionResult => {
@@ -234,8 +234,8 @@ function inServiceHostCheck(
   }
 }
 
-/** Wraps `evaluate` like `inServiceHostCheck`, and also treats the alert's condition as false while the host is up. */
-function unhealthyHostCheck(
+/** Wraps `evaluate` like `createHostEvaluator`, and also treats the alert's condition as false while the host is up. */
+function createUnhealthyHostEvaluator(
   evaluate: (
     context: AlertContext,
     host: HostPolicy,
@@ -243,7 +243,7 @@ function unhealthyHostCheck(
     record: AlertRecord | undefined,
   ) => ConditionResult,
 ) {
-  return inServiceHostCheck((context, host, record) => {
+  return createHostEvaluator((context, host, record) => {
     const hostState = context.state.liveHosts[host.name]
     return hostState?.verdict === 'up' ? 'over' : evaluate(context, host, hostState, record)
   })
@@ -262,11 +262,11 @@ function describeRecovery(context: AlertContext, host: string): string {
   if (operation?.phase === 'checking')
     return 'A power cycle is planned; the host will be probed once more before power is cut.'
   if (operation !== undefined) return 'A power cycle is under way.'
-  const reason = describeRefusals(getHostState(context, host).now)
+  const reason = describeHostRecoveryBlockers(getHostState(context, host).now)
   return reason === '' ? '' : `It will not be power-cycled for now: ${reason}`
 }
 
-function describeRefusals(hostState: LiveHostState | undefined): string {
+function describeHostRecoveryBlockers(hostState: LiveHostState | undefined): string {
   return hostState === undefined ? '' : describeRecoveryBlockers(hostState.refusals, hostState)
 }
 

@@ -85,8 +85,7 @@ export function advanceAlert(context: AlertContext, record: AlertRecord, transit
     : registered.condition.evaluate(context, record.subject, record)
   if (result === 'unsure') return
   if (record.state === 'pending') {
-    if (result === 'holds')
-      fireAlertWhenDue(context, registered, excludeGapFromPendingTime(context, record), transitions)
+    if (result === 'holds') fireAlertWhenDue(context, registered, resumePendingTimer(context, record), transitions)
     else dropPendingAlertWhenDue(context, registered, record, result)
   } else if (result === 'holds') {
     if (record.overSince !== undefined) saveAlertRecord(context, { ...record, overSince: undefined })
@@ -117,7 +116,7 @@ function canSkipEvaluation(
  * Adjusts a pending alert when its condition becomes true again. `since` is moved forward so that the gap does not
  * count toward `forMs`. An intermittent failure thus fires the alert only once its failing periods add up to `forMs`.
  */
-function excludeGapFromPendingTime(context: AlertContext, record: AlertRecord): AlertRecord {
+function resumePendingTimer(context: AlertContext, record: AlertRecord): AlertRecord {
   const { overSince, ...rest } = record
   if (overSince === undefined) return record
   return { ...rest, since: addMs(context.now, context.elapsedMs(overSince) - context.elapsedMs(record.since)) }

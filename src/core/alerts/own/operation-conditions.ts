@@ -2,10 +2,10 @@ import type { ConditionAlertName } from '../../alert-catalog/table.ts'
 import type { EventCode } from '../../codes.ts'
 import { formatDurationText } from '../../format.ts'
 import { formatOutletSubject } from '../../power/arbiter.ts'
-import { formatOutletList, isRecoveryTestCut, type PowerOperation } from '../../state/features/power.ts'
+import { formatOutletList, isRecoveryTestPowerCut, type PowerOperation } from '../../state/features/power.ts'
 import { isReached } from '../../time.ts'
 import type { AlertContext } from './condition.ts'
-import { type Condition, getRaisedDescription, isRaised, targetDisplayName } from './condition.ts'
+import { type Condition, getRaisedAlertDescription, isRaised, targetDisplayName } from './condition.ts'
 
 /**
  * Marks an alert subject as an orphaned outlet. An outlet is orphaned if it was left off and its device is no longer
@@ -32,8 +32,8 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
     evaluate: (context, target) => {
       const operation = context.findActiveOperation(target)
       // A recovery test deliberately cuts the power of a drained host, so it must not fire this alert.
-      if (operation === undefined || isRecoveryTestCut(operation)) return 'over'
-      return isRealPowerCycle(operation) && hasCommittedPowerOff(operation) ? 'holds' : 'over'
+      if (operation === undefined || isRecoveryTestPowerCut(operation)) return 'over'
+      return isFullPowerCycle(operation) && hasCommittedPowerOff(operation) ? 'holds' : 'over'
     },
     // The summary has no verb, because it is shown both while the alert fires and after it resolves.
     summary: (_context, target) => `Power cycle of ${targetDisplayName(target)}`,
@@ -71,7 +71,7 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
         : `Outlet ${key} must be turned on manually`
     },
     describe(context, subject, record) {
-      if (subject.startsWith(ORPHANED_OUTLET_PREFIX)) return getRaisedDescription(record)
+      if (subject.startsWith(ORPHANED_OUTLET_PREFIX)) return getRaisedAlertDescription(record)
       const operation = context.findActiveOperation(subject)
       if (operation === undefined) return ''
       const pendingOutlets = operation.outlets.filter(({ step }) => step !== 'on')
@@ -100,7 +100,7 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
  * Reports whether an operation turns the power off and on again. After the stored state is lost, a cycle may be resumed
  * from a breadcrumb file. Such a cycle only turns the power on, so the result is false.
  */
-export function isRealPowerCycle({ kind, request }: PowerOperation): boolean {
+export function isFullPowerCycle({ kind, request }: PowerOperation): boolean {
   return kind === 'cycle' && !request.id.startsWith('breadcrumb:')
 }
 

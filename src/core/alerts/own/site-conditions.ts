@@ -7,7 +7,7 @@ import { stormLimit, unresponsiveHostNames } from '../../guards/storm.ts'
 import { getMeta, getRoundState } from '../../state/initial.ts'
 import { getPolicyIndex } from '../../state/policy-index.ts'
 import { elapsedMs } from '../../time.ts'
-import { type Condition, getRaisedDescription, ignoreStateChanges, isRaised } from './condition.ts'
+import { type Condition, getRaisedAlertDescription, ignoreStateChanges, isRaised } from './condition.ts'
 
 type SiteAlertName = Extract<
   ConditionAlertName,
@@ -83,25 +83,28 @@ export const siteConditions: Record<SiteAlertName, Condition> = {
     },
     describeResolution: (_context, probe) => `The ${probe} probe is working again.`,
   },
-  WatchdogConfigurationRefused: raisedCondition(
+  WatchdogConfigurationRefused: createExplicitCondition(
     'A new configuration was rejected',
     'A valid configuration has been loaded.',
   ),
-  WatchdogHttpUnavailable: raisedCondition('The watchdog’s HTTP server is unavailable', 'The HTTP server is running.'),
+  WatchdogHttpUnavailable: createExplicitCondition(
+    'The watchdog’s HTTP server is unavailable',
+    'The HTTP server is running.',
+  ),
 }
 
 /** The checks in src/core/checks/ evaluate these alerts and supply their descriptions. */
-const checkConditions = Object.fromEntries(
+const checkAlertConditions = Object.fromEntries(
   [...CHECK_ALERTS].map(([name, { firstStep }]): [string, Condition] => [
     name,
     {
-      ...raisedCondition(
+      ...createExplicitCondition(
         (subject, description) => checkAlertSummary(name, subject, description),
         'The problem is resolved.',
       ),
       // A description stored by an earlier version may already contain `firstStep`, so remove it before appending it.
       describe: (_context, _subject, record) =>
-        `${ensureFullStop(getRaisedDescription(record).replace(` ${firstStep}`, ''))} ${firstStep}`,
+        `${ensureFullStop(getRaisedAlertDescription(record).replace(` ${firstStep}`, ''))} ${firstStep}`,
     },
   ]),
 )
@@ -111,39 +114,39 @@ function ensureFullStop(text: string): string {
   return /[.!?]$/.test(text) ? text : `${text}.`
 }
 
-export const observedConditions: Record<ObservedAlertName, Condition> = {
-  ...checkConditions,
-  WatchdogChannelFailing: raisedCondition(
+export const observedAlertConditions: Record<ObservedAlertName, Condition> = {
+  ...checkAlertConditions,
+  WatchdogChannelFailing: createExplicitCondition(
     (channel) => `Notification channel ${channel} is not accepting messages`,
     'The channel is accepting messages again.',
   ),
-  WatchdogDeadLetters: raisedCondition(
+  WatchdogDeadLetters: createExplicitCondition(
     (channel) => `Messages for ${channel === '' ? 'a channel' : channel} could not be delivered`,
     'There are no more undelivered messages.',
   ),
-  ProxmoxGuestHung: raisedCondition((subject, description) => {
+  ProxmoxGuestHung: createExplicitCondition((subject, description) => {
     const [cluster, ...id] = subject.split('/')
     return `VM ${guestTitleFromDescription(description, id.join('/'))} in cluster ${cluster} is hung`
   }, 'The VM is no longer considered hung.'),
-  WatchdogUplinkDown: raisedCondition(
+  WatchdogUplinkDown: createExplicitCondition(
     'The internet connection is down: alerts are queued',
     'External channels can be reached again.',
   ),
-  WatchdogDrillFailed: raisedCondition('The alert delivery drill failed', 'The last drill succeeded.'),
-  WatchdogEtcdUnavailable: raisedCondition(
+  WatchdogDrillFailed: createExplicitCondition('The alert delivery drill failed', 'The last drill succeeded.'),
+  WatchdogEtcdUnavailable: createExplicitCondition(
     (name) => `Watchdog instance ${name} cannot use etcd`,
     'etcd is available again.',
   ),
-  WatchdogPairDegraded: raisedCondition('Not all watchdog instances are healthy', 'All instances are healthy.'),
-  WatchdogPairFlapping: raisedCondition(
+  WatchdogPairDegraded: createExplicitCondition('Not all watchdog instances are healthy', 'All instances are healthy.'),
+  WatchdogPairFlapping: createExplicitCondition(
     'Leadership keeps changing between the watchdog instances',
     'The watchdog instances have a stable leader again.',
   ),
-  WatchdogPairMismatch: raisedCondition(
+  WatchdogPairMismatch: createExplicitCondition(
     'The watchdog instances have conflicting configurations, versions or names',
     'The watchdog instances are consistent again.',
   ),
-  WatchdogNodeLeftDisarmed: raisedCondition((subject) => {
+  WatchdogNodeLeftDisarmed: createExplicitCondition((subject) => {
     const [cluster, node = 'a node'] = subject.split('/')
     return `The watchdog device on ${node} in cluster ${cluster} is still disarmed`
   }, 'The watchdog device is armed again.'),
@@ -153,7 +156,7 @@ export const observedConditions: Record<ObservedAlertName, Condition> = {
  * Builds a condition that is set by `raiseAlert` and `clearAlert`. `defaultResolution` describes the resolution unless
  * `clearAlert` provides a description.
  */
-function raisedCondition(
+function createExplicitCondition(
   summary: string | ((subject: string, description: string) => string),
   defaultResolution: string,
 ): Condition {
@@ -161,9 +164,9 @@ function raisedCondition(
     hasInputChanged: ignoreStateChanges,
     evaluate: (_context, _subject, record) => (isRaised(record) ? 'holds' : 'over'),
     summary: (_context, subject, record) =>
-      typeof summary === 'string' ? summary : summary(subject, getRaisedDescription(record)),
-    describe: (_context, _subject, record) => getRaisedDescription(record),
+      typeof summary === 'string' ? summary : summary(subject, getRaisedAlertDescription(record)),
+    describe: (_context, _subject, record) => getRaisedAlertDescription(record),
     describeResolution: (_context, _subject, record: AlertRecord) =>
-      isRaised(record) ? defaultResolution : getRaisedDescription(record) || defaultResolution,
+      isRaised(record) ? defaultResolution : getRaisedAlertDescription(record) || defaultResolution,
   }
 }

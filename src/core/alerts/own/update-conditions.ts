@@ -4,7 +4,7 @@ import { getRunDisplayName } from '../../queries/proofs.ts'
 import type { UpdateRun } from '../../state/features/updates.ts'
 import type { Condition } from './condition.ts'
 
-export const updateConditions = {
+export const rollingUpdateConditions = {
   UpdateStopped: pausedUpdateCondition((name) => `The ${name ?? 'rolling update'} has stopped`, hasUpdateStopped),
   UpdateLeftPaused: pausedUpdateCondition(
     (name) => `A paused ${name ?? 'update'} is keeping a host out of service`,

@@ -6,8 +6,8 @@ import {
   activePowerOutage,
   findUpsUnitPolicy,
   getPowerSource,
+  getReasonToIgnoreUps,
   getStatusReading,
-  getUpsUnblockReason,
   hasFreshStatus,
   reportsOutputOff,
 } from '../../queries/supply.ts'
@@ -15,7 +15,7 @@ import type { HostProgress, LiveUpsState } from '../../state/features/ups.ts'
 import type { State } from '../../state/types.ts'
 import type { UpsUnitPolicy } from '../../state/ups-policy.ts'
 import { UPS_PROBLEMS, type UpsProblem } from '../../ups/battery/units.ts'
-import { budgetRisk, listPlanRisks } from '../../ups/risks.ts'
+import { findInsufficientRuntimeRisk, listPlanRisks } from '../../ups/risks.ts'
 import type { AlertContext, Condition } from './condition.ts'
 
 type PowerAlertName = Extract<
@@ -35,10 +35,10 @@ const powerSitesChanged: Condition['hasInputChanged'] = (before, after) => befor
 export const upsConditions: Record<PowerAlertName, Condition> = {
   UpsOnBattery: {
     hasInputChanged: upsChanged,
-    evaluate: upsCheck((context, unit) => {
+    evaluate: createUpsEvaluator((context, unit) => {
       const supply = getPowerSource(context.state, unit, context.now)
       if (supply === 'battery') return 'holds'
-      return supply === 'mains' || getUpsUnblockReason(context.state, unit, context.now) !== undefined
+      return supply === 'mains' || getReasonToIgnoreUps(context.state, unit, context.now) !== undefined
         ? 'over'
         : 'unsure'
     }),
@@ -52,7 +52,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
   },
   UpsLowBattery: {
     hasInputChanged: upsChanged,
-    evaluate: upsCheck(({ state }, { name }) => (state.upsUnits[name]?.low === true ? 'holds' : 'over')),
+    evaluate: createUpsEvaluator(({ state }, { name }) => (state.upsUnits[name]?.low === true ? 'holds' : 'over')),
     summary: (_context, ups) => `The battery of UPS ${ups} is low`,
     describe: ({ state }, ups) =>
       `It powers ${describePoweredHosts(state, ups)}.${describeRemainingBattery(state, ups)}`,
@@ -61,7 +61,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
   UpsNotHeard: {
     hasInputChanged: upsChanged,
     // A separate alert covers a UPS that reports its output as off.
-    evaluate: upsCheck(({ state, now }, unit, upsState) =>
+    evaluate: createUpsEvaluator(({ state, now }, unit, upsState) =>
       hasFreshStatus(state, unit, now) || reportsOutputOff(upsState) ? 'over' : 'holds',
     ),
     summary: (_context, ups) => `UPS ${ups} is not responding`,
@@ -77,7 +77,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
   },
   UpsLoginRefused: {
     hasInputChanged: upsChanged,
-    evaluate: upsCheck((_context, _unit, { reading }) => {
+    evaluate: createUpsEvaluator((_context, _unit, { reading }) => {
       if (reading.loginRefused !== undefined) return 'holds'
       return reading.hearing === 'heard' ? 'over' : 'unsure'
     }),
@@ -106,7 +106,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
   ),
   UpsBudgetTooSmall: {
     hasInputChanged: powerSitesChanged,
-    evaluate: upsCheck((context, unit) => {
+    evaluate: createUpsEvaluator((context, unit) => {
       const { state, now } = context
       // While the UPS is on battery, the power failure plan itself takes the remaining runtime into account.
       if (getPowerSource(state, unit, now) !== 'mains' || !hasFreshStatus(state, unit, now)) return 'unsure'
@@ -126,7 +126,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
   },
   PowerNodeNotOff: {
     hasInputChanged: outagesChanged,
-    evaluate: outageHostCheck(({ step }) => (step === 'not-off' ? 'holds' : 'over')),
+    evaluate: createOutageHostEvaluator(({ step }) => (step === 'not-off' ? 'holds' : 'over')),
     summary: (_context, host) => `${host} did not shut down in time`,
     describe: (context, host) =>
       lastEventMessage(context, 'power-node-not-off', host) ??
@@ -146,7 +146,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
   },
   PowerHostNotBack: {
     hasInputChanged: outagesChanged,
-    evaluate: outageHostCheck(({ lateReported, step }) =>
+    evaluate: createOutageHostEvaluator(({ lateReported, step }) =>
       lateReported === true && step === 'starting' ? 'holds' : 'over',
     ),
     summary: (_context, host) => `${host} has not come back after the power failure`,
@@ -173,10 +173,10 @@ function seriousPlanRisks(state: State): readonly string[] {
 function describeRuntimeShortfall(state: State, unit: string): string | undefined {
   const { ups } = state.policy
   if (ups === undefined) return undefined
-  return budgetRisk(state, ups, unit)?.sentence
+  return findInsufficientRuntimeRisk(state, ups, unit)?.sentence
 }
 
-function upsCheck(
+function createUpsEvaluator(
   evaluate: (context: AlertContext, unit: UpsUnitPolicy, upsState: LiveUpsState) => ConditionResult,
 ): Condition['evaluate'] {
   return (context, name) => {
@@ -194,7 +194,7 @@ function upsProblemCondition(problem: UpsProblem, summary: string, resolution: s
   const { isPresent, describe } = UPS_PROBLEMS[problem]
   return {
     hasInputChanged: upsChanged,
-    evaluate: upsCheck((_context, _unit, upsState) => {
+    evaluate: createUpsEvaluator((_context, _unit, upsState) => {
       const reading = getStatusReading(upsState)
       return reading === undefined ? 'unsure' : isPresent(reading) ? 'holds' : 'over'
     }),
@@ -209,7 +209,7 @@ function upsProblemCondition(problem: UpsProblem, summary: string, resolution: s
   }
 }
 
-function outageHostCheck(evaluate: (host: HostProgress) => ConditionResult): Condition['evaluate'] {
+function createOutageHostEvaluator(evaluate: (host: HostProgress) => ConditionResult): Condition['evaluate'] {
   return ({ state }, name) => {
     const host = activePowerOutage(state)?.hosts[name]
     return host === undefined ? 'over' : evaluate(host)

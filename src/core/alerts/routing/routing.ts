@@ -1,4 +1,4 @@
-import type { AlertSeverity, HeldEvent, Labels } from '../../alert-catalog/types.ts'
+import type { AlertSeverity, DeferredAlertEvent, Labels } from '../../alert-catalog/types.ts'
 import type { AlertPolicy, InhibitionPolicy, QuietHours, RoutePolicy } from '../policy.ts'
 import { getMatchLabels, type Matcher, matchesAll, parseMatcher } from './matchers.ts'
 
@@ -71,7 +71,7 @@ function parseInhibitionRule({ source, target, equal, ...rest }: InhibitionPolic
  * Alerts deferred by quiet hours thus get their own group and do not delay other alerts.
  */
 export function buildGroupKey(
-  holdReason: HeldEvent['why'],
+  holdReason: DeferredAlertEvent['why'],
   alert: { readonly labels: Labels; readonly severity: AlertSeverity },
   groupBy: readonly string[],
 ): string {

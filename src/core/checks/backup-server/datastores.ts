@@ -82,7 +82,7 @@ const MIN_RATIO_FOR_ESTIMATE = 0.5
 export const listDatastores = (context: BackupServerContext) =>
   context.listKnownValues(datastores).flatMap(({ value }) => value)
 
-function describeIfFull({ name, usedRatio = 0, estimatedFullAtS = 0 }: Datastore, context: BackupServerContext) {
+function findCapacityProblem({ name, usedRatio = 0, estimatedFullAtS = 0 }: Datastore, context: BackupServerContext) {
   const target = { storage: name }
   const timeToFullMs = estimatedFullAtS * 1000 - context.now.wallMs
   const isFullSoon =
@@ -117,7 +117,7 @@ export const serverDatastores: BackupServerCheck = {
       summary: (subjectName) => `Datastore ${subjectName} is filling up`,
       findProblems: (context) =>
         listDatastores(context).flatMap((store) => {
-          const sentence = describeIfFull(store, context)
+          const sentence = findCapacityProblem(store, context)
           return sentence === undefined ? [] : { subject: store.name, sentence }
         }),
       isKnown: (context, subject) =>

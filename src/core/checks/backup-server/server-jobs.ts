@@ -35,7 +35,7 @@ const POLL_INTERVAL_MS = 5 * MINUTE
  * If two polls are further apart than this, `isDueTimeStable` is false. The server may have been off in between, and
  * may need time to catch up on its jobs.
  */
-const MAX_STEADY_GAP_S = (3 * POLL_INTERVAL_MS) / 1000
+const MAX_POLL_GAP_S = (3 * POLL_INTERVAL_MS) / 1000
 
 function parseJob(kind: JobKind, job: Row, previous: readonly ServerJob[], readAtS: number): ServerJob {
   const id = asText(kind === 'gc' ? job.store : job.id)
@@ -54,7 +54,7 @@ function parseJob(kind: JobKind, job: Row, previous: readonly ServerJob[], readA
     last: status === undefined ? previousJob?.last : { status, endS: maybeNumber(job['last-run-endtime']) },
     isRunning: status === undefined && (job['last-run-upid'] ?? job.upid) != null,
     isDueTimeStable:
-      previousJob !== undefined && previousJob.dueS === dueS && readAtS - previousJob.readAtS <= MAX_STEADY_GAP_S,
+      previousJob !== undefined && previousJob.dueS === dueS && readAtS - previousJob.readAtS <= MAX_POLL_GAP_S,
   }
 }
 
@@ -136,7 +136,7 @@ function describeFailure(job: ServerJob, { source }: BackupServerContext): strin
 }
 
 /** Builds an `isKnown` function that lets an alert resolve once its job has been removed or satisfies `isResolved`. */
-function buildIsKnown(isResolved: (job: ServerJob, context: BackupServerContext) => boolean) {
+function createResolutionPredicate(isResolved: (job: ServerJob, context: BackupServerContext) => boolean) {
   return (context: BackupServerContext, subject: string): boolean => {
     const [kind, id] = subject.split('/')
     const reading = JOB_READINGS[kind as JobKind] as Reading<readonly ServerJob[]> | undefined
@@ -174,7 +174,7 @@ export const serverJobs: BackupServerCheck = {
         listServerJobs(context)
           .filter(hasFailed)
           .map((job) => ({ subject: jobSubject(job), sentence: describeFailure(job, context) })),
-      isKnown: buildIsKnown(({ last }) => last !== undefined),
+      isKnown: createResolutionPredicate(({ last }) => last !== undefined),
       describeResolution: jobResolutionMessage('has succeeded'),
     },
     PbsJobOverdue: {
@@ -194,7 +194,7 @@ export const serverJobs: BackupServerCheck = {
           })),
       // After the watchdog restarts, a garbage collection that has never run appears to be on time. The alert therefore
       // resolves only if the job has run or is no longer scheduled.
-      isKnown: buildIsKnown(
+      isKnown: createResolutionPredicate(
         (job, context) => !isLate(job, context) && (job.last !== undefined || job.dueS === undefined),
       ),
       describeResolution: jobResolutionMessage('is no longer overdue'),

@@ -68,7 +68,7 @@ const SNAPSHOT_LIST_INTERVAL_S = 3 * 3_600
  * The maximum number of backup groups whose snapshots are listed per poll. This limits the load on the server, which
  * reads the manifest of every snapshot that it lists.
  */
-const MAX_LISTS_PER_READING = 40
+const MAX_GROUPS_PER_POLL = 40
 
 const isClusterReadable = (model: ClusterModel) =>
   model.trusted && model.sections.resources?.fresh === true && model.backups?.value.serverStorages !== undefined
@@ -133,7 +133,7 @@ export const snapshots: Reading<Snapshots> = {
     const lastListedS = ({ guest, version }: (typeof found)[number]) =>
       guest.listing?.version === version ? guest.listing.atS : 0
     const stale = found.filter((entry) => entry.guest.count > 0 && atS - lastListedS(entry) >= SNAPSHOT_LIST_INTERVAL_S)
-    for (const entry of stale.sort((a, b) => lastListedS(a) - lastListedS(b)).slice(0, MAX_LISTS_PER_READING)) {
+    for (const entry of stale.sort((a, b) => lastListedS(a) - lastListedS(b)).slice(0, MAX_GROUPS_PER_POLL)) {
       const listing = yield* listSnapshots(entry.params)
       if (listing === undefined)
         gaps.push({
@@ -225,7 +225,11 @@ const CLOCK_TOLERANCE_S = 300
 const listGuestSnapshots = (context: BackupServerContext) =>
   context.listKnownValues(snapshots).flatMap(({ value }) => value.guests)
 
-function describeIfMissing(entry: GuestSnapshots, atS: number, context: BackupServerContext): string | undefined {
+function findMissingSnapshotProblem(
+  entry: GuestSnapshots,
+  atS: number,
+  context: BackupServerContext,
+): string | undefined {
   const { guest, storage, newestS, expectedSchedule, lastReportedBackupS } = entry
   if (expectedSchedule === undefined || guest.tags.includes(NO_ALERT_TAG) || !isNewestSnapshotKnown(entry))
     return undefined
@@ -263,7 +267,7 @@ function collectFindings(
  * Builds an `isKnown` function that lets an alert resolve once the guest satisfies `isResolved`. The alert also
  * resolves if the storage was read successfully and the guest is no longer listed.
  */
-function buildIsKnown(isResolved: (guest: GuestSnapshots) => boolean) {
+function createResolutionPredicate(isResolved: (guest: GuestSnapshots) => boolean) {
   return (context: BackupServerContext, subject: string) =>
     context.listKnownValues(snapshots).some(({ value: { gaps, guests } }) => {
       const guest = guests.find((entry) => entry.subject === subject)
@@ -286,7 +290,7 @@ const labelsOf = ({ subject, storage, guest }: GuestSnapshots) => ({
   storage,
   vmid: String(guest.vmid),
 })
-const timeValue = (label: string, atS: number | undefined) =>
+const toTimestampCell = (label: string, atS: number | undefined) =>
   atS === undefined ? { label, text: 'none' } : { label, timeMs: atS * 1000 }
 
 export const serverSnapshots: BackupServerCheck = {
@@ -305,8 +309,9 @@ export const serverSnapshots: BackupServerCheck = {
       forMs: 15 * MINUTE,
       keepFiringMs: 0,
       summary: (_, { vmid, server }) => `Guest ${vmid} has no recent snapshot on ${server}`,
-      findProblems: (context) => collectFindings(context, (guest, atS) => describeIfMissing(guest, atS, context)),
-      isKnown: buildIsKnown(
+      findProblems: (context) =>
+        collectFindings(context, (guest, atS) => findMissingSnapshotProblem(guest, atS, context)),
+      isKnown: createResolutionPredicate(
         ({ newestS, expectedSchedule, guest }) =>
           (newestS !== undefined && (expectedSchedule?.isNew !== true || newestS >= expectedSchedule.sinceS)) ||
           expectedSchedule === undefined ||
@@ -336,7 +341,7 @@ export const serverSnapshots: BackupServerCheck = {
               : `The newest verified snapshot is from ${formatTimestamp(listing.verifiedS)}.`
           return `Verification failed for ${formatCount(listing.verifyFailedTimesS.length, 'snapshot')} of ${formatGuestName(guest)} on ${context.source} (storage ${storage}). The newest damaged snapshot is from ${formatTimestamp(failedS)}. ${lastVerifiedText}`
         }),
-      isKnown: buildIsKnown(({ listing, count }) => listing !== undefined || count === 0),
+      isKnown: createResolutionPredicate(({ listing, count }) => listing !== undefined || count === 0),
       describeResolution: snapshotResolutionMessage((name) => `${name} no longer has any damaged snapshots.`),
     },
   },
@@ -379,10 +384,10 @@ export const serverSnapshots: BackupServerCheck = {
         ? entry.newestS === undefined && { state: 'not-applicable' }
         : { state: 'unknown' }),
       values: [
-        timeValue('Newest', entry.newestS),
+        toTimestampCell('Newest', entry.newestS),
         { label: 'Storage', text: entry.storage },
         { label: 'Snapshots', text: String(entry.count) },
-        ...(entry.listing === undefined ? [] : [timeValue('Newest verified', entry.listing.verifiedS)]),
+        ...(entry.listing === undefined ? [] : [toTimestampCell('Newest verified', entry.listing.verifiedS)]),
       ],
     })),
 }

@@ -11,15 +11,15 @@ import type { BackupRun } from '../../cluster/types.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR } from '../frame/check.ts'
 import { findGuestById, guestResolutionMessage, nodeResolutionMessage } from '../frame/subjects.ts'
 import { listEnabledJobs } from './jobs.ts'
-import { backupHistory, formatNodeTime, getBackupIndex, maybeSameStorage } from './runs.ts'
+import { backupHistory, formatNodeTime, getBackupIndex, mayBeSameStorage } from './runs.ts'
 
 /** How long to keep reporting a failed backup that no job will retry, such as a manual backup. */
-const MANUAL_BACKUP_ALERT_S = 86_400
+const MANUAL_BACKUP_ALERT_TTL_S = 86_400
 /**
  * How long to keep reporting an aborted backup job that missed no guests. A later run on the same node resolves the
  * alert sooner.
  */
-const EMPTY_ABORT_ALERT_S = 8 * 86_400
+const ABORTED_JOB_ALERT_TTL_S = 8 * 86_400
 const BACKUP_LOOKBACK_S = 25 * 3600
 
 /**
@@ -31,7 +31,7 @@ function willBackUpAgain(
   { model }: ClusterContext,
 ): boolean {
   if (backupJob !== 'enabled' || storage === undefined) return backupJob === undefined || backupJob === 'enabled'
-  return listEnabledJobs(model).some((job) => maybeSameStorage(job.storage, storage) && jobCoversGuest(job, row))
+  return listEnabledJobs(model).some((job) => mayBeSameStorage(job.storage, storage) && jobCoversGuest(job, row))
 }
 
 /**
@@ -43,11 +43,11 @@ export function listUnresolvedFailures(guest: GuestModel, context: ClusterContex
   return backups.filter(
     (backup) =>
       !backup.ok &&
-      backups.find(({ storage }) => maybeSameStorage(storage, backup.storage)) === backup &&
+      backups.find(({ storage }) => mayBeSameStorage(storage, backup.storage)) === backup &&
       // Ignore backups from before the guest was created, because they belong to an earlier guest with the same VMID.
       backup.endS >= (guest.createdS ?? 0) &&
       (willBackUpAgain(guest, backup.storage, context) ||
-        context.now.wallMs / 1000 - backup.endS < MANUAL_BACKUP_ALERT_S),
+        context.now.wallMs / 1000 - backup.endS < MANUAL_BACKUP_ALERT_TTL_S),
   )
 }
 
@@ -74,7 +74,7 @@ function areMissedGuestsBackedUp(run: BackupRun, context: ClusterContext): boole
     ? loggedStorage
     : undefined
   const similarRuns = runs.filter(
-    (other) => other.node === node && maybeSameStorage(findBackupRunStorage(other), storage),
+    (other) => other.node === node && mayBeSameStorage(findBackupRunStorage(other), storage),
   )
   const laterRuns = similarRuns.filter((other) => other.endS > endS && !isAbortedBackupRun(other))
   if (laterRuns.some((other) => other.log?.command?.isAll === true && other.log.command.exclude === undefined))
@@ -86,11 +86,12 @@ function areMissedGuestsBackedUp(run: BackupRun, context: ClusterContext): boole
     if (log?.unreached !== undefined) return log.unreached.includes(String(guest.vmid))
     return usualVmids.size > 0 ? usualVmids.has(guest.vmid) : guest.node === node
   })
-  if (missedGuests.length === 0) return laterRuns.length > 0 || context.now.wallMs / 1000 - endS > EMPTY_ABORT_ALERT_S
+  if (missedGuests.length === 0)
+    return laterRuns.length > 0 || context.now.wallMs / 1000 - endS > ABORTED_JOB_ALERT_TTL_S
   return missedGuests
     .filter((guest) => willBackUpAgain(guest, storage, context))
     .every(({ vmid }) =>
-      byGuest.get(vmid)?.some((other) => other.endS > endS && maybeSameStorage(other.storage, storage)),
+      byGuest.get(vmid)?.some((other) => other.endS > endS && mayBeSameStorage(other.storage, storage)),
     )
 }
 
@@ -104,7 +105,10 @@ function listAbortedJobs(context: ClusterContext): readonly BackupRun[] {
  * happen after the watchdog restarts. For example, the recent tasks show a successful backup to one storage, but an
  * older backup to another storage failed.
  */
-function mayHideFailure(backups: readonly Pick<GuestBackup, 'ok' | 'storage'>[], context: ClusterContext): boolean {
+function mayHaveUnreadFailure(
+  backups: readonly Pick<GuestBackup, 'ok' | 'storage'>[],
+  context: ClusterContext,
+): boolean {
   const isUnread = context.model.nodes.some(
     ({ name, online }) => online === true && context.read(backupHistory, name).state === 'unknown',
   )
@@ -153,13 +157,14 @@ const backupFailedAlert: CheckAlert = {
       const nodeRuns = runs.filter(({ node }) => node === subject)
       const outcomes = nodeRuns.map((run) => ({ ok: !isAbortedBackupRun(run), storage: findBackupRunStorage(run) }))
       return (
-        !model.nodes.some(({ name }) => name === subject) || (nodeRuns.length > 0 && !mayHideFailure(outcomes, context))
+        !model.nodes.some(({ name }) => name === subject) ||
+        (nodeRuns.length > 0 && !mayHaveUnreadFailure(outcomes, context))
       )
     }
     const guest = findGuestById(model, subject)
     if (guest === undefined) return model.sections.resources?.fresh === true
     const backups = byGuest.get(guest.vmid)
-    return guest.backupJob === 'disabled' || (backups !== undefined && !mayHideFailure(backups, context))
+    return guest.backupJob === 'disabled' || (backups !== undefined && !mayHaveUnreadFailure(backups, context))
   },
   describeResolution(subject, context) {
     if (!subject.includes('/')) {
@@ -175,7 +180,7 @@ const backupFailedAlert: CheckAlert = {
   },
 }
 
-const describeBackupCoverageResolution = guestResolutionMessage((name, { backupJob }) =>
+const coverageResolutionMessage = guestResolutionMessage((name, { backupJob }) =>
   backupJob === 'enabled' ? `${name} is now in a backup job.` : `${name} is now exempt from backups.`,
 )
 
@@ -209,7 +214,7 @@ const notBackedUpAlert: CheckAlert = {
     const isStillUncovered = findGuestById(context.model, subject)?.backedUp === false
     return isStillUncovered
       ? 'This guest is still not backed up. No backup job is enabled, so you will get one cluster-wide alert instead.'
-      : describeBackupCoverageResolution(subject, context)
+      : coverageResolutionMessage(subject, context)
   },
 }
 

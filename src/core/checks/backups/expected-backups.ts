@@ -7,7 +7,7 @@ import { type ClusterContext, HOUR } from '../frame/check.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 import { findLastDueS } from './calendar.ts'
 import { backupJobKey, getJobCalendar, getLongestJobGapS, jobMembers, listEnabledJobs, listJobGuests } from './jobs.ts'
-import { type BackupIndex, getBackupHistory, getBackupIndex, isHistoryComplete, maybeSameStorage } from './runs.ts'
+import { type BackupIndex, getBackupHistory, getBackupIndex, isHistoryComplete, mayBeSameStorage } from './runs.ts'
 
 export const BACKUP_OVERDUE_THRESHOLD: Threshold = {
   key: 'backupOverdue',
@@ -104,8 +104,8 @@ export const listExpectedBackups = memoizeByIdentity((context: ClusterContext): 
     return listJobGuests(model, job, isInPool).map((guest): ExpectedBackup => {
       const { vmid, node } = guest
       const backups = backupIndex.byGuest.get(vmid)
-      const last = backups?.find(({ storage }) => maybeSameStorage(storage, job.storage))
-      const lastGood = backups?.find(({ ok, storage }) => ok && maybeSameStorage(storage, job.storage))
+      const last = backups?.find(({ storage }) => mayBeSameStorage(storage, job.storage))
+      const lastGood = backups?.find(({ ok, storage }) => ok && mayBeSameStorage(storage, job.storage))
       const withState = (
         state: ExpectedBackup['state'],
         missDetails?: MissedBackupDetails,
@@ -201,7 +201,7 @@ export function mayBelongToJob(job: BackupJob, task: Task, dueS = 0): boolean {
   const command = getBackupCommand(task)
   if (command === undefined)
     return task.id === '' || task.log === 'unread' || job.vmids?.includes(Number(task.id)) === true
-  if (!maybeSameStorage(command.storage, job.storage)) return false
+  if (!mayBeSameStorage(command.storage, job.storage)) return false
   // Match by start time first, because the job's list of guests may have changed since the run.
   if (command.isScheduled && Math.abs(task.startS - dueS) <= SCHEDULER_TOLERANCE_S) return true
   if (job.pool !== undefined) return command.pool === job.pool

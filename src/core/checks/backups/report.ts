@@ -27,7 +27,7 @@ export function buildBackupReport(context: ClusterContext) {
           ...failures.map((failure) => describeFailedBackup(guest, failure, context)),
           ...duties.flatMap((backup) => describeBackupState(backup, failures.length > 0, context) ?? []),
         ]
-        const state = failures.length > 0 ? 'failed' : (findWorstState(duties) ?? stateWithoutJob(guest))
+        const state = failures.length > 0 ? 'failed' : (findWorstState(duties) ?? getUnscheduledGuestState(guest))
         return { guest, duties, state, sentences, backups: backupIndex.byGuest.get(guest.vmid) ?? [] } as const
       }),
     jobs: (model.backups?.value.jobs ?? []).map((job) => {
@@ -48,7 +48,7 @@ function describeBackupState(
   return state === 'failed' && !hasOwnFailure ? `Job ${job.id} failed before it reached this guest.` : unknownReason
 }
 
-function stateWithoutJob({ backupJob, backedUp }: GuestModel) {
+function getUnscheduledGuestState({ backupJob, backedUp }: GuestModel) {
   if (backupJob === undefined || backedUp === true) return 'unknown'
   return backedUp === false ? 'no-job' : 'exempt'
 }

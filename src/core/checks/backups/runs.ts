@@ -160,6 +160,6 @@ export const getBackupIndex = memoizeByIdentity((context: ClusterContext): Backu
  * Reports whether two storages may be the same. Undefined matches any storage, because a job without a storage uses the
  * node's default, and a run that ends early may not log its storage.
  */
-export function maybeSameStorage(a: string | undefined, b: string | undefined): boolean {
+export function mayBeSameStorage(a: string | undefined, b: string | undefined): boolean {
   return a === undefined || b === undefined || a === b
 }

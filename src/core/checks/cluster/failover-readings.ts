@@ -88,7 +88,7 @@ const bridgesReading: Reading<readonly string[]> = {
  * How often the resource mapping and Ceph readings run. The interval is short so that they soon notice when the cluster
  * uses these features. If nothing has changed, they send requests only every REFRESH_INTERVAL_MS.
  */
-const FEATURE_POLL_MS = 2 * MINUTE
+const OPTIONAL_FEATURE_POLL_MS = 2 * MINUTE
 const isRecent = (at: Instant, now: Instant) => elapsedMs(at, now) < REFRESH_INTERVAL_MS
 
 type ResourceMappings = {
@@ -101,7 +101,7 @@ const mappingsReading: Reading<ResourceMappings> = {
   name: 'mappings',
   description: 'the resource mappings',
   scope: 'source',
-  intervalMs: FEATURE_POLL_MS,
+  intervalMs: OPTIONAL_FEATURE_POLL_MS,
   maxAgeMs: REFRESH_INTERVAL_MS,
   requiredPrivileges: [],
   *read({ clusters: [model], previous, now }) {
@@ -123,7 +123,7 @@ const cephLayoutReading: Reading<CephLayout & { readonly at: Instant }> = {
   name: 'ceph-layout',
   description: 'the Ceph monitors, OSDs and pools',
   scope: 'source',
-  intervalMs: FEATURE_POLL_MS,
+  intervalMs: OPTIONAL_FEATURE_POLL_MS,
   maxAgeMs: REFRESH_INTERVAL_MS,
   isSlow: true,
   requiredPrivileges: [CLUSTER_AUDIT_PRIVILEGE],

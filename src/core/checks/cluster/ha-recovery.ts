@@ -26,7 +26,7 @@ function unrecoverableGuests(context: ClusterContext): readonly Failover[] {
  * Returns a reason to suppress the alert while a node is offline or in maintenance. During that time, guests run on
  * other nodes than usual and HA has fewer nodes to fail over to. The absent node is reported separately.
  */
-function nodeAbsenceReason({ model, evidence }: ClusterContext): string | undefined {
+function describeUnavailableNode({ model, evidence }: ClusterContext): string | undefined {
   const absentNode = model.nodes.find(
     ({ name, online, inMaintenance }) =>
       online !== true || inMaintenance || evidence.nodesExpectedDown?.includes(name) === true,
@@ -68,7 +68,7 @@ export const haRecovery: Check = {
         unrecoverableGuests(context).map((failover) => ({
           subject: failover.guest.id,
           sentence: `If ${failover.guest.node} fails, HA will not be able to restart ${formatGuestName(failover.guest)}: ${explainFailedFailover(failover)}.`,
-          suppressedBy: nodeAbsenceReason(context) ?? storageOutageReason(context, failover.guest),
+          suppressedBy: describeUnavailableNode(context) ?? storageOutageReason(context, failover.guest),
         })),
       isKnown: (context, id) =>
         hasHaStatus(context) &&

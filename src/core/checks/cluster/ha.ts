@@ -26,7 +26,7 @@ function haServiceIdToGuestId(sid: string): string {
   return vmid === undefined ? sid : `${kind === 'ct' ? 'lxc' : 'qemu'}/${vmid}`
 }
 
-const haError: CheckAlert = {
+const haErrorAlert: CheckAlert = {
   severity: 'critical',
   subjectKind: 'guest',
   description: 'HA has given up on a service, which will remain unmanaged until an operator intervenes.',
@@ -46,7 +46,7 @@ const haError: CheckAlert = {
   describeResolution: guestResolutionMessage((name) => `HA no longer reports an error for ${name}.`),
 }
 
-const haFence: CheckAlert = {
+const haFencingAlert: CheckAlert = {
   severity: 'critical',
   subjectKind: 'node',
   description: 'HA is fencing a node. Once the node is confirmed to be down, its services will start on other nodes.',
@@ -90,7 +90,7 @@ function explainStuckService({ state, node }: HaService, { model }: ClusterConte
   return isUnattended ? `The HA resource manager (pve-ha-lrm) on ${node} has stopped reporting.` : undefined
 }
 
-const haStuck: CheckAlert = {
+const haStuckAlert: CheckAlert = {
   severity: 'warning',
   subjectKind: 'guest',
   description:
@@ -118,7 +118,7 @@ const haStuck: CheckAlert = {
 /** Watchdog warnings older than this are ignored, because a node is reset within two minutes of the first warning. */
 const FENCE_COUNTDOWN_MS = 150_000
 
-const fenceCountdown: CheckAlert = {
+const fenceCountdownAlert: CheckAlert = {
   severity: 'critical',
   subjectKind: 'node',
   description: 'A node’s journal shows that its HA watchdog is about to reset it.',
@@ -146,7 +146,12 @@ export const highAvailability: Check = {
   title: 'High availability',
   area: 'cluster',
   sections: ['ha'],
-  alerts: { PveHaError: haError, PveHaFence: haFence, PveHaStuck: haStuck, PveFenceCountdown: fenceCountdown },
+  alerts: {
+    PveHaError: haErrorAlert,
+    PveHaFence: haFencingAlert,
+    PveHaStuck: haStuckAlert,
+    PveFenceCountdown: fenceCountdownAlert,
+  },
   metrics: {
     proxmox_watchdog_cluster_ha_armed: {
       help: 'Whether HA is armed; absent on Proxmox VE versions before 9.2, which do not report it.',

@@ -20,7 +20,7 @@ function compareWithConfiguration({ model, evidence }: ClusterContext) {
   }
 }
 
-const nodeJoined: CheckAlert = {
+const nodeJoinedAlert: CheckAlert = {
   severity: 'warning',
   subjectKind: 'node',
   description:
@@ -64,7 +64,7 @@ function endpointMatchesHost(url: string, { address, resolved = [] }: ClusterHos
   return [address, ...resolved].some((hostAddress) => hostAddress.toLowerCase() === host)
 }
 
-const nodeLeft: CheckAlert = {
+const nodeLeftAlert: CheckAlert = {
   severity: 'warning',
   subjectKind: 'node',
   description: 'A node has left the cluster, but is still in the configuration as a host or an endpoint.',
@@ -106,5 +106,5 @@ export const membership: Check = {
   title: 'Configured nodes',
   area: 'cluster',
   sections: ['status'],
-  alerts: { PveNodeJoined: nodeJoined, PveNodeLeft: nodeLeft },
+  alerts: { PveNodeJoined: nodeJoinedAlert, PveNodeLeft: nodeLeftAlert },
 }

@@ -9,7 +9,7 @@ import { hasJustBooted, plannedAbsenceReason, plannedQdeviceOutageReason } from 
 const CLUSTER_SUBJECT = ''
 
 /** Fires for the whole cluster if no node has quorum, and otherwise for each node without quorum. */
-const quorumLost: CheckAlert = {
+const quorumLostAlert: CheckAlert = {
   severity: 'critical',
   subjectKind: 'node',
   description: 'A node, or the whole cluster, has lost quorum. Nodes with active HA will reset themselves.',
@@ -72,7 +72,7 @@ function isOfflineAndUnreachable({ nodes, viewComparison }: ClusterModel, node: 
   return nodes.find(({ name }) => name === node)?.online !== true && standing !== 'no-quorum'
 }
 
-const zeroMargin: CheckAlert = {
+const quorumAtRiskAlert: CheckAlert = {
   severity: 'warning',
   subjectKind: 'cluster',
   description: 'The cluster is missing votes and cannot lose another without losing quorum.',
@@ -103,7 +103,7 @@ const zeroMargin: CheckAlert = {
         suppressedBy:
           offlineNodes.length === 0
             ? plannedQdeviceOutageReason(context)
-            : reasonIfAllAbsencesPlanned(offlineNodes, context),
+            : describePlannedDowntime(offlineNodes, context),
       },
     ]
   },
@@ -118,12 +118,12 @@ function isCompleteTwoNodeCluster({ qdevice, missingVotes }: QuorumMargin, nodes
   return qdevice === 'none' && missingVotes === 0 && nodes.length === 2
 }
 
-function reasonIfAllAbsencesPlanned(offlineNodes: readonly NodeModel[], context: ClusterContext): string | undefined {
+function describePlannedDowntime(offlineNodes: readonly NodeModel[], context: ClusterContext): string | undefined {
   const reasons = offlineNodes.map((node) => plannedAbsenceReason(node, context))
   return reasons.every((reason) => reason !== undefined) ? reasons.join(' ') : undefined
 }
 
-const votesMissing: CheckAlert = {
+const missingVotesAlert: CheckAlert = {
   severity: 'warning',
   subjectKind: 'cluster',
   description: 'Votes from offline nodes or the QDevice have been missing for 15 minutes.',
@@ -155,7 +155,7 @@ export const quorum: Check = {
   title: 'Quorum',
   area: 'cluster',
   sections: ['status', 'votes'],
-  alerts: { PveQuorumLost: quorumLost, PveMarginZero: zeroMargin, PveVotesMissing: votesMissing },
+  alerts: { PveQuorumLost: quorumLostAlert, PveMarginZero: quorumAtRiskAlert, PveVotesMissing: missingVotesAlert },
   metrics: {
     proxmox_watchdog_cluster_quorate: {
       help: 'Whether the cluster has quorum; 0 if no responding node has quorum.',

@@ -6,7 +6,7 @@ import { hasJustBooted } from '../nodes/planned-downtime.ts'
 
 const CLUSTER_SUBJECT = ''
 
-const viewsDisagree: CheckAlert = {
+const clusterViewMismatchAlert: CheckAlert = {
   severity: 'warning',
   subjectKind: 'cluster',
   description: 'The nodes disagree about cluster membership, quorum or the corosync.conf version.',
@@ -45,7 +45,7 @@ function hasBeenPolled({ viewComparison, unreachedEndpoints }: ClusterModel): bo
   return Object.keys(viewComparison.views).length + Object.keys(unreachedEndpoints).length > 0
 }
 
-const staleView: CheckAlert = {
+const staleViewAlert: CheckAlert = {
   severity: 'warning',
   subjectKind: 'node',
   description:
@@ -114,7 +114,7 @@ export const nodeViews: Check = {
   title: 'Agreement between nodes',
   area: 'cluster',
   sections: ['status'],
-  alerts: { PveViewsDisagree: viewsDisagree, PveViewStale: staleView },
+  alerts: { PveViewsDisagree: clusterViewMismatchAlert, PveViewStale: staleViewAlert },
   metrics: {
     proxmox_watchdog_cluster_views_agree: {
       help: 'Whether the recently polled nodes agree on membership and quorum; absent if fewer than two responded.',

@@ -93,7 +93,7 @@ function findUnreadableSections({ sections = [] }: AnyCheck, { model }: ClusterC
 }
 
 /** Describes the journal as if it were a reading, so that a missing privilege is reported in the same way. */
-const JOURNAL_PSEUDO_READING: Pick<Reading, 'description' | 'requiredPrivileges'> = {
+const JOURNAL_READING_METADATA: Pick<Reading, 'description' | 'requiredPrivileges'> = {
   description: 'the journal',
   requiredPrivileges: [{ path: '/nodes', anyOf: ['Sys.Syslog'], below: true }],
 }
@@ -105,11 +105,11 @@ function findUnreadableJournals({ journals = [] }: AnyCheck, cluster: ClusterCon
     if (online !== true || error === undefined) return []
     const spot = {
       node: name,
-      description: JOURNAL_PSEUDO_READING.description,
+      description: JOURNAL_READING_METADATA.description,
       why: error.sentence,
       isExplained: isApiDown(cluster, name),
     }
-    return [error.code === 'forbidden' ? { ...spot, forbiddenReading: JOURNAL_PSEUDO_READING } : spot]
+    return [error.code === 'forbidden' ? { ...spot, forbiddenReading: JOURNAL_READING_METADATA } : spot]
   })
 }
 
@@ -120,7 +120,7 @@ function describeBlindSpots(location: string, spots: readonly BlindSpot[]): stri
   return `The watchdog cannot check ${formatList([...new Set(spots.map(({ description }) => description))])} on ${location}, so a failure there would go unnoticed. ${reasons.join(' ')}`
 }
 
-const SOURCE_TEXTS = {
+const ALERT_TEXT_BY_SOURCE = {
   cluster: { prefix: 'Pve', noun: 'cluster', firstStep: 'Run proxmox-watchdog proxmox check, then inspect the node.' },
   'backup-server': { prefix: 'Pbs', noun: 'Backup Server', firstStep: 'Check that the server is up and reachable.' },
 } as const
@@ -130,7 +130,7 @@ const SOURCE_TEXTS = {
  * read its data.
  */
 export function createBlindSpotCheck(kind: SourceKind, checks: readonly AnyCheck[]): AnyCheck {
-  const { prefix, noun, firstStep } = SOURCE_TEXTS[kind]
+  const { prefix, noun, firstStep } = ALERT_TEXT_BY_SOURCE[kind]
   const getBlindSpots = memoizeByIdentity((context: CheckContext) =>
     checks.flatMap((check) => findBlindSpots(check, context)),
   )

@@ -151,7 +151,7 @@ export function toAlertObservations(
       const subject = qualifySubject(context.source, finding.subject)
       const key = `${name}/${subject}`
       if (finding.occurrenceId !== undefined) occurrenceIds[key] = finding.occurrenceId
-      findings.push(...observeFinding(name, subject, finding, open.get(finding.subject), previousIds[key]))
+      findings.push(...findingToObservations(name, subject, finding, open.get(finding.subject), previousIds[key]))
     }
     for (const { subject } of ended) {
       const sentence = alert.describeResolution(subject, context)
@@ -161,7 +161,7 @@ export function toAlertObservations(
   return { findings, occurrenceIds }
 }
 
-function observeFinding(
+function findingToObservations(
   name: CheckAlertName,
   subject: string,
   { suppressedBy, sentence, labels, occurrenceId }: Finding,

@@ -4,7 +4,7 @@ import { pve3Dead } from '../../cluster/testing/fixtures.ts'
 import { guest, NOW, storage } from '../../cluster/testing/lab.ts'
 import { buildOpenAlert } from '../../cluster/testing/run-checks.ts'
 import { ALL_CHECKS, CHECK_ALERTS, collectDeclarations } from '../catalog.ts'
-import { guestsRunning } from '../guests/guest-down.ts'
+import { runningGuestsCheck } from '../guests/guest-down.ts'
 import { storageSpace } from '../storage/storage-full.ts'
 import { fanCheck, fansReading } from '../testing/example.ts'
 import { type CheckScenario, evaluateCheck, FailedRequest, runReadingWithResponses } from '../testing/scenario.ts'
@@ -159,7 +159,7 @@ describe('blind spots', () => {
 
   it('guests whose state an online node does not know are reported as unwatched', () => {
     const cluster = { guests: [guest(100, 'pve1', { status: 'unknown' })] }
-    expect(evaluateCheck(guestsRunning, { cluster }).failing).toEqual(['PveUnwatched home/pve1'])
+    expect(evaluateCheck(runningGuestsCheck, { cluster }).failing).toEqual(['PveUnwatched home/pve1'])
   })
 
   it('a Backup Server that may be off is reported only if it responds with an error', () => {

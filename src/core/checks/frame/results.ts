@@ -40,12 +40,12 @@ export function buildCheckResult({ kind, context, alerts }: SourceCheckResults, 
   const { name, title, area } = check
   return {
     ...{ source: context.source, sourceKind: kind, name, title, area, findings, unwatched },
-    state: failing.length > 0 ? 'failing' : stateWithoutFindings(check, context, unwatched.length > 0),
+    state: failing.length > 0 ? 'failing' : computeBaseCheckState(check, context, unwatched.length > 0),
     rows: (check.rows?.(context) ?? []).map((row) => toResultRow(row, severities.get(row.subject))),
   } as const
 }
 
-function stateWithoutFindings(check: AnyCheck, context: CheckContext, hasBlindSpot: boolean): CheckState {
+function computeBaseCheckState(check: AnyCheck, context: CheckContext, hasBlindSpot: boolean): CheckState {
   if (hasBlindSpot) return 'unknown'
   const isFromJournals = check.journals !== undefined && check.readings === undefined
   if (isFromJournals && asClusterContext(context)?.evidence.ignoresJournals === true) return 'not-applicable'

@@ -64,7 +64,7 @@ export const findNodeByName = ({ nodes }: ClusterModel, name: string) => nodes.f
  * Builds an `isKnown` function that returns true if a node has recently reported the given field, or has been removed
  * from the cluster.
  */
-export function requireFreshField(field: 'updates' | 'certificates'): NonNullable<CheckAlert['isKnown']> {
+export function createFreshnessPredicate(field: 'updates' | 'certificates'): NonNullable<CheckAlert['isKnown']> {
   return ({ model }, subject) => {
     const node = findNodeByName(model, subject)
     return node === undefined ? model.trusted : node[field]?.fresh === true

@@ -4,7 +4,7 @@ import { type Check, type CheckAlert, MINUTE } from '../frame/check.ts'
 import { buildMetricSamples, findGuestById, guestResolutionMessage, isGuestListFresh } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 
-const CONTAINER_DISK_FULL: Threshold = {
+const CONTAINER_DISK_FULL_THRESHOLD: Threshold = {
   key: 'containerDiskFull',
   unit: 'percent',
   default: 90,
@@ -32,7 +32,8 @@ const diskFull: CheckAlert = {
     context.model.guests.flatMap((guest) => {
       const ratio = diskUsageRatio(guest)
       if (ratio === undefined || isSilenced(guest)) return []
-      if (ratio * 100 <= context.threshold(CONTAINER_DISK_FULL, { node: guest.node, guest: guest.vmid })) return []
+      if (ratio * 100 <= context.threshold(CONTAINER_DISK_FULL_THRESHOLD, { node: guest.node, guest: guest.vmid }))
+        return []
       const sentence = `The root disk of ${formatGuestName(guest)} on ${guest.node} is ${Math.floor(ratio * 100)} % full.`
       return [{ subject: guest.id, sentence }]
     }),
@@ -56,7 +57,7 @@ export const containerDisks: Check = {
   title: 'Container disks',
   area: 'guests',
   sections: ['resources'],
-  thresholds: [CONTAINER_DISK_FULL],
+  thresholds: [CONTAINER_DISK_FULL_THRESHOLD],
   applies: ({ model }) => model.guests.some(({ type }) => type === 'lxc'),
   alerts: { PveGuestDiskFull: diskFull },
   metrics: {

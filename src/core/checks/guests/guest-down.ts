@@ -1,4 +1,4 @@
-import { waitsForFirstStart } from '../../cluster/boots.ts'
+import { isFirstStartPending } from '../../cluster/boots.ts'
 import { formatGuestName, isManagedByHa, isSilenced, shouldRun } from '../../cluster/guest-state.ts'
 import type { GuestModel } from '../../cluster/model-types.ts'
 import { type Check, type CheckAlert, type ClusterContext, type Finding, HOUR, MINUTE } from '../frame/check.ts'
@@ -79,7 +79,7 @@ function isHibernated(guest: GuestModel): boolean {
  */
 function isAwaitingFirstStart(guest: GuestModel, { boots }: ClusterContext): boolean {
   const boot = boots[guest.node]
-  return boot !== undefined && !isManagedByHa(guest) && waitsForFirstStart(guest, boot)
+  return boot !== undefined && !isManagedByHa(guest) && isFirstStartPending(guest, boot)
 }
 
 function describeStoppedGuest(guest: GuestModel, context: ClusterContext): string {
@@ -113,7 +113,7 @@ const TRANSITIONAL_HA_STATES = new Set(['migrate', 'relocate', 'recovery', 'fenc
  * Fires for a guest that has had the `maintenance` tag for a day. Every tagged guest is a finding, and `forMs` provides
  * the delay, so the time of tagging need not be stored.
  */
-const maintenanceTagStale: CheckAlert = {
+const staleMaintenanceTagAlert: CheckAlert = {
   severity: 'warning',
   subjectKind: 'guest',
   description: 'A guest has had the `maintenance` tag for a day, so you will not be alerted if it goes down.',
@@ -142,12 +142,12 @@ const maintenanceTagStale: CheckAlert = {
   ),
 }
 
-export const guestsRunning: Check = {
+export const runningGuestsCheck: Check = {
   name: 'guest-down',
   title: 'Guests that should be running',
   area: 'guests',
   sections: ['resources', 'guests', 'ha'],
-  alerts: { PveGuestDown: guestDown, PveGuestMaintenanceTagStale: maintenanceTagStale },
+  alerts: { PveGuestDown: guestDown, PveGuestMaintenanceTagStale: staleMaintenanceTagAlert },
   // pvestatd reports the state of the guests. If it is stuck, the node stays online but all its guests have an unknown
   // state.
   listUnchecked(context) {

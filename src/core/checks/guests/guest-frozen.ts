@@ -14,7 +14,7 @@ const FAULT_STATE_DESCRIPTIONS: ReadonlyMap<string, string> = new Map([
   ['watchdog', 'its watchdog device expired'],
 ])
 
-const GUEST_PAUSED: Threshold = {
+const GUEST_PAUSED_THRESHOLD: Threshold = {
   key: 'guestPaused',
   unit: 'duration',
   default: HOUR,
@@ -42,7 +42,7 @@ function findPauseTask({ frozen, vmid }: GuestModel, { tasks }: ClusterModel): T
 function isPausedOnPurpose(guest: GuestModel, context: ClusterContext): boolean {
   if (guest.frozen === 'suspended') return shouldRun(guest) === false
   const pausedS = findPauseTask(guest, context.model)?.startS
-  const limitMs = context.threshold(GUEST_PAUSED, { node: guest.node, guest: guest.vmid })
+  const limitMs = context.threshold(GUEST_PAUSED_THRESHOLD, { node: guest.node, guest: guest.vmid })
   return pausedS !== undefined && context.now.wallMs - pausedS * 1000 <= limitMs
 }
 
@@ -111,7 +111,7 @@ export const frozenGuests: Check = {
   title: 'Frozen guests',
   area: 'guests',
   sections: ['resources', 'tasks'],
-  thresholds: [GUEST_PAUSED],
+  thresholds: [GUEST_PAUSED_THRESHOLD],
   alerts: { PveGuestFrozen: guestFrozen },
   metrics: {
     proxmox_watchdog_cluster_guest_frozen: {

@@ -3,7 +3,7 @@ import { ago, buildGuestConfig, guest, NOW_S, type TestClusterSpec, task } from 
 import type { GuestResource } from '../../cluster/types.ts'
 import { type CheckScenario, evaluateCheck } from '../testing/scenario.ts'
 import { containerDisks } from './container-disks.ts'
-import { guestsRunning } from './guest-down.ts'
+import { runningGuestsCheck } from './guest-down.ts'
 import { frozenGuests } from './guest-frozen.ts'
 import { oomKills } from './oom-kills.ts'
 
@@ -68,9 +68,9 @@ describe('frozen guests', () => {
     expect(evaluateCheck(frozenGuests, { cluster }).observations[0]?.sentence).toMatch(
       /storage nas is working again, run qm resume 100\.$/,
     )
-    expect(evaluateCheck(guestsRunning, { cluster }).samples.proxmox_watchdog_cluster_guest_running).toMatchObject([
-      { value: 0 },
-    ])
+    expect(evaluateCheck(runningGuestsCheck, { cluster }).samples.proxmox_watchdog_cluster_guest_running).toMatchObject(
+      [{ value: 0 }],
+    )
   })
 
   test('the alert about a frozen VM ends when it runs, but not when its state becomes unknown', () => {
@@ -132,7 +132,7 @@ describe('OOM kills', () => {
   test('the alert about the stopped guest names the OOM killer', () => {
     const cluster = clusterWith({ status: 'stopped', haState: 'started' })
     expect(
-      evaluateCheck(guestsRunning, { cluster, open: openAlert('PveGuestOomKilled') }).observations[0]?.sentence,
+      evaluateCheck(runningGuestsCheck, { cluster, open: openAlert('PveGuestOomKilled') }).observations[0]?.sentence,
     ).toMatch(/OOM killer/)
   })
 })

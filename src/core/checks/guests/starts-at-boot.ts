@@ -43,7 +43,7 @@ const guestNotStarted: CheckAlert = {
   describeResolution: nodeResolutionMessage(({ name }) => `${name} no longer has any guests waiting to start.`),
 }
 
-export const bootStarts: Check = {
+export const guestAutostartCheck: Check = {
   name: 'starts-at-boot',
   title: 'Guests started at boot',
   area: 'guests',

@@ -1,13 +1,13 @@
 import { formatCount } from '../../format.ts'
 import { type Check, type CheckAlert, DAY, SECOND } from '../frame/check.ts'
-import { buildMetricSamples, nodeResolutionMessage, requireFreshField } from '../frame/subjects.ts'
+import { buildMetricSamples, createFreshnessPredicate, nodeResolutionMessage } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 
 /**
  * A daily Proxmox job renews the built-in certificates when less than 14 days are left. The default is lower, so that
  * the job can run before the alert fires.
  */
-const CERTIFICATE_DAYS_LEFT: Threshold = {
+const CERTIFICATE_EXPIRY_THRESHOLD: Threshold = {
   key: 'certificateDaysLeft',
   unit: 'count',
   default: 12,
@@ -27,7 +27,7 @@ const certificateExpiring: CheckAlert = {
   findProblems: ({ model, threshold }) =>
     model.nodes.flatMap(({ name, certificates }) => {
       const nowS = model.at.wallMs / 1000
-      const days = threshold(CERTIFICATE_DAYS_LEFT, { node: name })
+      const days = threshold(CERTIFICATE_EXPIRY_THRESHOLD, { node: name })
       const expiring = (certificates?.fresh === true ? certificates.value : []).filter(
         ({ notAfterS }) => (notAfterS - nowS) * SECOND < days * DAY,
       )
@@ -44,7 +44,7 @@ const certificateExpiring: CheckAlert = {
         },
       ]
     }),
-  isKnown: requireFreshField('certificates'),
+  isKnown: createFreshnessPredicate('certificates'),
   describeResolution: nodeResolutionMessage(({ name }) => `The certificates of ${name} are no longer about to expire.`),
 }
 
@@ -65,5 +65,5 @@ export const certificates: Check = {
         ),
     },
   },
-  thresholds: [CERTIFICATE_DAYS_LEFT],
+  thresholds: [CERTIFICATE_EXPIRY_THRESHOLD],
 }

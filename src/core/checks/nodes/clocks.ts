@@ -7,7 +7,7 @@ import type { Threshold } from '../frame/thresholds.ts'
  * The default allows a few seconds of skew. A smaller skew cannot be measured, because nodes report their time in whole
  * seconds and requests add latency.
  */
-const CLOCK_SKEW: Threshold = {
+const CLOCK_SKEW_THRESHOLD: Threshold = {
   key: 'clockSkew',
   unit: 'duration',
   default: 3 * SECOND,
@@ -30,7 +30,7 @@ const timeSkew: CheckAlert = {
     const medianOffsetS = median([0, ...reportingNodes.map(({ clockOffsetS = 0 }) => clockOffsetS)])
     return findingsPerNode(reportingNodes, ({ name, clockOffsetS = 0 }) => {
       const skewS = clockOffsetS - medianOffsetS
-      const limitMs = threshold(CLOCK_SKEW, { node: name })
+      const limitMs = threshold(CLOCK_SKEW_THRESHOLD, { node: name })
       if (Math.abs(skewS) * SECOND <= limitMs) return undefined
       return `The clock on ${name} is ${skewS > 0 ? 'ahead of' : 'behind'} the others by more than ${formatDurationText(limitMs)}.`
     })
@@ -69,5 +69,5 @@ export const clocks: Check = {
         buildMetricSamples(model.nodes, ({ name, clockOffsetS }) => [{ node: name }, clockOffsetS]),
     },
   },
-  thresholds: [CLOCK_SKEW],
+  thresholds: [CLOCK_SKEW_THRESHOLD],
 }

@@ -10,7 +10,7 @@ import { plannedAbsenceReason } from './planned-downtime.ts'
 
 // The API does not report the state of corosync's links, so this check tracks it from the journal of each node.
 
-const LINK_FLAPS: Threshold = {
+const LINK_FLAPS_THRESHOLD: Threshold = {
   key: 'linkFlaps',
   unit: 'count',
   default: 3,
@@ -137,14 +137,14 @@ function describeAffectedNodes(links: readonly NodeLink[]): string {
   return `from ${common} to ${formatList(names.filter((name) => name !== common))}`
 }
 
-const FIRST_STEP =
+const TROUBLESHOOTING_HINT =
   'Run corosync-cfgtool -n on these nodes, then check the cable, switch port and network card for that link.'
 
 const linkDown: CheckAlert = {
   severity: 'warning',
   subjectKind: ['link'],
   description: 'A corosync link between two online nodes is down, so the cluster depends on its other links.',
-  firstStep: FIRST_STEP,
+  firstStep: TROUBLESHOOTING_HINT,
   forMs: 3 * MINUTE,
   keepFiringMs: MINUTE,
   expectedInPowerFailure: true,
@@ -169,13 +169,13 @@ const linkFlapping: CheckAlert = {
   severity: 'warning',
   subjectKind: ['link'],
   description: 'A corosync link has gone down and come back up more than `thresholds.linkFlaps` times within an hour.',
-  firstStep: FIRST_STEP,
+  firstStep: TROUBLESHOOTING_HINT,
   forMs: 0,
   keepFiringMs: 0,
   expectedInPowerFailure: true,
   summary: (_, { link }) => `Corosync link ${link} is flapping`,
   findProblems(context) {
-    const getFlapLimit = ({ name }: NodeModel) => context.threshold(LINK_FLAPS, { node: name })
+    const getFlapLimit = ({ name }: NodeModel) => context.threshold(LINK_FLAPS_THRESHOLD, { node: name })
     return findingsPerLink(
       context,
       listNodeLinks(context).filter(
@@ -202,7 +202,7 @@ export const corosyncLinks: Check = {
   title: 'Corosync links',
   area: 'nodes',
   journals: [linkStatesReading],
-  thresholds: [LINK_FLAPS],
+  thresholds: [LINK_FLAPS_THRESHOLD],
   applies: ({ model }) => model.nodes.length > 1,
   alerts: { PveCorosyncLinkDown: linkDown, PveCorosyncLinkFlapping: linkFlapping },
   metrics: {

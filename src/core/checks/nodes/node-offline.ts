@@ -30,18 +30,18 @@ const nodeOffline: CheckAlert = {
 
 function describeOfflineNode({ name, viewQuality }: NodeModel, { model, cleanStops }: ClusterContext): string {
   const { viewComparison, margin } = model
-  const marginText = margin === undefined ? '' : ` ${describeRemainingMargin(margin.survivesFailures)}`
+  const marginText = margin === undefined ? '' : ` ${describeQuorumMargin(margin.survivesFailures)}`
   const shutdownText = cleanStops[name]?.kind === 'shut-down' ? ' It was shut down cleanly.' : ''
   const quorumText = viewQuality === 'no-quorum' ? ' It still responds, but has no quorum.' : ''
   return `${name} is offline in cluster ${model.cluster}, according to ${viewComparison.trustedNode}.${shutdownText}${quorumText}${marginText}`
 }
 
-function describeRemainingMargin(failures: number): string {
+function describeQuorumMargin(failures: number): string {
   if (failures === 0) return 'The cluster may lose quorum if one more node fails.'
   return `The cluster can lose ${failures} more ${failures === 1 ? 'node' : 'nodes'} and keep quorum.`
 }
 
-export const nodesOnline: Check = {
+export const onlineNodesCheck: Check = {
   name: 'node-offline',
   title: 'Nodes online',
   area: 'nodes',

@@ -5,14 +5,14 @@ import { type Reading, tryGet } from '../frame/reading.ts'
 import { buildMetricSamples, findingsPerNode, findNodeByName, nodeResolutionMessage } from '../frame/subjects.ts'
 import type { Threshold } from '../frame/thresholds.ts'
 
-const NODE_MEMORY: Threshold = {
+const NODE_MEMORY_THRESHOLD: Threshold = {
   key: 'nodeMemory',
   unit: 'percent',
   default: 95,
   scope: ['node'],
   description: 'PveNodeMemoryHigh fires when a node’s memory usage stays above this percentage for 20 minutes.',
 }
-const ROOT_DISK_FULL: Threshold = {
+const ROOT_DISK_FULL_THRESHOLD: Threshold = {
   key: 'rootDiskFull',
   unit: 'percent',
   default: 90,
@@ -59,7 +59,7 @@ function rootDiskUsageRatio({ own }: NodeModel): number | undefined {
 
 const formatPercent = (ratio = 0) => `${Math.floor(ratio * 100)} %`
 
-function requireMeasurement(getRatio: typeof memoryUsageRatio): NonNullable<CheckAlert['isKnown']> {
+function createHasRatioPredicate(getRatio: typeof memoryUsageRatio): NonNullable<CheckAlert['isKnown']> {
   return (context, subject) => {
     const node = findNodeByName(context.model, subject)
     return node === undefined ? context.model.trusted : getRatio(node, context) !== undefined
@@ -76,11 +76,11 @@ const memoryHigh: CheckAlert = {
   summary: (subjectName) => `${subjectName} is low on memory`,
   findProblems: (context) =>
     findingsPerNode(context.model.nodes, (node) => {
-      const limit = context.threshold(NODE_MEMORY, { node: node.name })
+      const limit = context.threshold(NODE_MEMORY_THRESHOLD, { node: node.name })
       const isHigh = (memoryUsageRatio(node, context) ?? 0) * 100 > limit
       return isHigh ? `${node.name} is using more than ${limit} % of its memory.` : undefined
     }),
-  isKnown: requireMeasurement(memoryUsageRatio),
+  isKnown: createHasRatioPredicate(memoryUsageRatio),
   describeResolution: nodeResolutionMessage(
     (node, context) => `${node.name} is now using ${formatPercent(memoryUsageRatio(node, context))} of its memory.`,
   ),
@@ -96,11 +96,11 @@ const rootDiskFull: CheckAlert = {
   summary: (subjectName) => `The root disk of ${subjectName} is nearly full`,
   findProblems: (context) =>
     findingsPerNode(context.model.nodes, (node) =>
-      (rootDiskUsageRatio(node) ?? 0) * 100 > context.threshold(ROOT_DISK_FULL, { node: node.name })
+      (rootDiskUsageRatio(node) ?? 0) * 100 > context.threshold(ROOT_DISK_FULL_THRESHOLD, { node: node.name })
         ? `The root disk of ${node.name} is ${formatPercent(rootDiskUsageRatio(node))} full. If it fills up, Proxmox will not be able to save its configuration or start tasks.`
         : undefined,
     ),
-  isKnown: requireMeasurement(rootDiskUsageRatio),
+  isKnown: createHasRatioPredicate(rootDiskUsageRatio),
   describeResolution: nodeResolutionMessage(
     (node) => `The root disk of ${node.name} is now ${formatPercent(rootDiskUsageRatio(node))} full.`,
   ),
@@ -112,7 +112,7 @@ export const nodePressure: Check = {
   area: 'nodes',
   sections: ['node'],
   readings: [zfsCacheReading],
-  thresholds: [NODE_MEMORY, ROOT_DISK_FULL],
+  thresholds: [NODE_MEMORY_THRESHOLD, ROOT_DISK_FULL_THRESHOLD],
   alerts: { PveNodeMemoryHigh: memoryHigh, PveNodeRootDiskFull: rootDiskFull },
   metrics: {
     proxmox_watchdog_cluster_node_memory_used_ratio: {

@@ -3,7 +3,7 @@ import { elapsedMs } from '../../time.ts'
 import type { Check, CheckAlert } from '../frame/check.ts'
 
 /** How long the alert about a reboot keeps firing. */
-const REBOOT_ALERT_MS = 3_600_000
+const REBOOT_ALERT_DURATION_MS = 3_600_000
 
 /** The reboot causes that are intentional and therefore do not trigger an alert. */
 const INTENTIONAL_CAUSES = new Set(['clean-reboot', 'clean-shutdown', 'update', 'own-cycle'])
@@ -20,7 +20,8 @@ const nodeRebooted: CheckAlert = {
   findProblems: ({ model, evidence }) =>
     Object.entries(evidence.reboots ?? {})
       .filter(
-        ([, { at, verdict }]) => elapsedMs(at, model.at) <= REBOOT_ALERT_MS && !INTENTIONAL_CAUSES.has(verdict.cause),
+        ([, { at, verdict }]) =>
+          elapsedMs(at, model.at) <= REBOOT_ALERT_DURATION_MS && !INTENTIONAL_CAUSES.has(verdict.cause),
       )
       .map(([node, { at, verdict }]) => ({
         subject: node,

@@ -1,10 +1,10 @@
 import { type Check, type CheckAlert, HOUR } from '../frame/check.ts'
 import {
   buildMetricSamples,
+  createFreshnessPredicate,
   findingsPerNode,
   findNodeByName,
   nodeResolutionMessage,
-  requireFreshField,
 } from '../frame/subjects.ts'
 
 const rebootRequired: CheckAlert = {
@@ -23,7 +23,9 @@ const rebootRequired: CheckAlert = {
     ),
   isKnown: (context, subject) => {
     const node = findNodeByName(context.model, subject)
-    return requireFreshField('updates')(context, subject) && (node === undefined || node.rebootRequired !== undefined)
+    return (
+      createFreshnessPredicate('updates')(context, subject) && (node === undefined || node.rebootRequired !== undefined)
+    )
   },
   describeResolution: nodeResolutionMessage(({ name }) => `${name} is running the newest installed kernel.`),
 }
@@ -44,7 +46,7 @@ const updatesPending: CheckAlert = {
       return `${name} has ${pending.length} pending ${pending.length === 1 ? 'update' : 'updates'}.`
     }),
   isKnown: (context, subject) =>
-    requireFreshField('updates')(context, subject) &&
+    createFreshnessPredicate('updates')(context, subject) &&
     findNodeByName(context.model, subject)?.updates?.value.pendingUnknown !== true,
   describeResolution: nodeResolutionMessage(({ name }) => `${name} has no pending updates.`),
 }

@@ -12,7 +12,7 @@ const MAX_LISTED_REASONS = 5
 const RECOVERY_AFTER_BOOT_S = 1_800
 
 /** The health checks that fail whenever a Ceph node is down (Ceph, doc/rados/operations/health-checks.rst). */
-const EXPECTED_WHILE_NODE_DOWN =
+const NODE_DOWN_WARNING_PATTERN =
   /^(?:MON_DOWN|MON_CLOCK_SKEW|MGR_DOWN|OSD_(?:\w+_)?DOWN|OSD_FLAGS|OSDMAP_FLAGS|OSD_SLOW_PING_TIME_\w+|PG_AVAILABILITY|PG_DEGRADED|OBJECT_MISPLACED|SLOW_OPS|FS_DEGRADED|FS_WITH_FAILED_MDS|MDS_INSUFFICIENT_STANDBY|MDS_SLOW_METADATA_IO)\b/
 const NOOUT_FLAG_WARNING = 'OSDMAP_FLAGS: noout flag(s) set'
 
@@ -28,13 +28,13 @@ const usesCeph = ({ storages }: ClusterModel) => storages.some(({ type }) => typ
  * The Ceph status and the node that reported it. If no node has Ceph installed (as with an external Ceph cluster), both
  * are undefined. In that case, `searchedAt` records when all nodes were last tried.
  */
-type CephOnNode = { readonly node?: string; readonly ceph?: CephStatus; readonly searchedAt?: Instant }
+type CephStatusLookup = { readonly node?: string; readonly ceph?: CephStatus; readonly searchedAt?: Instant }
 
 /**
  * Reads Ceph's health from any online node that has Ceph installed. This fallback is used when the regular poll goes to
  * a node without Ceph, which cannot report the health.
  */
-export const cephFallbackReading: Reading<CephOnNode> = {
+export const cephFallbackReading: Reading<CephStatusLookup> = {
   name: 'ceph-on-other-node',
   description: 'the Ceph health status',
   scope: 'source',
@@ -80,7 +80,7 @@ function describeHealth({ status, reasons }: CephHealth, cluster: string): strin
 }
 
 function suppressionReason({ reasons }: CephHealth, context: ClusterContext): string | undefined {
-  if (reasons.length === 0 || !reasons.every((reason) => EXPECTED_WHILE_NODE_DOWN.test(reason))) return undefined
+  if (reasons.length === 0 || !reasons.every((reason) => NODE_DOWN_WARNING_PATTERN.test(reason))) return undefined
   for (const node of context.model.nodes) {
     const hasJustBooted = node.online === true && (node.uptimeS ?? RECOVERY_AFTER_BOOT_S) < RECOVERY_AFTER_BOOT_S
     const reason = hasJustBooted ? `${node.name} has just booted.` : plannedAbsenceReason(node, context)
@@ -101,14 +101,14 @@ function describeResolution(_subject: string, context: ClusterContext): string {
     : 'Ceph health has improved from an error to a warning.'
 }
 
-const FIRST_STEP = 'Run ceph health detail on a node.'
+const TROUBLESHOOTING_HINT = 'Run ceph health detail on a node.'
 
 const cephWarning: CheckAlert = {
   severity: 'warning',
   subjectKind: 'cluster',
   description:
     "Ceph reports HEALTH_WARN. Muted checks, the watchdog's own `noout` and the effects of a planned reboot are ignored.",
-  firstStep: FIRST_STEP,
+  firstStep: TROUBLESHOOTING_HINT,
   forMs: 5 * MINUTE,
   keepFiringMs: 2 * MINUTE,
   expectedInPowerFailure: true,
@@ -133,7 +133,7 @@ const cephError: CheckAlert = {
   severity: 'critical',
   subjectKind: 'cluster',
   description: 'Ceph reports HEALTH_ERR, so guests may be unable to read or write.',
-  firstStep: FIRST_STEP,
+  firstStep: TROUBLESHOOTING_HINT,
   forMs: MINUTE,
   keepFiringMs: 2 * MINUTE,
   expectedInPowerFailure: true,

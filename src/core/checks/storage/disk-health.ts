@@ -7,23 +7,23 @@ import { affectedSubjects, keepFiringUntil, splitNodeSubject } from '../nodes/pe
 import {
   type Disk,
   diskChangesReading,
-  diskLabel,
   diskResolutionMessage,
   disksReading,
   findDisk,
+  formatDiskLabel,
   getLatestDiskList,
   isDiskReplaced,
   isSsd,
 } from './disk-list.ts'
 
-const SSD_WEAR: Threshold = {
+const SSD_WEAR_THRESHOLD: Threshold = {
   key: 'ssdWear',
   unit: 'percent',
   default: 90,
   scope: ['node'],
   description: 'PveDiskWorn fires when an SSD has used more than this percentage of its rated life.',
 }
-const BAD_SECTORS: Threshold = {
+const BAD_SECTORS_THRESHOLD: Threshold = {
   key: 'badSectors',
   unit: 'count',
   default: 0,
@@ -64,12 +64,12 @@ const MAX_REPORTS = 128
  * How long a smartd report stays valid for a disk that Proxmox does not list. The watchdog cannot detect the
  * replacement of such a disk, so the report expires unless smartd repeats it.
  */
-const UNLISTED_REPORT_TTL_MS = 7 * DAY
+const UNLISTED_DISK_REPORT_TTL_MS = 7 * DAY
 /**
  * A disk that is missing from the disk list is treated as removed only if the list is this much newer than the smartd
  * report. The margin ensures that the list was requested after smartd logged the report.
  */
-const LIST_MARGIN_MS = 2 * MINUTE
+const DISK_LIST_MARGIN_MS = 2 * MINUTE
 
 const smartdReportsReading: JournalReading<readonly SmartdReport[]> = {
   name: 'smartd',
@@ -112,8 +112,8 @@ function isDiskGone(context: ClusterContext, node: string, name: string, at: Ins
   if (list?.disks.some((disk) => disk.name === name) === true) return false
   const wouldBeListed = list !== undefined && /^(?:sd[a-z]+|nvme\d+n\d+)$/.test(name)
   return wouldBeListed
-    ? elapsedMs(at, list.listedAt) > LIST_MARGIN_MS
-    : elapsedMs(at, context.now) > UNLISTED_REPORT_TTL_MS
+    ? elapsedMs(at, list.listedAt) > DISK_LIST_MARGIN_MS
+    : elapsedMs(at, context.now) > UNLISTED_DISK_REPORT_TTL_MS
 }
 
 /**
@@ -140,7 +140,7 @@ function listSmartdFindings(
       const texts = diskReports.map(({ text }) => text).toSorted()
       return {
         subject: `${node}/${disk}`,
-        sentence: `${diskLabel(context, node, disk)}: smartd reports "${texts.join('; ')}".`,
+        sentence: `${formatDiskLabel(context, node, disk)}: smartd reports "${texts.join('; ')}".`,
       }
     })
   })
@@ -160,7 +160,7 @@ const diskFailing: CheckAlert = {
       .filter(isFailing)
       .map(({ subject, node, name, health }) => ({
         subject,
-        sentence: `${diskLabel(context, node, name)} reports SMART status ${health?.replace(/!$/, '')}.`,
+        sentence: `${formatDiskLabel(context, node, name)} reports SMART status ${health?.replace(/!$/, '')}.`,
       }))
     const smartdFindings = listSmartdFindings(
       context,
@@ -193,7 +193,7 @@ const badSectors: CheckAlert = {
     listSmartdFindings(context, ({ kind, disk, text = '' }, node) => {
       // The firmware of some SSDs briefly reports a single pending sector every few days.
       const isSsdQuirk = kind === 'pending' && isSsd(findDisk(context, node, disk) ?? { type: '' })
-      const limit = Math.max(context.threshold(BAD_SECTORS, { node }), Number(isSsdQuirk))
+      const limit = Math.max(context.threshold(BAD_SECTORS_THRESHOLD, { node }), Number(isSsdQuirk))
       return kind === 'self-test' || (kind !== 'health' && Number.parseInt(text, 10) > limit)
     }),
   isKnown: keepFiringUntil('PveDiskBadSectors', (context, { subject, since, sentence }) => {
@@ -223,10 +223,10 @@ const diskWorn: CheckAlert = {
   summary: (_, { node, disk }) => `SSD ${disk} on ${node} is worn out`,
   findProblems: (context) =>
     listDisks(context)
-      .filter(({ node, wearPercent = 0 }) => wearPercent > context.threshold(SSD_WEAR, { node }))
+      .filter(({ node, wearPercent = 0 }) => wearPercent > context.threshold(SSD_WEAR_THRESHOLD, { node }))
       .map(({ subject, node, name, wearPercent = 0 }) => ({
         subject,
-        sentence: `${diskLabel(context, node, name)} has used ${Math.floor(wearPercent)} % of its rated life.`,
+        sentence: `${formatDiskLabel(context, node, name)} has used ${Math.floor(wearPercent)} % of its rated life.`,
       })),
   isKnown(context, subject) {
     const [node, name] = splitNodeSubject(subject)
@@ -252,7 +252,7 @@ export const diskHealth: Check = {
   area: 'storage',
   readings: [disksReading],
   journals: [smartdReportsReading, diskChangesReading],
-  thresholds: [SSD_WEAR, BAD_SECTORS],
+  thresholds: [SSD_WEAR_THRESHOLD, BAD_SECTORS_THRESHOLD],
   alerts: { PveDiskFailing: diskFailing, PveDiskBadSectors: badSectors, PveDiskWorn: diskWorn },
   applies: () => true,
   listUnchecked: (context) =>

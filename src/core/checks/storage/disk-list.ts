@@ -75,7 +75,7 @@ export const disksReading: Reading<DiskList> = {
   *read(context) {
     const { node, now, previous } = context
     const previousDisks = previous?.disks ?? []
-    const changedAt = findChangeSinceListing(context)
+    const changedAt = findDiskListInvalidationTime(context)
     const isUnconfirmed = previousDisks.some(({ failures, misses }) => failures === 1 || misses === 1)
     const isRecent = previous !== undefined && elapsedMs(previous.smartAt, now) < SMART_INTERVAL_MS
     if (isRecent && changedAt === undefined && !isUnconfirmed) return previous
@@ -109,7 +109,12 @@ export const diskChangesReading: JournalReading<Instant> = {
  * If the node booted or a disk was added or removed since the disks were last listed, returns the time of that event.
  * Either event can change the device names.
  */
-function findChangeSinceListing({ clusters, node, previous, journal }: ReadContext<DiskList>): Instant | undefined {
+function findDiskListInvalidationTime({
+  clusters,
+  node,
+  previous,
+  journal,
+}: ReadContext<DiskList>): Instant | undefined {
   const nodeStatus = clusters[0]?.nodes.find(({ name }) => name === node)?.own
   const bootedAt = nodeStatus && addMs(nodeStatus.at, -nodeStatus.value.uptimeS * 1000)
   return [bootedAt, journal?.(diskChangesReading)].find((at) => at && previous && elapsedMs(previous.listedAt, at) > 0)
@@ -182,7 +187,7 @@ export function findDisk(context: ClusterContext, node: string, name: string): D
 /**
  * Returns a label such as `Disk sda on pve1 (WDC_WD40EFRX, serial WX11)`, which lets a user identify the physical disk.
  */
-export function diskLabel(context: ClusterContext, node: string, name: string): string {
+export function formatDiskLabel(context: ClusterContext, node: string, name: string): string {
   const disk = findDisk(context, node, name)
   return `Disk ${name} on ${node}${disk === undefined ? '' : ` (${disk.model}, serial ${disk.serial})`}`
 }
@@ -217,6 +222,6 @@ export function diskResolutionMessage(alert: CheckAlertName, recoveredText: stri
       return `Disk ${name} has disappeared from ${node}, so its fault is no longer reported. If you did not remove the disk, it may have failed completely.`
     return isDiskReplaced(context, node, name, since, sentence)
       ? `Disk ${name} on ${node} has been replaced by a different disk (${disk.model}, serial ${disk.serial}).`
-      : `${diskLabel(context, node, name)} ${recoveredText}.`
+      : `${formatDiskLabel(context, node, name)} ${recoveredText}.`
   }
 }

@@ -10,7 +10,7 @@ import {
   quietPeriodStart,
   splitNodeSubject,
 } from '../nodes/persistent-faults.ts'
-import { diskLabel, diskResolutionMessage, findDisk, isDiskReplaced } from './disk-list.ts'
+import { diskResolutionMessage, findDisk, formatDiskLabel, isDiskReplaced } from './disk-list.ts'
 
 const IO_ERROR_QUIET_PERIOD: Threshold = {
   key: 'ioErrorsQuiet',
@@ -41,7 +41,7 @@ const READ_ONLY_REMOUNT_PATTERN = /^EXT4-fs \(([\w-]+)\): Remounting filesystem 
  * Matches optional disk commands such as DISCARD. Their errors are ignored, because a healthy disk may not support
  * them.
  */
-const OPTIONAL_COMMAND = /\((?:DISCARD|WRITE_ZEROES|WRITE_SAME|SECURE_ERASE)\)/
+const OPTIONAL_DISK_COMMAND_PATTERN = /\((?:DISCARD|WRITE_ZEROES|WRITE_SAME|SECURE_ERASE)\)/
 
 const ioErrorsReading: JournalReading<readonly LastDiskError[]> = {
   name: 'io-errors',
@@ -51,7 +51,12 @@ const ioErrorsReading: JournalReading<readonly LastDiskError[]> = {
       /^(nvme\d+)c\d+/,
       '$1',
     )
-    if (identifier !== 'kernel' || pid !== undefined || disk === undefined || OPTIONAL_COMMAND.test(message))
+    if (
+      identifier !== 'kernel' ||
+      pid !== undefined ||
+      disk === undefined ||
+      OPTIONAL_DISK_COMMAND_PATTERN.test(message)
+    )
       return before
     return [...before.filter((entry) => entry.disk !== disk), { disk, at: now }].slice(-MAX_DISKS)
   },
@@ -85,7 +90,7 @@ const diskIoErrors: CheckAlert = {
       .filter(({ node, disk, at }) => !haveErrorsEnded(context, node, disk, at))
       .map(({ node, disk }) => ({
         subject: `${node}/${disk}`,
-        sentence: `${diskLabel(context, node, disk)} has I/O errors: the kernel has logged failed reads or writes.`,
+        sentence: `${formatDiskLabel(context, node, disk)} has I/O errors: the kernel has logged failed reads or writes.`,
       })),
   isKnown: keepFiringUntil('PveDiskIoErrors', (context, { subject, since, sentence }) => {
     const [node, disk] = splitNodeSubject(subject)

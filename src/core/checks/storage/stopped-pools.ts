@@ -22,7 +22,7 @@ const MAX_POOLS = 32
  * After a ZFS pool is suspended, its polled state is ignored unless it was read at least this much later. An earlier
  * response may still show the pool's state from before the suspension.
  */
-const READING_MARGIN_MS = 2 * MINUTE
+const MIN_READING_DELAY_AFTER_SUSPEND_MS = 2 * MINUTE
 
 /** Matches the message that the kernel logs when a thin pool changes mode (Linux, drivers/md/dm-thin.c). */
 const THIN_POOL_MODE_PATTERN = /thin: (\d+:\d+): switching pool to ([a-z-]+)/
@@ -62,11 +62,11 @@ function hasResumed(context: ClusterContext, node: string, pool: string, stopped
     return context.journal(poolModesReading, node)?.find((entry) => entry.pool === pool)?.mode === 'write'
   const result = context.read(zfsPoolsReading, node)
   const last = result.state === 'unknown' ? result.last : result.state === 'known' ? result : undefined
-  if (last === undefined || elapsedMs(stoppedAt, last.at) < READING_MARGIN_MS) return false
+  if (last === undefined || elapsedMs(stoppedAt, last.at) < MIN_READING_DELAY_AFTER_SUSPEND_MS) return false
   return last.value.every(({ name, health }) => name !== pool || health === 'ONLINE' || health === 'DEGRADED')
 }
 
-const poolLabel = (node = '', pool = '') =>
+const formatPoolLabel = (node = '', pool = '') =>
   isThinPool(pool) ? `The LVM thin pool with device number ${pool} on ${node}` : `ZFS pool ${pool} on ${node}`
 
 const poolStopped: CheckAlert = {
@@ -78,20 +78,20 @@ const poolStopped: CheckAlert = {
     'Run zpool status or lvs -a on the node. Reconnect the disks or free up space before you resume any guests.',
   forMs: 0,
   keepFiringMs: 0,
-  summary: (_, { node, pool }) => `${poolLabel(node, pool)} is not accepting writes`,
+  summary: (_, { node, pool }) => `${formatPoolLabel(node, pool)} is not accepting writes`,
   findProblems: (context) =>
     context.model.nodes.flatMap(({ name: node }) =>
       (context.journal(poolModesReading, node) ?? [])
         .filter(({ pool, at }) => !hasResumed(context, node, pool, at))
         .map(({ pool, mode }) => ({
           subject: `${node}/${pool}`,
-          sentence: `${poolLabel(node, pool)} ${MODE_DESCRIPTIONS[mode] ?? `is in ${mode} mode`}. Guests cannot write to it.`,
+          sentence: `${formatPoolLabel(node, pool)} ${MODE_DESCRIPTIONS[mode] ?? `is in ${mode} mode`}. Guests cannot write to it.`,
         })),
     ),
   isKnown: keepFiringUntil('PvePoolStopped', (context, { subject, since }) =>
     hasResumed(context, ...splitNodeSubject(subject), since),
   ),
-  describeResolution: (subject) => `${poolLabel(...splitNodeSubject(subject))} is no longer reported as stopped.`,
+  describeResolution: (subject) => `${formatPoolLabel(...splitNodeSubject(subject))} is no longer reported as stopped.`,
 }
 
 export const stoppedPools: Check = {

@@ -10,7 +10,7 @@ import {
   toStorageSubject,
 } from './storages.ts'
 
-const STORAGE_FULL: Threshold = {
+const STORAGE_USAGE_THRESHOLD: Threshold = {
   key: 'storageFull',
   unit: 'percent',
   default: 90,
@@ -20,7 +20,7 @@ const STORAGE_FULL: Threshold = {
 
 /** Returns the usage threshold of a storage in percent. Per-node overrides do not apply to a shared storage. */
 function getUsageLimit({ storage, node, shared }: StorageModel, { threshold }: ClusterContext): number {
-  return threshold(STORAGE_FULL, shared ? { storage } : { storage, node })
+  return threshold(STORAGE_USAGE_THRESHOLD, shared ? { storage } : { storage, node })
 }
 
 function computeUsedRatio({ active, usedBytes, totalBytes }: StorageModel): number | undefined {
@@ -63,7 +63,7 @@ const storageFull: CheckAlert = {
   isKnown: ({ model }, subject) => isActiveOrRemoved(model, subject),
   describeResolution(subject, context) {
     const [storage] = findStoragesBySubject(context.model, subject)
-    const limit = storage === undefined ? STORAGE_FULL.default : getUsageLimit(storage, context)
+    const limit = storage === undefined ? STORAGE_USAGE_THRESHOLD.default : getUsageLimit(storage, context)
     return storageResolutionMessage(`no longer over ${limit} % full`)(subject, context)
   },
 }
@@ -73,7 +73,7 @@ export const storageSpace: Check = {
   title: 'Storage',
   area: 'storage',
   sections: ['resources', 'storage'],
-  thresholds: [STORAGE_FULL],
+  thresholds: [STORAGE_USAGE_THRESHOLD],
   alerts: { PveStorageFull: storageFull },
   metrics: {
     proxmox_watchdog_cluster_storage_used_ratio: {

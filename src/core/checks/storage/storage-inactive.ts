@@ -17,7 +17,7 @@ const storageInactive: CheckAlert = {
     const { model } = context
     const findings = new Map<string, Finding>()
     for (const entry of model.storages) {
-      if (entry.active !== false || isOnMayBeOffServer(entry, context)) continue
+      if (entry.active !== false || isOnIntermittentBackupServer(entry, context)) continue
       const isInactiveEverywhere =
         entry.shared && findStoragesBySubject(model, entry.storage).every(({ active }) => active !== true)
       const subject = isInactiveEverywhere ? entry.storage : `${entry.node}/${entry.storage}`
@@ -29,20 +29,20 @@ const storageInactive: CheckAlert = {
         subject,
         sentence,
         series: listStorageSeries(model, subject),
-        suppressedBy: suppressionReason(entry, affectedStorages, context),
+        suppressedBy: explainExpectedInactivity(entry, affectedStorages, context),
       })
     }
     return [...findings.values()]
   },
-  isKnown: (context, subject) => isActiveOrRemoved(context.model, subject) || isExempt(subject, context),
+  isKnown: (context, subject) => isActiveOrRemoved(context.model, subject) || isIntermittentStorage(subject, context),
   describeResolution: (subject, context) =>
     storageResolutionMessage(
-      isExempt(subject, context) ? 'on a Backup Server that is allowed to be offline' : 'active again',
+      isIntermittentStorage(subject, context) ? 'on a Backup Server that is allowed to be offline' : 'active again',
     )(subject, context),
 }
 
 /** Reports whether the storage is on a Backup Server that is configured with `mayBeOff`. */
-function isOnMayBeOffServer({ storage }: StorageModel, { model, evidence }: ClusterContext): boolean {
+function isOnIntermittentBackupServer({ storage }: StorageModel, { model, evidence }: ClusterContext): boolean {
   const serverStorage = model.backups?.value.serverStorages?.find((entry) => entry.storage === storage)
   return (
     serverStorage !== undefined &&
@@ -50,8 +50,8 @@ function isOnMayBeOffServer({ storage }: StorageModel, { model, evidence }: Clus
   )
 }
 
-function isExempt(subject: string, context: ClusterContext): boolean {
-  return findStoragesBySubject(context.model, subject).some((entry) => isOnMayBeOffServer(entry, context))
+function isIntermittentStorage(subject: string, context: ClusterContext): boolean {
+  return findStoragesBySubject(context.model, subject).some((entry) => isOnIntermittentBackupServer(entry, context))
 }
 
 /**
@@ -61,7 +61,7 @@ function isExempt(subject: string, context: ClusterContext): boolean {
 const STORAGE_GRACE_S = 600
 
 /** Explains why a storage is expected to be inactive: its node is in maintenance, shutting down or booting. */
-function suppressionReason(
+function explainExpectedInactivity(
   { node, shared, type }: StorageModel,
   affectedStorages: readonly StorageModel[],
   { model: { nodes, backups }, cleanStops, evidence }: ClusterContext,

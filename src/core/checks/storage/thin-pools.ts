@@ -10,7 +10,7 @@ import { splitNodeSubject } from '../nodes/persistent-faults.ts'
 /** An LVM thin pool. `name` is `VG/LV`, such as `pve/data`. `metadataRatio` is 0 only if the pool is not active. */
 type ThinPool = { readonly name: string; readonly dataRatio: number; readonly metadataRatio: number }
 
-const THIN_METADATA_FULL: Threshold = {
+const THIN_METADATA_USAGE_THRESHOLD: Threshold = {
   key: 'thinMetadataFull',
   unit: 'percent',
   default: 80,
@@ -69,7 +69,9 @@ const metadataFull: CheckAlert = {
   summary: (_, { node, pool }) => `Thin pool ${pool} on ${node} is low on metadata space`,
   findProblems: (context) =>
     listThinPools(context)
-      .filter(({ node, metadataRatio }) => metadataRatio * 100 > context.threshold(THIN_METADATA_FULL, { node }))
+      .filter(
+        ({ node, metadataRatio }) => metadataRatio * 100 > context.threshold(THIN_METADATA_USAGE_THRESHOLD, { node }),
+      )
       .map(({ subject, name, node, metadataRatio }) => ({
         subject,
         sentence: `Thin pool ${name} on ${node} has used ${Math.floor(metadataRatio * 100)} % of its metadata space. If the space runs out, the pool will become read-only and may need to be repaired.`,
@@ -93,7 +95,7 @@ export const thinPools: Check = {
   title: 'LVM thin pools',
   area: 'storage',
   readings: [thinPoolsReading],
-  thresholds: [THIN_METADATA_FULL],
+  thresholds: [THIN_METADATA_USAGE_THRESHOLD],
   alerts: { PveThinPoolMetadataFull: metadataFull },
   applies: (context) =>
     context.model.nodes.some(({ name }) => {

@@ -39,7 +39,7 @@ export type ZfsPool = {
   readonly detailsError?: string
 }
 
-const ZFS_ERRORS: Threshold = {
+const ZFS_ERROR_THRESHOLD: Threshold = {
   key: 'zfsErrors',
   unit: 'count',
   default: 0,
@@ -174,7 +174,7 @@ const findPool = (context: ClusterContext, subject: string) =>
  * Reports whether the pool was read successfully or is known to have been removed. A pool that is missing from the list
  * may just have failed to import. It is therefore treated as removed only if all ZFS storages on its node are active.
  */
-function isPoolKnown(context: ClusterContext, subject: string): boolean {
+function isPoolStateKnown(context: ClusterContext, subject: string): boolean {
   const { model } = context
   const [node] = splitNodeSubject(subject)
   if (!model.nodes.some(({ name }) => name === node)) return model.trusted
@@ -205,7 +205,7 @@ const poolDegraded: CheckAlert = {
     listZfsPools(context)
       .filter((pool) => !isHealthy(pool))
       .map((pool) => ({ subject: pool.subject, sentence: describeDegradedPool(pool, pool.node) })),
-  isKnown: isPoolKnown,
+  isKnown: isPoolStateKnown,
   describeResolution: poolResolutionMessage('is ONLINE again, including all its members'),
 }
 
@@ -219,14 +219,14 @@ const poolErrors: CheckAlert = {
   summary: (_, { node, pool }) => `ZFS pool ${pool} on ${node} has errors`,
   findProblems: (context) =>
     listZfsPools(context).flatMap((pool): Finding[] => {
-      const errors = describeErrors(pool, context.threshold(ZFS_ERRORS, { node: pool.node }))
+      const errors = describeErrors(pool, context.threshold(ZFS_ERROR_THRESHOLD, { node: pool.node }))
       const sentence = [`ZFS pool ${pool.name} on ${pool.node} has errors.`, ...errors].join(' ')
       return errors.length === 0 ? [] : [{ subject: pool.subject, sentence }]
     }),
   // Keep the alert open during a scrub. A running scrub hides the previous result and has not yet shown that the errors
   // are gone.
   isKnown: (context, subject) =>
-    isPoolKnown(context, subject) && !/in progress|paused/.test(findPool(context, subject)?.details?.scan ?? ''),
+    isPoolStateKnown(context, subject) && !/in progress|paused/.test(findPool(context, subject)?.details?.scan ?? ''),
   describeResolution: poolResolutionMessage('no longer reports errors'),
 }
 
@@ -241,7 +241,7 @@ export const zfsPools: Check = {
   title: 'ZFS pools',
   area: 'storage',
   readings: [zfsPoolsReading],
-  thresholds: [ZFS_ERRORS],
+  thresholds: [ZFS_ERROR_THRESHOLD],
   alerts: { PveZfsPoolDegraded: poolDegraded, PveZfsErrors: poolErrors },
   applies: (context) =>
     context.model.nodes.some(({ name }) => {

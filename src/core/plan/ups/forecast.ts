@@ -10,7 +10,7 @@ import type { Instant } from '../../time.ts'
 import { runningGuestsOfHost } from '../../ups/guests/progress.ts'
 import { countRemainingVotes } from '../../ups/ha/quorum.ts'
 import { estimateHostShutdown } from '../../ups/timing/budget.ts'
-import { bootDurationKey, guestDurationKey, measuredMs } from '../../ups/timing/measured-durations.ts'
+import { bootDurationKey, guestDurationKey, longestRecentDurationMs } from '../../ups/timing/measured-durations.ts'
 import { ASSUMED_CHARGING_MS } from './battery-model.ts'
 import { ForecastRun } from './forecast-run.ts'
 import { ASSUMED_BOOT_MS } from './site-model.ts'
@@ -36,7 +36,7 @@ export function forecastOutage(state: State, at: Instant, assumptions: ForecastA
   const { ups } = state.policy
   if (ups === undefined) return undefined
   const activeOutage = activePowerOutage(state)
-  const run = new ForecastRun(withActMode(state), ups, at, assumptions)
+  const run = new ForecastRun(withDryRunDisabled(state), ups, at, assumptions)
   const simulation = simulateOutage(run, activeOutage, assumptions)
   return {
     isLive: activeOutage !== undefined,
@@ -55,7 +55,7 @@ export function forecastOutage(state: State, at: Instant, assumptions: ForecastA
  * Returns a copy of the state in `act` mode, because a dry run would not show the results of the actions. Alerts are
  * cleared, since a simulation sends no notifications.
  */
-function withActMode(state: State): State {
+function withDryRunDisabled(state: State): State {
   const meta = { ...getMeta(state) }
   delete (meta as { forcedDryRun?: string }).forcedDryRun
   const outages = Object.entries(state.powerOutages).map(([id, outage]) => [id, { ...outage, dryRun: false }] as const)
@@ -196,10 +196,14 @@ function describeAssumptions(
   const unmeasuredShutdowns = policy.hosts
     .filter((hostPolicy) => !estimateHostShutdown(state, policy, hostPolicy).learned)
     .map(({ host }) => host)
-  const unmeasuredBoots = policy.hosts.filter(({ host }) => measuredMs(state, bootDurationKey(host)) === undefined)
+  const unmeasuredBoots = policy.hosts.filter(
+    ({ host }) => longestRecentDurationMs(state, bootDurationKey(host)) === undefined,
+  )
   const guests = policy.hosts
     .flatMap(({ host }) => runningGuestsOfHost(state, host))
-    .filter(({ cluster, guest }) => measuredMs(state, guestDurationKey(cluster, guest.guest)) === undefined)
+    .filter(
+      ({ cluster, guest }) => longestRecentDurationMs(state, guestDurationKey(cluster, guest.guest)) === undefined,
+    )
   return [
     assumptions.mainsBackAfterMs === undefined
       ? `mains power returns ${formatDurationText(MAINS_RETURN_DELAY_MS)} after the last shutdown`

@@ -5,17 +5,22 @@ import { getClusterFeeds } from '../../state/initial.ts'
 import type { ClusterPeerStatus, State } from '../../state/types.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
 import type { Instant } from '../../time.ts'
-import { bootDurationKey, guestDurationKey, measuredMs, nodeDurationKey } from '../../ups/timing/measured-durations.ts'
+import {
+  bootDurationKey,
+  guestDurationKey,
+  longestRecentDurationMs,
+  nodeDurationKey,
+} from '../../ups/timing/measured-durations.ts'
 
 /** The assumed time from power-on to the first probe reply, for a host whose boot time has not been measured. */
 export const ASSUMED_BOOT_MS = 3 * 60_000
-const COMMAND_MS = 1_000
+const COMMAND_DURATION_MS = 1_000
 const HA_COMMAND_DURATION_MS = 15_000
 const GUEST_START_MS = 10_000
 /** Guests with `onboot` start this long after their node responds. */
 const ONBOOT_DELAY_MS = 30_000
 /** A host still responds for this long after its shutdown begins. */
-const RESPONDS_AFTER_SHUTDOWN_MS = 5_000
+const TIME_UNTIL_UNRESPONSIVE_MS = 5_000
 
 type SimulatedHost = { state: 'up' | 'going-down' | 'off' | 'booting'; changesAtMs?: number; outlet: boolean }
 type SimulatedGuest = PowerPlanGuest & { running?: boolean; startsAtMs?: number }
@@ -65,7 +70,7 @@ export class SiteModel {
   isResponding(host: string, nowMs: number): boolean {
     const simulatedHost = this.#hosts.get(host)
     if (simulatedHost?.state !== 'going-down') return simulatedHost?.state === 'up'
-    return nowMs < this.#shutdownStartMs(host, simulatedHost) + RESPONDS_AFTER_SHUTDOWN_MS
+    return nowMs < this.#shutdownStartMs(host, simulatedHost) + TIME_UNTIL_UNRESPONSIVE_MS
   }
 
   isOutletOn(host: string): boolean {
@@ -129,8 +134,9 @@ export class SiteModel {
         return succeedAfter(HA_COMMAND_DURATION_MS, () => this.#setHa(action, nowMs + HA_COMMAND_DURATION_MS))
       case 'stop-guest': {
         const locked = this.#guests.get(action.cluster)?.find(({ guest }) => guest === action.guest)?.locked
-        if (locked === true) return { afterMs: COMMAND_MS, complete: () => GUEST_LOCKED_RESULT }
-        const durationMs = measuredMs(this.#state, guestDurationKey(action.cluster, action.guest)) ?? action.timeoutMs
+        if (locked === true) return { afterMs: COMMAND_DURATION_MS, complete: () => GUEST_LOCKED_RESULT }
+        const durationMs =
+          longestRecentDurationMs(this.#state, guestDurationKey(action.cluster, action.guest)) ?? action.timeoutMs
         return succeedAfter(Math.min(durationMs, action.timeoutMs), () =>
           this.#setGuest(action.cluster, action.guest, false),
         )
@@ -138,16 +144,16 @@ export class SiteModel {
       case 'start-guest':
         return succeedAfter(GUEST_START_MS, () => this.#setGuest(action.cluster, action.guest, true))
       case 'shutdown-node':
-        return succeedAfter(COMMAND_MS, () => this.#shutDown(action.host, nowMs))
+        return succeedAfter(COMMAND_DURATION_MS, () => this.#shutDown(action.host, nowMs))
       case 'wake':
-        return succeedAfter(COMMAND_MS, () => {
+        return succeedAfter(COMMAND_DURATION_MS, () => {
           const canWake = action.mac !== undefined || this.#canBeWokenByPeer(action.host)
           if (canWake && this.#hosts.get(action.host)?.state === 'off') this.boot(action.host, nowMs)
         })
       case 'replicate':
-        return succeedAfter(COMMAND_MS, () => this.#replicate(action))
+        return succeedAfter(COMMAND_DURATION_MS, () => this.#replicate(action))
       case 'ceph-flags':
-        return succeedAfter(COMMAND_MS, () => {})
+        return succeedAfter(COMMAND_DURATION_MS, () => {})
     }
   }
 
@@ -221,14 +227,14 @@ export class SiteModel {
   }
 
   #shutdownDurationMs(host: string): number {
-    return measuredMs(this.#state, nodeDurationKey(host)) ?? this.#policy.nodeDownMs
+    return longestRecentDurationMs(this.#state, nodeDurationKey(host)) ?? this.#policy.nodeDownMs
   }
 
   #shutDown(host: string, nowMs: number): void {
     const simulatedHost = this.#hosts.get(host)
     if (simulatedHost?.state !== 'up') return
     simulatedHost.state = 'going-down'
-    simulatedHost.changesAtMs = nowMs + COMMAND_MS + this.#shutdownDurationMs(host)
+    simulatedHost.changesAtMs = nowMs + COMMAND_DURATION_MS + this.#shutdownDurationMs(host)
   }
 
   /**
@@ -239,7 +245,7 @@ export class SiteModel {
     const simulatedHost = this.#hosts.get(host)
     if (simulatedHost === undefined) return
     simulatedHost.state = 'booting'
-    simulatedHost.changesAtMs = nowMs + (measuredMs(this.#state, bootDurationKey(host)) ?? ASSUMED_BOOT_MS)
+    simulatedHost.changesAtMs = nowMs + (longestRecentDurationMs(this.#state, bootDurationKey(host)) ?? ASSUMED_BOOT_MS)
   }
 
   #finishBoot(name: string, host: SimulatedHost, nowMs: number): void {

@@ -186,7 +186,7 @@ export type PowerOperation = {
  * Reports whether a request or an operation belongs to a recovery test, which deliberately cuts the power to a running
  * host.
  */
-export function isRecoveryTestCut({
+export function isRecoveryTestPowerCut({
   purpose,
   verifiesMapping,
 }: Pick<PowerRequest, 'purpose' | 'verifiesMapping'>): boolean {
@@ -197,7 +197,7 @@ export function isRecoveryTestCut({
  * The time limit for sending an OFF command, after which the command is dropped. It is measured from the final probe of
  * the host, or from when the command was issued if there is no such probe.
  */
-export const OFF_SEND_DEADLINE_MS = 5_000
+export const OFF_COMMAND_SEND_DEADLINE_MS = 5_000
 
 export type CommandOp = 'identify' | 'read' | 'arm' | 'disarm' | 'off' | 'on'
 

@@ -34,9 +34,9 @@ export type RecoveryProof = RecoveryTimes & {
  * The kind of test. A `recovery-test` cuts the host's power. A `load-test` only reads the outlets' power meters while
  * it puts load on the host's CPUs.
  */
-export type ProofKind = 'recovery-test' | 'load-test'
+export type OutletTestKind = 'recovery-test' | 'load-test'
 
-export type ProofOptions = {
+export type OutletTestOptions = {
   readonly host: string
   /** Whether to move the guests off the host before the test. A recovery test always moves them. */
   readonly drain?: boolean
@@ -54,8 +54,8 @@ export type MeterSample = Readonly<Record<string, number>>
  * older watchdog versions support. If an older instance takes over, it ignores this record and finds nothing to install
  * or reboot. It then puts the host back into service.
  */
-export type ProofProgress = {
-  readonly kind: ProofKind
+export type OutletTestProgress = {
+  readonly kind: OutletTestKind
   /**
    * The outlets under test. `mappingHash` is used to detect whether a configuration reload has changed these outlets or
    * their devices.
@@ -72,7 +72,7 @@ export type ProofProgress = {
    * readings and readings under load, starting with an idle one.
    */
   readonly load?: { readonly pulses: number; readonly samples: readonly MeterSample[] }
-  readonly cut?: RecoveryTestCut
+  readonly cut?: RecoveryTestPowerCut
   /** The time of the first Wake-on-LAN attempt. It is set only if the host did not boot by itself. */
   readonly wokenAt?: Instant
   readonly times: RecoveryTimes
@@ -80,7 +80,7 @@ export type ProofProgress = {
 }
 
 /** A test's most recent request to cut the power, and the outcome of that request. */
-export type RecoveryTestCut = {
+export type RecoveryTestPowerCut = {
   readonly attempt: number
   readonly node: string
   readonly askedAt: Instant

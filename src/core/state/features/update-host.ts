@@ -27,7 +27,7 @@ export type HostFacts = {
    */
   readonly storageServers?: Readonly<Record<string, readonly string[]>>
   /** The state of the systemd unit that runs the upgrade, if it was queried. */
-  readonly upgrade?: UpgradeUnit
+  readonly upgrade?: UpgradeUnitStatus
 }
 
 export type BootFacts = {
@@ -69,7 +69,7 @@ export type HostProblem = {
  * interrupted by a reboot is reported as `failed`. The result remains available after the unit exits and after a
  * reboot.
  */
-export type UpgradeUnit = {
+export type UpgradeUnitStatus = {
   readonly state: 'missing' | 'running' | 'done' | 'failed'
   /**
    * Details of the upgrade. This is apt's progress while it is running, or the error if it failed. After a successful

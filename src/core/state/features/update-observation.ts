@@ -29,7 +29,7 @@ export type UpdateObservation = {
   /** Whether Ansible is patching guests. */
   readonly isPatching: boolean
   /** The state of each cluster. An entry is undefined unless a node with quorum responded during this observation. */
-  readonly clusterStates: Readonly<Record<string, UpdateClusterState | undefined>>
+  readonly clusterStates: Readonly<Record<string, ClusterStateForUpdate | undefined>>
   readonly hosts: Readonly<Record<string, HostObservation>>
 }
 
@@ -93,14 +93,14 @@ export type QuorumMargin = {
 }
 
 /** The state of a quorate cluster, limited to what a rolling update needs. */
-export type UpdateClusterState = {
+export type ClusterStateForUpdate = {
   readonly margin: QuorumMargin
   /** The node that runs the QDevice server, if that server runs on a cluster node. */
   readonly qdeviceNode?: string
   /** A description of any disagreement between the nodes about the state of the cluster. */
   readonly uncertaintyReason?: string
-  readonly nodes: readonly UpdateNode[]
-  readonly guests: readonly UpdateGuest[]
+  readonly nodes: readonly NodeForUpdate[]
+  readonly guests: readonly GuestForUpdate[]
   readonly ha: {
     readonly inUse: boolean
     readonly disarmed: boolean
@@ -123,7 +123,7 @@ export type UpdateClusterState = {
   readonly missingPrivileges: readonly string[]
 }
 
-export type UpdateNode = {
+export type NodeForUpdate = {
   readonly node: string
   /** The configured host for this node, if there is one. */
   readonly host?: string
@@ -140,10 +140,10 @@ export type UpdateNode = {
   /** The memory that the node uses for its own services, Ceph and the ZFS cache, excluding guests. */
   readonly overheadMemoryBytes: number
   /** The node's active storages. */
-  readonly storages: readonly UpdateStorage[]
+  readonly storages: readonly StorageForUpdate[]
 }
 
-export type UpdateStorage = {
+export type StorageForUpdate = {
   readonly storage: string
   readonly shared: boolean
   readonly type?: string
@@ -156,7 +156,7 @@ export type UpdateStorage = {
   readonly confirmed?: boolean
 }
 
-export type UpdateGuest = PowerPlanGuest & {
+export type GuestForUpdate = PowerPlanGuest & {
   /** The configured memory, regardless of how much is in use. */
   readonly memoryBytes: number
   readonly replicatedTo: readonly string[]

@@ -1,7 +1,7 @@
 import type { Hold } from '../../codes.ts'
 import type { Instant } from '../../time.ts'
 import type { ActionAttempt, ActionResult, ClusterActionByKind, HaReleaseMethod } from './cluster-actions.ts'
-import type { ProofOptions, ProofProgress } from './proofs.ts'
+import type { OutletTestOptions, OutletTestProgress } from './proofs.ts'
 import type { HostAction } from './update-host.ts'
 import type { UpdateObservation } from './update-observation.ts'
 
@@ -45,7 +45,7 @@ export type UpdateOrder = { readonly by: string } & (
    * Starts a recovery test or load test of one host. The command includes a fresh observation, so that the test's
    * preconditions can be checked immediately.
    */
-  | ({ readonly order: 'prove'; readonly observation: UpdateObservation } & ProofOptions)
+  | ({ readonly order: 'prove'; readonly observation: UpdateObservation } & OutletTestOptions)
   | { readonly order: 'pause' }
   | { readonly order: 'resume'; readonly now?: boolean }
   /**
@@ -193,7 +193,7 @@ export type HostUpdate = {
    */
   readonly observedBootId?: string
   /** The progress of the host's recovery test or load test, if this run includes one. */
-  readonly proof?: ProofProgress
+  readonly proof?: OutletTestProgress
   /** A problem that stops the run once this host is back in service. */
   readonly trouble?: Hold
   /** Remarks for the final report. */

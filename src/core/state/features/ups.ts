@@ -88,7 +88,7 @@ export type PowerOutage = {
   readonly endedAt?: Instant
   /** The number of times that mains power failed again while hosts and guests were being restarted. */
   readonly relapses: number
-  readonly units: Readonly<Record<string, UpsOutageUsage>>
+  readonly units: Readonly<Record<string, OutageBatteryUsage>>
   readonly stages: readonly StageProgress[]
   readonly hosts: Readonly<Record<string, HostProgress>>
   readonly clusters: Readonly<Record<string, ClusterProgress>>
@@ -99,7 +99,7 @@ export type PowerOutage = {
   readonly notBackReported?: boolean
 }
 
-export type UpsOutageUsage = {
+export type OutageBatteryUsage = {
   readonly unit: string
   /**
    * The accumulated time on battery, excluding the current period that began at `since`. It is reset to zero if mains

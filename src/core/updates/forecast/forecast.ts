@@ -1,5 +1,5 @@
 import type { Hold } from '../../codes.ts'
-import { asClause, formatDurationText, formatGuestTitle } from '../../format.ts'
+import { formatDurationText, formatGuestTitle, stripFinalPeriod } from '../../format.ts'
 import { findHostPolicy } from '../../power/arbiter.ts'
 import { Draft } from '../../state/draft.ts'
 import type { BootFacts, PendingUpgrade } from '../../state/features/update-host.ts'
@@ -20,7 +20,7 @@ import { placeGuests } from '../placement.ts'
 import { findTestSkipReason, isRecoveryTestDue } from '../proof/periodic.ts'
 import { ACTION_SETTLE_MS, applyActionResult, describeUpdateAction, UpdateRunEditor } from '../run-editor.ts'
 import { advanceHostUpdate } from '../step.ts'
-import { guestsStartedByReboot, usesKernelTrialBoot } from '../steps/reboot.ts'
+import { listStoppedAutostartGuests, usesKernelTrialBoot } from '../steps/reboot.ts'
 import { msUntilNextWindow } from '../windows.ts'
 import { HostSimulator } from './model.ts'
 import type { HostForecast, UpdateForecast } from './types.ts'
@@ -120,7 +120,7 @@ function forecastHost(input: UpdateForecastInput, update: HostUpdate, startMs: n
         : [
             `While ${host} reboots, ${survivor} will have no quorum: its guests will keep running, but none can be started, and HA will not protect them. A QDevice avoids this (docs/rolling-updates.md).`,
           ]),
-      ...(boot === undefined ? [] : guestsStartedByReboot(context)).map(
+      ...(boot === undefined ? [] : listStoppedAutostartGuests(context)).map(
         ({ name, guest }) =>
           `${formatGuestTitle(name, guest)} is stopped but has onboot set, so it will start after the reboot and then be shut down again. Turn onboot off if it must not start.`,
       ),
@@ -249,7 +249,8 @@ function describeHungRebootOutcome(
   context: InspectedHostContext,
   boot: BootFacts,
 ): string {
-  const reasonSuffix = boot.oneShotUnsupportedReason === undefined ? '' : `: ${asClause(boot.oneShotUnsupportedReason)}`
+  const reasonSuffix =
+    boot.oneShotUnsupportedReason === undefined ? '' : `: ${stripFinalPeriod(boot.oneShotUnsupportedReason)}`
   const kernelNote =
     boot.runningKernel === boot.nextKernel
       ? ''

@@ -1,7 +1,7 @@
 import { LRM_IDLE_MS } from '../../node-watchdog/lrm.ts'
 import type { ClusterActionByKind } from '../../state/features/cluster-actions.ts'
 import type { HostFacts, PendingUpgrade } from '../../state/features/update-host.ts'
-import type { UpdateClusterState, UpdateGuest } from '../../state/features/update-observation.ts'
+import type { ClusterStateForUpdate, GuestForUpdate } from '../../state/features/update-observation.ts'
 import type { GuestMove, HostUpdate, UpdateActionPayload } from '../../state/features/updates.ts'
 import { findTwoNodePeer, guestsOnNode, runningGuestsOnNode } from '../cluster-state.ts'
 import type { InspectedHostContext } from '../host-context.ts'
@@ -17,15 +17,15 @@ const MIGRATION_BYTES_PER_MS = 110_000
 /** Matches the reboot reason for a new kernel. */
 const NEW_KERNEL_PATTERN = /^kernel (\S+)/
 
-export function estimateMigrationMs(guest: UpdateGuest | undefined): number {
+export function estimateMigrationMs(guest: GuestForUpdate | undefined): number {
   return COMMAND_DURATION_MS + Math.round((guest?.memoryBytes ?? 0) / MIGRATION_BYTES_PER_MS)
 }
 
 /** Simulates one host and its cluster, assuming that nothing blocks the update and every action succeeds. */
 export class HostSimulator {
   facts: HostFacts
-  #clusterState: UpdateClusterState
-  readonly #guests: Map<string, UpdateGuest>
+  #clusterState: ClusterStateForUpdate
+  readonly #guests: Map<string, GuestForUpdate>
   /** Whether the guests have changed since the cached cluster state was built. */
   #guestsChanged = true
   readonly #node: string
@@ -58,14 +58,14 @@ export class HostSimulator {
     }
   }
 
-  get clusterState(): UpdateClusterState {
+  get clusterState(): ClusterStateForUpdate {
     if (this.#guestsChanged) this.#clusterState = { ...this.#clusterState, guests: [...this.#guests.values()] }
     this.#guestsChanged = false
     return this.#clusterState
   }
 
   /** Removes the node's running guests that match `isBlocking`, as if an operator had already dealt with them. */
-  remove(isBlocking: (guest: UpdateGuest) => boolean): void {
+  remove(isBlocking: (guest: GuestForUpdate) => boolean): void {
     for (const { guest } of runningGuestsOnNode(this.clusterState, this.#node).filter(isBlocking))
       this.#guests.delete(guest)
     this.#guestsChanged = true
@@ -168,11 +168,11 @@ export class HostSimulator {
     return estimateMigrationMs(this.#findGuest(guest))
   }
 
-  #findGuest(id: string): UpdateGuest | undefined {
+  #findGuest(id: string): GuestForUpdate | undefined {
     return this.#guests.get(id)
   }
 
-  #setGuest(id: string, patch: Partial<UpdateGuest>): void {
+  #setGuest(id: string, patch: Partial<GuestForUpdate>): void {
     const guest = this.#findGuest(id)
     if (guest !== undefined) this.#guests.set(id, { ...guest, ...patch })
     this.#guestsChanged = true

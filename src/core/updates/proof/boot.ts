@@ -1,18 +1,18 @@
-import { asClause, formatDurationText, formatList } from '../../format.ts'
+import { formatDurationText, formatList, stripFinalPeriod } from '../../format.ts'
 import { updateOperation } from '../../operations/command.ts'
 import { resolveWakeOnLan } from '../../operations/wake-on-lan.ts'
 import { findHostPolicy, findTargetOperation } from '../../power/arbiter.ts'
 import { isKeptOffOnRequest, markMappingSuspect } from '../../power/outlets.ts'
 import { requestsForTarget } from '../../power/requests.ts'
 import { hostWatts } from '../../queries/host-watts.ts'
-import { measureElapsedMs, recordProof } from '../../recovery/verification.ts'
-import { isRecoveryTestCut, type PowerOperation } from '../../state/features/power.ts'
-import type { RecoveryTestCut } from '../../state/features/proofs.ts'
+import { measureElapsedMs, storeRecoveryProof } from '../../recovery/verification.ts'
+import { isRecoveryTestPowerCut, type PowerOperation } from '../../state/features/power.ts'
+import type { RecoveryTestPowerCut } from '../../state/features/proofs.ts'
 import type { HostFacts } from '../../state/features/update-host.ts'
 import type { UpdateObservation } from '../../state/features/update-observation.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import { type Instant, isReached } from '../../time.ts'
-import { clusterBlockers, stopIf } from '../checks.ts'
+import { clusterBlockers, permanentBlockerIf } from '../checks.ts'
 import { buildHostContext } from '../host-context.ts'
 import { MAX_ATTEMPTS, type UpdateRunEditor } from '../run-editor.ts'
 import { isDrained } from '../steps/drain.ts'
@@ -27,13 +27,13 @@ const FIRMWARE_ADVICE =
 export function awaitRecoveryTestBoot(editor: UpdateRunEditor, observation: UpdateObservation): void {
   const { draft } = editor
   const { host, reboot } = editor.host
-  const cut = editor.proof.cut as RecoveryTestCut
+  const cut = editor.proof.cut as RecoveryTestPowerCut
   if (editor.isTestInProgress) measureBoot(editor, observation, cut)
   const operation = findTargetOperation(draft.state, host)
-  if (operation !== undefined) abortUnsafeCut(editor, observation, operation)
-  if (operation !== undefined || requestsForTarget(draft.state, host).some(isRecoveryTestCut))
+  if (operation !== undefined) abortPowerCutIfUnsafe(editor, observation, operation)
+  if (operation !== undefined || requestsForTarget(draft.state, host).some(isRecoveryTestPowerCut))
     return editor.waitWithoutDeadline('power-cycle', `${host} is being power-cycled.`)
-  if (cut.hasBegun !== true) return handleUnstartedCut(editor, cut)
+  if (cut.hasBegun !== true) return handleUnsentPowerCut(editor, cut)
   if (editor.isTestInProgress && cut.onAt === undefined) {
     const { code = 'interrupted', sentence = 'The power cycle was interrupted.' } = cut.failure ?? {}
     return editor.finishTest(false, code, sentence)
@@ -57,13 +57,17 @@ export function awaitRecoveryTestBoot(editor: UpdateRunEditor, observation: Upda
  * Aborts a pending power cut if it is no longer safe. A slow device can delay the OFF command, so the host and its
  * cluster are checked again on every observation until the command is sent.
  */
-function abortUnsafeCut(editor: UpdateRunEditor, observation: UpdateObservation, operation: PowerOperation): void {
+function abortPowerCutIfUnsafe(
+  editor: UpdateRunEditor,
+  observation: UpdateObservation,
+  operation: PowerOperation,
+): void {
   const { draft, host } = editor
   const isSent = operation.outlets.some(({ offCommittedAt }) => offCommittedAt !== undefined)
   const result = buildHostContext(draft.state, observation, host)
-  if (!isRecoveryTestCut(operation) || operation.aborted !== undefined || isSent || !result.ok) return
+  if (!isRecoveryTestPowerCut(operation) || operation.aborted !== undefined || isSent || !result.ok) return
   const [hold] = [
-    ...stopIf(!isDrained(editor, result.context), 'not-empty', `${host.host} is no longer drained.`),
+    ...permanentBlockerIf(!isDrained(editor, result.context), 'not-empty', `${host.host} is no longer drained.`),
     ...clusterBlockers(draft.state, result.context, draft.now).filter(({ code }) => code !== 'cycle-in-flight'),
   ]
   if (hold === undefined) return
@@ -75,7 +79,7 @@ function abortUnsafeCut(editor: UpdateRunEditor, observation: UpdateObservation,
  * Records how long the host took to boot and to rejoin the cluster. The host may do both before the power operation has
  * confirmed that the outlet is back on.
  */
-function measureBoot(editor: UpdateRunEditor, observation: UpdateObservation, cut: RecoveryTestCut): void {
+function measureBoot(editor: UpdateRunEditor, observation: UpdateObservation, cut: RecoveryTestPowerCut): void {
   const { draft } = editor
   const { host, reboot } = editor.host
   const { times } = editor.proof
@@ -98,7 +102,7 @@ function measureBoot(editor: UpdateRunEditor, observation: UpdateObservation, cu
  * Handles a power operation that ended before any OFF command was sent. The test rechecks the host and requests the
  * power cut again, and fails after `MAX_ATTEMPTS` attempts.
  */
-function handleUnstartedCut(editor: UpdateRunEditor, { attempt, failure }: RecoveryTestCut): void {
+function handleUnsentPowerCut(editor: UpdateRunEditor, { attempt, failure }: RecoveryTestPowerCut): void {
   if (editor.isTestInProgress && attempt >= MAX_ATTEMPTS) {
     const { code = 'interrupted', sentence = 'The watchdog was restarted.' } = failure ?? {}
     editor.finishTest(false, code, `The power could not be cut: ${sentence}`)
@@ -160,12 +164,13 @@ function describeMissingHost(editor: UpdateRunEditor, host: HostPolicy, sshError
   const { name } = host
   const guestsNote = 'The migrated guests are still running on the other nodes.'
   if (sshError !== undefined)
-    return `${name} has started, but does not respond to SSH: ${asClause(sshError)}. Check its console. ${guestsNote}`
+    return `${name} has started, but does not respond to SSH: ${stripFinalPeriod(sshError)}. Check its console. ${guestsNote}`
   const watts = hostWatts(state, host)
   if (watts !== undefined && watts > Math.max(state.policy.standbyWatts, MAX_STANDBY_WATTS))
     return `${name} is drawing ${Math.round(watts)} W, so it is powered on, but it has not finished booting. Check its console. ${guestsNote}`
   const error = editor.run.lastAction?.lastError
-  const wakeResult = error === undefined ? 'Wake-on-LAN did not start it' : `Wake-on-LAN failed (${asClause(error)})`
+  const wakeResult =
+    error === undefined ? 'Wake-on-LAN did not start it' : `Wake-on-LAN failed (${stripFinalPeriod(error)})`
   const wakeSuffix = editor.proof.wokenAt === undefined ? '' : `, and ${wakeResult}`
   return `${name} did not boot when its power returned${wakeSuffix}. ${FIRMWARE_ADVICE} Press its power button. ${guestsNote}`
 }
@@ -190,7 +195,7 @@ function concludeRecoveryTest(editor: UpdateRunEditor, observation: UpdateObserv
   }
   if (hasMappingChanged(editor))
     return editor.finishTest(false, 'mapping-changed', `The outlet mapping for ${host} changed while it was booting.`)
-  recordProof(draft, host, { at: draft.now, by: 'test', outlets, ...times })
+  storeRecoveryProof(draft, host, { at: draft.now, by: 'test', outlets, ...times })
   const { bootMs, readyMs } = times
   const timingNote =
     bootMs === undefined || readyMs === undefined
@@ -220,6 +225,7 @@ function hasBootedInTime(editor: UpdateRunEditor, { clusterStates }: UpdateObser
  */
 function hasMappingChanged({ draft: { state }, host: { host }, proof }: UpdateRunEditor): boolean {
   const suspectedAt = state.hosts[host]?.mappingSuspect?.at
-  const isNewlySuspect = suspectedAt !== undefined && isReached((proof.cut as RecoveryTestCut).askedAt, suspectedAt)
+  const isNewlySuspect =
+    suspectedAt !== undefined && isReached((proof.cut as RecoveryTestPowerCut).askedAt, suspectedAt)
   return isNewlySuspect || findHostPolicy(state, host)?.mappingHash !== proof.mappingHash
 }

@@ -5,7 +5,7 @@ import type { HostUpdate } from '../../state/features/updates.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import type { State } from '../../state/types.ts'
 import type { Instant } from '../../time.ts'
-import { hostProblemBlockers, listRebootReasons, packageManagerBlockers, stopIf } from '../checks.ts'
+import { hostProblemBlockers, listRebootReasons, packageManagerBlockers, permanentBlockerIf } from '../checks.ts'
 import { findGuestById, runningGuestsOnNode } from '../cluster-state.ts'
 import type { InspectedHostContext } from '../host-context.ts'
 
@@ -50,18 +50,18 @@ export function powerCutBlockers(
   ]
   return [
     ...guards.map((hold) => ({ ...hold, lasting: PERSISTENT_GUARDS.includes(hold.code) })),
-    ...stopIf(runsWatchdog, 'runs-here', `The watchdog runs in a guest on ${name}.`),
-    ...stopIf(
+    ...permanentBlockerIf(runsWatchdog, 'runs-here', `The watchdog runs in a guest on ${name}.`),
+    ...permanentBlockerIf(
       isTwoNodeCluster,
       'quorum-cost',
       'A two-node cluster needs a QDevice before a node can be power-cycled in a test.',
     ),
-    ...stopIf(
+    ...permanentBlockerIf(
       hostedStorages.length > 0,
       'serves-storage',
       `${name} serves storage to other machines (${formatList(hostedStorages)}), which would hang without it.`,
     ),
-    ...stopIf(
+    ...permanentBlockerIf(
       rebootReasons.length > 0,
       'reboot-pending',
       `${name} has a pending reboot (${formatList(rebootReasons)}) and should be rebooted cleanly before its power is cut. Run proxmox-watchdog updates run --only ${name} first.`,

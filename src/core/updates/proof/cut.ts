@@ -13,7 +13,7 @@ import type { UpdateRunEditor } from '../run-editor.ts'
 import { isDrained } from '../steps/drain.ts'
 import { guestsToKeepStopped, setNoout } from '../steps/reboot.ts'
 import { powerCutBlockers } from './checks.ts'
-import { type LoadVerdict, stepLoadTest } from './load.ts'
+import { type LoadTestVerdict, stepLoadTest } from './load.ts'
 
 /** The maximum time between syncing the file systems and requesting the power cut. An older sync is repeated. */
 const MAX_SYNC_AGE_MS = 60_000
@@ -39,11 +39,11 @@ export function preparePowerCut(editor: UpdateRunEditor, context: InspectedHostC
     if (editor.isBlockedBy(powerCutBlockers(state, host, context, editor.host.guests, now))) return
     if (!isDrained(editor, context)) return editor.goToStep('entering-maintenance')
   }
-  if (load !== undefined) return applyLoadVerdict(editor, stepLoadTest(editor, load))
+  if (load !== undefined) return applyLoadTestVerdict(editor, stepLoadTest(editor, load))
   if (isReadyForPowerCut(editor, context)) requestPowerCut(editor, host, context)
 }
 
-function applyLoadVerdict(editor: UpdateRunEditor, verdict: LoadVerdict | undefined): void {
+function applyLoadTestVerdict(editor: UpdateRunEditor, verdict: LoadTestVerdict | undefined): void {
   if (verdict === undefined) return
   const { outcome, sentence } = verdict
   const { kind, acceptsRisk } = editor.proof

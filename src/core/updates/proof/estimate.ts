@@ -1,6 +1,6 @@
 import { VERIFICATION_OFF_TIME_MS } from '../../orders/switch-order.ts'
 import { lastMeasuredMs } from '../../queries/proofs.ts'
-import type { UpdateClusterState } from '../../state/features/update-observation.ts'
+import type { ClusterStateForUpdate } from '../../state/features/update-observation.ts'
 import type { Placement } from '../../state/features/updates.ts'
 import type { State } from '../../state/types.ts'
 import { findGuestById } from '../cluster-state.ts'
@@ -15,7 +15,7 @@ export function estimatePowerCutMs(state: State, host: string): number {
 }
 
 /** Estimates how long it takes to move the guests off their host, or to move them back. */
-export function estimateGuestMovesMs(clusterState: UpdateClusterState, guests: readonly Placement[]): number {
+export function estimateGuestMovesMs(clusterState: ClusterStateForUpdate, guests: readonly Placement[]): number {
   return guests.reduce(
     (sum, { guest }) => sum + estimateMigrationMs(findGuestById(clusterState, guest)),
     HA_TRANSITION_MS,

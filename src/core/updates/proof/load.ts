@@ -1,33 +1,33 @@
 import { formatList } from '../../format.ts'
 import { findHostPolicy } from '../../power/arbiter.ts'
 import { outletKey } from '../../state/features/power.ts'
-import type { MeterSample, ProofProgress } from '../../state/features/proofs.ts'
+import type { MeterSample, OutletTestProgress } from '../../state/features/proofs.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import { listHostOutlets } from '../../state/policy-index.ts'
 import type { State } from '../../state/types.ts'
 import { addMs, type Instant, isReached } from '../../time.ts'
 import type { UpdateRunEditor } from '../run-editor.ts'
 
-export const LOAD_ROUNDS = 3
+export const LOAD_TEST_ROUNDS = 3
 export const LOAD_PULSE_MS = 60_000
 /** The time allowed for a meter's reading to reflect a change in load. */
 const METER_SETTLE_MS = 20_000
-export const LOAD_TEST_MS = LOAD_ROUNDS * (LOAD_PULSE_MS + METER_SETTLE_MS + 20_000)
+export const LOAD_TEST_MS = LOAD_TEST_ROUNDS * (LOAD_PULSE_MS + METER_SETTLE_MS + 20_000)
 /**
- * The maximum number of times that CPU load is applied in one load test. It exceeds `LOAD_ROUNDS` because a round is
- * repeated if the power meters were not read while the load was running.
+ * The maximum number of times that CPU load is applied in one load test. It exceeds `LOAD_TEST_ROUNDS` because a round
+ * is repeated if the power meters were not read while the load was running.
  */
-const MAX_LOAD_PULSES = 2 * LOAD_ROUNDS
+const MAX_LOAD_PULSES = 2 * LOAD_TEST_ROUNDS
 const METER_WAIT_MS = 3 * 60_000
 /** Even a small machine draws at least this many additional watts when all its CPUs are busy. */
-const MIN_RISE_WATTS = 3
+const MIN_POWER_INCREASE_WATTS = 3
 
-type LoadProgress = NonNullable<ProofProgress['load']>
+type LoadTestProgress = NonNullable<OutletTestProgress['load']>
 /**
  * The result of a load test. `contradicts` means that another outlet's readings rose and fell with the load. `unclear`
  * means that the readings neither confirmed nor contradicted the mapping.
  */
-export type LoadVerdict = { readonly outcome: 'confirms' | 'contradicts' | 'unclear'; readonly sentence: string }
+export type LoadTestVerdict = { readonly outcome: 'confirms' | 'contradicts' | 'unclear'; readonly sentence: string }
 
 /** Reports whether all of the host's primary outlets have a power meter. */
 export function hasMeters({ liveDevices }: State, { levels: [primary = []] }: HostPolicy): boolean {
@@ -39,7 +39,7 @@ export function hasMeters({ liveDevices }: State, { levels: [primary = []] }: Ho
  * Advances the load test, which alternately samples all meters while the host is idle and while its CPUs are busy.
  * Returns the verdict, or undefined if the test is still running.
  */
-export function stepLoadTest(editor: UpdateRunEditor, load: LoadProgress): LoadVerdict | undefined {
+export function stepLoadTest(editor: UpdateRunEditor, load: LoadTestProgress): LoadTestVerdict | undefined {
   const { state, now } = editor.draft
   const { host } = editor.host
   if (hasAllSamples(load)) {
@@ -66,16 +66,19 @@ export function stepLoadTest(editor: UpdateRunEditor, load: LoadProgress): LoadV
  * Takes a meter sample if one is due. This runs on every decision, not just on new cluster observations. Observations
  * can be so far apart that the CPU load starts and ends between two of them.
  */
-export function collectMeterSample(editor: UpdateRunEditor, load: LoadProgress): void {
+export function collectMeterSample(editor: UpdateRunEditor, load: LoadTestProgress): void {
   const window = hasAllSamples(load) ? undefined : getSamplingWindow(editor, load)
   const sample = window && sampleMeters(editor.draft.state, editor.proof.outlets, window.from, window.until)
   if (sample === undefined) return
-  saveLoadProgress(editor, { pulses: load.pulses + (isLoadDue(load) ? 0 : 1), samples: [...load.samples, sample] })
+  saveLoadProgress(editor, {
+    pulses: load.pulses + (needsSampleUnderLoad(load) ? 0 : 1),
+    samples: [...load.samples, sample],
+  })
 }
 
-const hasAllSamples = ({ samples }: LoadProgress) => samples.length > 2 * LOAD_ROUNDS
-const isLoadDue = ({ samples }: LoadProgress) => samples.length % 2 === 1
-const buildLoadAction = ({ pulses }: LoadProgress) =>
+const hasAllSamples = ({ samples }: LoadTestProgress) => samples.length > 2 * LOAD_TEST_ROUNDS
+const needsSampleUnderLoad = ({ samples }: LoadTestProgress) => samples.length % 2 === 1
+const buildLoadAction = ({ pulses }: LoadTestProgress) =>
   ({ do: 'load', seconds: LOAD_PULSE_MS / 1_000, pulse: pulses }) as const
 
 /**
@@ -84,18 +87,18 @@ const buildLoadAction = ({ pulses }: LoadProgress) =>
  */
 function getSamplingWindow(
   editor: UpdateRunEditor,
-  load: LoadProgress,
+  load: LoadTestProgress,
 ): { from: Instant; until?: Instant } | undefined {
   const { since } = editor.host
   if (load.pulses === 0) return { from: addMs(since, METER_SETTLE_MS) }
   // The load started at some point between sending the request and receiving its result.
   const { askedAt = since, at = since } = editor.run.lastAction ?? {}
-  if (!isLoadDue(load)) return { from: addMs(at, LOAD_PULSE_MS + METER_SETTLE_MS) }
+  if (!needsSampleUnderLoad(load)) return { from: addMs(at, LOAD_PULSE_MS + METER_SETTLE_MS) }
   if (!editor.wasActionAccepted(buildLoadAction(load))) return undefined
   return { from: addMs(at, METER_SETTLE_MS), until: addMs(askedAt, LOAD_PULSE_MS) }
 }
 
-function saveLoadProgress(editor: UpdateRunEditor, load: LoadProgress): void {
+function saveLoadProgress(editor: UpdateRunEditor, load: LoadTestProgress): void {
   editor.setTestProgress({ load })
   editor.set({ turn: editor.run.turn + 1, waiting: undefined })
 }
@@ -133,10 +136,12 @@ export function evaluateLoadSamples(
   samples: readonly MeterSample[],
   testedOutlets: readonly string[],
   hostOutlets: readonly string[],
-): LoadVerdict {
-  const correlatedOutlets = Object.keys(samples[0] ?? {}).filter((key) => computeWattsRise(samples, key) !== undefined)
+): LoadTestVerdict {
+  const correlatedOutlets = Object.keys(samples[0] ?? {}).filter(
+    (key) => computePowerIncreaseWatts(samples, key) !== undefined,
+  )
   const describe = (keys: readonly string[]) =>
-    formatList(keys.map((key) => `${key} (+${Math.round(computeWattsRise(samples, key) ?? 0)} W)`))
+    formatList(keys.map((key) => `${key} (+${Math.round(computePowerIncreaseWatts(samples, key) ?? 0)} W)`))
   const unexpectedOutlets = correlatedOutlets.filter((key) => !hostOutlets.includes(key))
   const unchangedOutlets = testedOutlets.filter((key) => !correlatedOutlets.includes(key))
   if (unexpectedOutlets.length > 0) {
@@ -151,19 +156,19 @@ export function evaluateLoadSamples(
     const sentence = `The power draw on outlet ${formatList(unchangedOutlets)} did not clearly follow the load on ${host}. It may be the wrong outlet, its meter may be too slow, or the host's own load may vary too much.`
     return { outcome: 'unclear', sentence }
   }
-  const sentence = `The power draw on outlet ${describe(testedOutlets)} rose with the CPU load on ${host} all ${LOAD_ROUNDS} times. No other metered outlet showed this pattern.`
+  const sentence = `The power draw on outlet ${describe(testedOutlets)} rose with the CPU load on ${host} all ${LOAD_TEST_ROUNDS} times. No other metered outlet showed this pattern.`
   return { outcome: 'confirms', sentence }
 }
 
 /**
  * Returns an outlet's lowest reading under load minus its highest idle reading. Returns undefined if that difference is
- * below `MIN_RISE_WATTS` or below the spread of the idle readings. This keeps activity on another machine from being
- * mistaken for the test load.
+ * below `MIN_POWER_INCREASE_WATTS` or below the spread of the idle readings. This keeps activity on another machine
+ * from being mistaken for the test load.
  */
-function computeWattsRise(samples: readonly MeterSample[], key: string): number | undefined {
+function computePowerIncreaseWatts(samples: readonly MeterSample[], key: string): number | undefined {
   const selectWatts = (parity: number) =>
     samples.filter((_, index) => index % 2 === parity).map((sample) => sample[key] ?? Number.NaN)
   const [idleWatts, loadedWatts] = [selectWatts(0), selectWatts(1)]
   const gap = Math.min(...loadedWatts) - Math.max(...idleWatts)
-  return gap >= Math.max(MIN_RISE_WATTS, Math.max(...idleWatts) - Math.min(...idleWatts)) ? gap : undefined
+  return gap >= Math.max(MIN_POWER_INCREASE_WATTS, Math.max(...idleWatts) - Math.min(...idleWatts)) ? gap : undefined
 }

@@ -2,7 +2,7 @@ import { formatList } from '../../format.ts'
 import { findHostPolicy } from '../../power/arbiter.ts'
 import {
   arePrimaryOutletsProven,
-  findLatestProof,
+  findLatestRecoveryProof,
   getPrimaryOutletKeys,
   hasFailedToBootInTest,
 } from '../../queries/proofs.ts'
@@ -22,7 +22,7 @@ import { estimateGuestMovesMs, estimatePowerCutMs } from './estimate.ts'
  */
 export function isRecoveryTestDue(state: State, policy: UpdatesPolicy, host: HostPolicy, now: Instant): boolean {
   if (policy.proveRecoveryAfterMs === undefined || host.levels.length === 0) return false
-  const lastProof = findLatestProof(state, host)
+  const lastProof = findLatestRecoveryProof(state, host)
   return lastProof === undefined || elapsedMs(lastProof.at, now) >= policy.proveRecoveryAfterMs
 }
 

@@ -4,24 +4,24 @@ import { formatDurationText, formatList } from '../../format.ts'
 import { VERIFICATION_OFF_TIME_MS } from '../../orders/switch-order.ts'
 import { findHostPolicy } from '../../power/arbiter.ts'
 import { arePrimaryOutletsProven, getPrimaryOutletKeys } from '../../queries/proofs.ts'
-import type { ProofKind, ProofOptions, ProofProgress } from '../../state/features/proofs.ts'
+import type { OutletTestKind, OutletTestOptions, OutletTestProgress } from '../../state/features/proofs.ts'
 import type { ObservationRequest, UpdateObservation } from '../../state/features/update-observation.ts'
 import type { HostUpdate, Placement, UpdateRun, UpdatesPolicy } from '../../state/features/updates.ts'
 import type { HostPolicy } from '../../state/policy.ts'
 import type { State } from '../../state/types.ts'
 import { addMs, type Instant } from '../../time.ts'
-import { clusterBlockers, serviceBlockers, stopIf, updateStartBlockers } from '../checks.ts'
+import { clusterBlockers, permanentBlockerIf, serviceBlockers, updateStartBlockers } from '../checks.ts'
 import { buildInspectedHostContext, type InspectedHostContext } from '../host-context.ts'
 import { placeGuests } from '../placement.ts'
-import { guestsStartedByReboot } from '../steps/reboot.ts'
+import { listStoppedAutostartGuests } from '../steps/reboot.ts'
 import { powerCutBlockers } from './checks.ts'
 import { ACCEPT_RISK_ADVICE } from './cut.ts'
 import { estimateGuestMovesMs, estimatePowerCutMs } from './estimate.ts'
-import { hasMeters, LOAD_PULSE_MS, LOAD_ROUNDS, LOAD_TEST_MS } from './load.ts'
+import { hasMeters, LOAD_PULSE_MS, LOAD_TEST_MS, LOAD_TEST_ROUNDS } from './load.ts'
 
 /** What an outlet test would do if it started now. The test can start only if `objections` is empty. */
 export type OutletTestPlan = {
-  readonly kind: ProofKind
+  readonly kind: OutletTestKind
   readonly host: string
   readonly objections: readonly Hold[]
   readonly warnings: readonly string[]
@@ -35,7 +35,7 @@ export type OutletTestInput = {
   readonly policy: UpdatesPolicy
   /** A new run that contains only the host under test. */
   readonly run: UpdateRun
-  readonly options: ProofOptions
+  readonly options: OutletTestOptions
   readonly observation: UpdateObservation
   readonly now: Instant
 }
@@ -43,9 +43,9 @@ export type OutletTestInput = {
 /** Running an outlet test is how these alerts get resolved, so they must not block the test. */
 const ALERTS_RESOLVED_BY_TEST = ['OutletMappingSuspect', 'OutletNameMismatch']
 
-const needsDrain = ({ drain, byLoad }: ProofOptions) => drain === true || byLoad !== true
+const needsDrain = ({ drain, byLoad }: OutletTestOptions) => drain === true || byLoad !== true
 
-export function buildTestObservationRequest(run: UpdateRun, options: ProofOptions): ObservationRequest {
+export function buildTestObservationRequest(run: UpdateRun, options: OutletTestOptions): ObservationRequest {
   return run.hosts.map(({ host, cluster }) => ({ host, cluster, migrationConstraints: needsDrain(options) }))
 }
 
@@ -74,7 +74,7 @@ export function planOutletTest(input: OutletTestInput): { readonly plan: OutletT
   ])
   const movesMs = needsDrain(options) ? 2 * estimateGuestMovesMs(context.clusterState, placementResult.placements) : 0
   const takesMs = movesMs + (runsLoadTest ? LOAD_TEST_MS : 0) + (cutsPower ? estimatePowerCutMs(state, host.name) : 0)
-  const proof: ProofProgress = {
+  const proof: OutletTestProgress = {
     kind,
     outlets: getPrimaryOutletKeys(host),
     mappingHash: host.mappingHash,
@@ -109,7 +109,7 @@ export function planOutletTest(input: OutletTestInput): { readonly plan: OutletT
 function createInitialHostUpdate(
   { run, options, now }: OutletTestInput,
   context: InspectedHostContext,
-  proof: ProofProgress,
+  proof: OutletTestProgress,
 ) {
   const rebootReasons = proof.kind === 'recovery-test' ? ['a power cut'] : []
   const work = { at: now, packages: 0, rebootReasons, restartsCluster: false }
@@ -128,13 +128,13 @@ function drainBlockers({ state, policy, now }: OutletTestInput, context: Inspect
   ]
 }
 
-function missingEvidenceBlockers(host: HostPolicy, { byLoad, acceptRisk }: ProofOptions): Hold[] {
+function missingEvidenceBlockers(host: HostPolicy, { byLoad, acceptRisk }: OutletTestOptions): Hold[] {
   const outlets = formatList(getPrimaryOutletKeys(host))
   if (outlets === '') return [{ code: 'unmapped', sentence: `No power device is configured for ${host.name}.` }]
   if (byLoad)
     return [{ code: 'no-meter', sentence: `Outlet ${outlets} has no power meter, so it cannot be load-tested.` }]
   const sentence = `Outlet ${outlets} has never been verified to power ${host.name}, and has no power meter for a load test. ${ACCEPT_RISK_ADVICE}`
-  return stopIf(acceptRisk !== true, 'outlet-unproven', sentence)
+  return permanentBlockerIf(acceptRisk !== true, 'outlet-unproven', sentence)
 }
 
 /**
@@ -150,20 +150,23 @@ function dedupeBlockers(groups: readonly (readonly Hold[])[]): Hold[] {
   )
 }
 
-function listTestWarnings({ evidence, acceptsRisk, outlets }: ProofProgress, context: InspectedHostContext): string[] {
+function listTestWarnings(
+  { evidence, acceptsRisk, outlets }: OutletTestProgress,
+  context: InspectedHostContext,
+): string[] {
   const risk = `outlet ${formatList(outlets)} will be turned off without any evidence that it powers ${context.host}. Another machine may lose power.`
   return [
     ...(evidence === 'accepted' && acceptsRisk ? [`Because you accepted the risk, ${risk}`] : []),
     ...(evidence === undefined && acceptsRisk ? [`If the load test is inconclusive, ${risk}`] : []),
-    ...guestsStartedByReboot(context).map(
+    ...listStoppedAutostartGuests(context).map(
       ({ name }) => `${name} is stopped but has onboot set, so it will start at boot and then be shut down again.`,
     ),
   ]
 }
 
 function describeSteps(
-  { kind, outlets, load }: ProofProgress,
-  options: ProofOptions,
+  { kind, outlets, load }: OutletTestProgress,
+  options: OutletTestOptions,
   { name, bootGraceMs }: HostPolicy,
   { clusterState }: InspectedHostContext,
 ): string[] {
@@ -177,7 +180,7 @@ function describeSteps(
     ],
     [
       load !== undefined,
-      `Put CPU load on ${name} ${LOAD_ROUNDS} times for ${formatDurationText(LOAD_PULSE_MS)}, and check that the power draw rises only on ${outlet}.`,
+      `Put CPU load on ${name} ${LOAD_TEST_ROUNDS} times for ${formatDurationText(LOAD_PULSE_MS)}, and check that the power draw rises only on ${outlet}.`,
     ],
     [cutsPower && clusterState.ha.inUse, `Wait until HA has released its watchdog on ${name}.`],
     [cutsPower, setsNoout ? 'Set Ceph’s noout flag, and sync the file systems.' : 'Sync the file systems.'],

@@ -54,7 +54,7 @@ export function checkHost(editor: UpdateRunEditor, context: InspectedHostContext
   )
     return
   const work = editor.host.work as PackageCheckResult
-  if (!hasWork(work)) {
+  if (!needsUpgradeOrReboot(work)) {
     editor.setHost({ result: 'up-to-date' })
     return finishHost(editor)
   }
@@ -92,7 +92,7 @@ function hostUpdateBlockers(
   const work = run.hosts.find(({ host }) => host === context.host)?.work as PackageCheckResult
   const willReboot = work.rebootReasons.length > 0
   const problems = hostProblemBlockers(context.facts.problems, willReboot)
-  if (!hasWork(work)) return problems
+  if (!needsUpgradeOrReboot(work)) return problems
   return [
     ...problems,
     ...clusterBlockers(state, context, now),
@@ -102,7 +102,7 @@ function hostUpdateBlockers(
   ]
 }
 
-function hasWork({ packages, rebootReasons }: PackageCheckResult): boolean {
+function needsUpgradeOrReboot({ packages, rebootReasons }: PackageCheckResult): boolean {
   return packages > 0 || rebootReasons.length > 0
 }
 

@@ -1,5 +1,5 @@
 import { formatList } from '../../format.ts'
-import type { UpdateGuest } from '../../state/features/update-observation.ts'
+import type { GuestForUpdate } from '../../state/features/update-observation.ts'
 import type { GuestMove, Placement } from '../../state/features/updates.ts'
 import { findGuestById, runningGuestsOnNode } from '../cluster-state.ts'
 import type { HostContext } from '../host-context.ts'
@@ -18,7 +18,7 @@ export function enterMaintenance(editor: UpdateRunEditor, context: HostContext):
   const pendingMoves = planGuestMoves(editor, context)
   if (pendingMoves === undefined) return
   const manualMove = pendingMoves.find(
-    (move) => move.handling !== 'ha' && findPlacedGuest(context, move)?.ha && !isLeftToHa(editor, move),
+    (move) => move.handling !== 'ha' && findPlacedGuest(context, move)?.ha && !mustHaChooseTarget(editor, move),
   )
   if (manualMove !== undefined && !editor.host.maintenance) {
     const failure = evacuateGuest(editor, context, manualMove)
@@ -33,7 +33,7 @@ export function enterMaintenance(editor: UpdateRunEditor, context: HostContext):
  * Reports whether the choice of a guest's migration target must be left to HA. This happens when an HA rule prefers the
  * current node, because HA then refuses or undoes any requested migration.
  */
-function isLeftToHa({ host }: UpdateRunEditor, move: GuestMove): boolean {
+function mustHaChooseTarget({ host }: UpdateRunEditor, move: GuestMove): boolean {
   return move.handling === 'migrate' && (move.returns > 0 || host.notes.includes(formatHaTargetNote(move)))
 }
 
@@ -63,7 +63,7 @@ export function drain(editor: UpdateRunEditor, context: HostContext): void {
  * Returns a message about the guest's last failed task, or an empty string. HA accepts every command, so only the task
  * list shows why a command had no effect.
  */
-export function describeLastTaskFailure(guest: UpdateGuest | undefined): string {
+export function describeLastTaskFailure(guest: GuestForUpdate | undefined): string {
   return guest?.lastFailure === undefined ? '' : ` The last task for ${guest.name} failed with: ${guest.lastFailure}.`
 }
 
@@ -79,7 +79,7 @@ export function isDrained({ host }: UpdateRunEditor, { clusterState, node }: Hos
   return runningGuestsOnNode(clusterState, node.node).every(({ guest }) => stopsWithHost.has(guest))
 }
 
-export function findPlacedGuest({ clusterState }: HostContext, { guest }: Placement): UpdateGuest | undefined {
+export function findPlacedGuest({ clusterState }: HostContext, { guest }: Placement): GuestForUpdate | undefined {
   return findGuestById(clusterState, guest)
 }
 

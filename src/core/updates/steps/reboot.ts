@@ -1,10 +1,10 @@
 import type { Hold } from '../../codes.ts'
-import { asClause, formatDurationText, formatList } from '../../format.ts'
+import { formatDurationText, formatList, stripFinalPeriod } from '../../format.ts'
 import { listPowerCutHolds } from '../../guards/evaluate.ts'
 import { findHostPolicy, findTargetOperation } from '../../power/arbiter.ts'
 import { createRequest } from '../../power/requests.ts'
 import type { BootFacts } from '../../state/features/update-host.ts'
-import type { UpdateGuest, UpdateObservation } from '../../state/features/update-observation.ts'
+import type { GuestForUpdate, UpdateObservation } from '../../state/features/update-observation.ts'
 import type { HostUpdate, UpdatesPolicy } from '../../state/features/updates.ts'
 import { addMs } from '../../time.ts'
 import { hostProblemBlockers, listRebootReasons, packageManagerBlockers, serviceBlockers } from '../checks.ts'
@@ -18,7 +18,7 @@ import { releaseWatchdogs } from './two-nodes.ts'
 type RebootProgress = NonNullable<HostUpdate['reboot']>
 
 /** How long a safety guard may block the power cycle of a hung host before the operator is alerted. */
-const GUARD_WAIT_MS = 2 * 60_000
+const GUARD_BLOCK_ALERT_DELAY_MS = 2 * 60_000
 
 /**
  * Reports whether the new kernel is booted as a one-time trial. If an earlier update fell back to the old kernel, a
@@ -82,17 +82,17 @@ export function setNoout(editor: UpdateRunEditor, { clusterState }: HostContext)
  */
 export function guestsToKeepStopped(editor: UpdateRunEditor, context: HostContext): readonly string[] {
   const movedIds = new Set(editor.host.guests.map(({ guest }) => guest))
-  return guestsStartedByReboot(context).flatMap(({ guest }) => (movedIds.has(guest) ? [] : [guest]))
+  return listStoppedAutostartGuests(context).flatMap(({ guest }) => (movedIds.has(guest) ? [] : [guest]))
 }
 
 /**
  * Returns the stopped guests that Proxmox starts at boot. Proxmox skips HA guests (`startall` in PVE/API2/Nodes.pm)
  * unless HA is ignoring them, which is the case during a reboot in a two-node cluster.
  */
-export function guestsStartedByReboot({
+export function listStoppedAutostartGuests({
   clusterState,
   node,
-}: Pick<HostContext, 'clusterState' | 'node'>): readonly UpdateGuest[] {
+}: Pick<HostContext, 'clusterState' | 'node'>): readonly GuestForUpdate[] {
   const isHaReleased = findTwoNodePeer(clusterState, node.node) !== undefined
   return guestsOnNode(clusterState, node.node).filter(
     ({ running, onboot, ha }) => running === false && onboot && (!ha || isHaReleased),
@@ -105,7 +105,7 @@ export function awaitBoot(editor: UpdateRunEditor, observation: UpdateObservatio
   const rebootProgress = editor.host.reboot as RebootProgress
   const inspected = observation.hosts[host]?.inspection
   if (inspected?.ok !== true) return handleHostUnreachable(editor, rebootProgress, inspected?.sentence ?? '')
-  if (inspected.facts.bootId === rebootProgress.bootId) return handleNotRebooted(editor, rebootProgress)
+  if (inspected.facts.bootId === rebootProgress.bootId) return handleUnchangedBootId(editor, rebootProgress)
   if (!hasRejoined(editor, observation)) return
   const { runningKernel, fallbackKernel } = inspected.facts.boot
   if (runningKernel === rebootProgress.kernel) {
@@ -155,7 +155,7 @@ export function findRejoinBlocker(editor: UpdateRunEditor, observation: UpdateOb
   return { code: 'storage', sentence: `Storage ${formatList(missingStorages)} ${statusText} ${host}.` }
 }
 
-function handleNotRebooted(editor: UpdateRunEditor, { bootId }: RebootProgress): void {
+function handleUnchangedBootId(editor: UpdateRunEditor, { bootId }: RebootProgress): void {
   if (editor.wasActionAccepted({ do: 'reboot', bootId })) {
     editor.wait('not-rebooted', `${editor.host.host} accepted the reboot command, but has not gone down.`)
   } else if (!editor.isSettling()) editor.goToStep('rebooting')
@@ -185,13 +185,13 @@ function handleHostUnreachable(editor: UpdateRunEditor, rebootProgress: RebootPr
     return editor.stop('reboot-hung', `${overdueMessage}. Check its console.`)
   }
   const refusals = listPowerCutHolds(draft.state, hostPolicy, 'update', draft.now).map(({ sentence }) =>
-    asClause(sentence),
+    stripFinalPeriod(sentence),
   )
   if (refusals.length > 0) {
     const sentence = `${overdueMessage}, and cannot be power-cycled: ${refusals.join('. ')}.`
-    return editor.wait('reboot-hung', sentence, policy.rebootDeadlineMs + GUARD_WAIT_MS)
+    return editor.wait('reboot-hung', sentence, policy.rebootDeadlineMs + GUARD_BLOCK_ALERT_DELAY_MS)
   }
-  const until = { at: addMs(draft.now, GUARD_WAIT_MS) }
+  const until = { at: addMs(draft.now, GUARD_BLOCK_ALERT_DELAY_MS) }
   createRequest(draft, {
     target: host,
     purpose: 'update',

@@ -1,5 +1,5 @@
 import { listSettingOwners, type SharedSetting } from '../../actions/shared-settings.ts'
-import type { UpdateGuest } from '../../state/features/update-observation.ts'
+import type { GuestForUpdate } from '../../state/features/update-observation.ts'
 import type { GuestMove } from '../../state/features/updates.ts'
 import { cephBlockers } from '../checks.ts'
 import { findGuestById } from '../cluster-state.ts'
@@ -100,7 +100,7 @@ function recordReturnedGuests(editor: UpdateRunEditor, context: HostContext): vo
   editor.setGuests(completedMoves.map((move) => ({ ...move, step: 'back' })))
 }
 
-function isGuestRestored({ node }: HostContext, { handling }: GuestMove, guest: UpdateGuest | undefined): boolean {
+function isGuestRestored({ node }: HostContext, { handling }: GuestMove, guest: GuestForUpdate | undefined): boolean {
   // A guest that HA regards as stopped is not restored yet, even if it is running. It was started at boot while HA was
   // disarmed, and HA would shut it down again.
   if (handling === 'shut-down' && guest?.isStoppedInHa) return false
@@ -163,7 +163,7 @@ function listUnrestoredGuests({ host }: UpdateRunEditor): readonly GuestMove[] {
  * Takes the next step to restore one guest. Returns true once the guest is back. Also returns true if restoring it has
  * failed permanently, so that one failure does not block the other guests.
  */
-function restoreGuest(editor: UpdateRunEditor, context: HostContext, move: GuestMove, guest: UpdateGuest): boolean {
+function restoreGuest(editor: UpdateRunEditor, context: HostContext, move: GuestMove, guest: GuestForUpdate): boolean {
   const isOnOriginalNode = guest.node === context.node.node
   const isNodeUp = context.clusterState.nodes.some(({ node, online }) => node === guest.node && online)
   if (!isNodeUp) return giveUpOnGuest(editor, move, `${guest.name} is on ${guest.node}, which is offline.`)
@@ -179,14 +179,14 @@ function restoreGuest(editor: UpdateRunEditor, context: HostContext, move: Guest
   return false
 }
 
-function startGuestAgain(editor: UpdateRunEditor, move: GuestMove, guest: UpdateGuest): boolean {
+function startGuestAgain(editor: UpdateRunEditor, move: GuestMove, guest: GuestForUpdate): boolean {
   // A container that has just been migrated is listed as stopped for a moment.
   if (move.target !== undefined && editor.isSettling()) return false
   const failure = editor.trySendAction({ do: 'start-guest', node: guest.node, guest: guest.guest })
   return failure !== undefined && giveUpOnGuest(editor, move, failure + describeLastTaskFailure(guest))
 }
 
-function migrateBack(editor: UpdateRunEditor, context: HostContext, move: GuestMove, guest: UpdateGuest): boolean {
+function migrateBack(editor: UpdateRunEditor, context: HostContext, move: GuestMove, guest: GuestForUpdate): boolean {
   const { name, node, running, downMs: timeoutMs = DEFAULT_GUEST_SHUTDOWN_MS } = guest
   if (guest.ha && editor.elapsedMs(editor.host.since) < HA_FAILBACK_WAIT_MS) {
     editor.wait('ha-moving', `HA has not moved ${name} back to ${context.host} yet.`)

@@ -1,4 +1,4 @@
-import { decideSettingRelease, listSettingOwners } from '../../actions/shared-settings.ts'
+import { decideWhetherToRevert, listSettingOwners } from '../../actions/shared-settings.ts'
 import { formatList } from '../../format.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/lrm.ts'
 import type { HostUpdate } from '../../state/features/updates.ts'
@@ -59,7 +59,7 @@ export function rearmHa(editor: UpdateRunEditor): boolean {
   if (haRelease === undefined) return true
   const otherOwners =
     haRelease.method === 'disarm' ? listSettingOwners(editor.draft.state, cluster, 'ha-disarmed', 'update') : []
-  const decision = decideSettingRelease(otherOwners)
+  const decision = decideWhetherToRevert(otherOwners)
   const { isUndoing: _, ...release } = haRelease
   const action = { do: 'arm-ha', ...release } as const
   if (decision.action === 'leave' || editor.wasActionAccepted(action)) {

@@ -17,7 +17,7 @@ const HALF_CHARGE_PERCENT = 50
  * Some UPSes do not report `OL` (online) again after a power failure. A UPS on bypass is therefore assumed to be on
  * mains power once it has not reported `OB` (on battery) for this long.
  */
-const BYPASS_ASSUME_MAINS_MS = 10 * 60_000
+const ASSUME_MAINS_AFTER_MS = 10 * 60_000
 
 /** The interpretation of one UPS poll, with implausible values removed. */
 export type InterpretedReading = {
@@ -148,10 +148,10 @@ function derivePowerSource(
 
 /**
  * Returns the power source of a UPS that reports bypass or calibration without the `OL` (online) flag. If the UPS was
- * on battery before, the source is `unknown` for `BYPASS_ASSUME_MAINS_MS`, and is then assumed to be mains.
+ * on battery before, the source is `unknown` for `ASSUME_MAINS_AFTER_MS`, and is then assumed to be mains.
  */
 function inferSourceWithoutOlFlag(stored: StoredUpsState | undefined, at: Instant): UpsPowerSource {
   if (stored === undefined || stored.supply === 'mains') return 'mains'
-  const hasWaitElapsed = stored.supply === 'unknown' && elapsedMs(stored.since, at) >= BYPASS_ASSUME_MAINS_MS
+  const hasWaitElapsed = stored.supply === 'unknown' && elapsedMs(stored.since, at) >= ASSUME_MAINS_AFTER_MS
   return hasWaitElapsed ? 'mains' : 'unknown'
 }

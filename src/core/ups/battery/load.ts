@@ -1,5 +1,5 @@
 import { findUpsUnitPolicy, getPowerSource, getStatusReading, hasFreshStatus } from '../../queries/supply.ts'
-import type { UpsOutageUsage } from '../../state/features/ups.ts'
+import type { OutageBatteryUsage } from '../../state/features/ups.ts'
 import type { State } from '../../state/types.ts'
 import type { UpsHostPolicy, UpsPolicy } from '../../state/ups-policy.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
@@ -109,13 +109,17 @@ function isUpsOutputOff(state: State, unit: string): boolean {
   return getStatusReading(state.liveUps[unit])?.status.includes('OFF') === true
 }
 
-function stopMetering({ now }: OutageEditor, previous: UpsOutageUsage | undefined): UpsOutageUsage | undefined {
+function stopMetering({ now }: OutageEditor, previous: OutageBatteryUsage | undefined): OutageBatteryUsage | undefined {
   if (previous?.since === undefined) return previous
   const { since, meteredAt: _metered, ...rest } = previous
   return { ...rest, onBatteryMs: previous.onBatteryMs + elapsedMs(since, now) }
 }
 
-function meterDischarge(editor: OutageEditor, unit: string, previous: UpsOutageUsage | undefined): UpsOutageUsage {
+function meterDischarge(
+  editor: OutageEditor,
+  unit: string,
+  previous: OutageBatteryUsage | undefined,
+): OutageBatteryUsage {
   const { now, state } = editor
   if (previous?.since === undefined) {
     const since = state.upsUnits[unit]?.since ?? now

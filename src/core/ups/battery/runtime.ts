@@ -132,16 +132,19 @@ function computeUpsBattery(
   }
 }
 
-export type ShutdownUrgency = { readonly triggerCode: 'low-battery' | 'forced-shutdown'; readonly sentence: string }
+export type UrgentShutdownReason = {
+  readonly triggerCode: 'low-battery' | 'forced-shutdown'
+  readonly sentence: string
+}
 
 /** Returns why a host must shut down now regardless of its stage: a low battery or a forced shutdown. */
-export function findShutdownUrgency(
+export function findUrgentShutdownReason(
   state: State,
   policy: UpsPolicy,
   outage: PowerOutage,
   hostPlan: UpsHostPolicy,
   now: Instant,
-): ShutdownUrgency | undefined {
+): UrgentShutdownReason | undefined {
   if (isUnderForcedShutdown(state, hostPlan)) {
     const unit = hostPlan.units.find((name) => state.upsUnits[name]?.fsd === 'ordered') ?? ''
     return {

@@ -1,6 +1,6 @@
 import type { EventCode } from '../../codes.ts'
 import { formatDurationText } from '../../format.ts'
-import { findUpsUnitPolicy, getStatusReading, getUpsUnblockReason, reportsOutputOff } from '../../queries/supply.ts'
+import { findUpsUnitPolicy, getReasonToIgnoreUps, getStatusReading, reportsOutputOff } from '../../queries/supply.ts'
 import type { Draft } from '../../state/draft.ts'
 import type { LiveUpsState, StoredUpsState, UpsPowerSource } from '../../state/features/ups.ts'
 import type { UpsReading } from '../../state/features/ups-observation.ts'
@@ -12,8 +12,8 @@ import { type InterpretedReading, interpretReading } from './interpret.ts'
  * How often the UPS state is persisted if nothing important has changed. The interval is short on battery, because a
  * restarted watchdog continues from the stored state.
  */
-const PERSIST_ON_BATTERY_MS = 15_000
-const PERSIST_ON_MAINS_MS = 10 * 60_000
+const BATTERY_PERSIST_INTERVAL_MS = 15_000
+const MAINS_PERSIST_INTERVAL_MS = 10 * 60_000
 
 /** Records UPS readings. Readings of a UPS that is not configured are dropped. */
 export function recordUpsReadings(draft: Draft, readings: readonly UpsReading[]): void {
@@ -36,7 +36,9 @@ function nextLiveUpsState(
 ): LiveUpsState {
   const hasUsableStatus = interpreted?.powerSource !== undefined
   const reading =
-    interpreted === undefined || hasUsableStatus ? (interpreted?.reading ?? raw) : markUnclear(interpreted.reading)
+    interpreted === undefined || hasUsableStatus
+      ? (interpreted?.reading ?? raw)
+      : markReadingAmbiguous(interpreted.reading)
   const heard = hasUsableStatus ? reading : previous?.heard
   return {
     unit: raw.ups,
@@ -48,7 +50,7 @@ function nextLiveUpsState(
   }
 }
 
-function markUnclear(reading: UpsReading): UpsReading {
+function markReadingAmbiguous(reading: UpsReading): UpsReading {
   const sentence = `Its status is ${reading.status.join(' ')}, which does not show whether mains power is present.`
   return { ...reading, hearing: 'unclear', sentence }
 }
@@ -60,7 +62,7 @@ function recordStatus(
   previous: StoredUpsState | undefined,
 ): void {
   const isLow = reading.status.includes('LB')
-  const fsd = classifyFsd(draft, reading, previous, powerSource)
+  const fsd = classifyForcedShutdownFlag(draft, reading, previous, powerSource)
   if (powerSource === undefined && previous === undefined && fsd === 'none') return
   const isSameSource = previous !== undefined && (powerSource === undefined || previous.supply === powerSource)
   const row: StoredUpsState = {
@@ -102,7 +104,7 @@ function pickChargeAndRuntime(source: Pick<StoredUpsState, 'chargePercent' | 'ru
 function needsPersisting(row: StoredUpsState, previous: StoredUpsState): boolean {
   if (row.supply !== previous.supply || row.low !== previous.low || row.fsd !== previous.fsd) return true
   if (row.tells?.length !== previous.tells?.length || row.restoredAt !== previous.restoredAt) return true
-  const maxAgeMs = row.supply === 'battery' ? PERSIST_ON_BATTERY_MS : PERSIST_ON_MAINS_MS
+  const maxAgeMs = row.supply === 'battery' ? BATTERY_PERSIST_INTERVAL_MS : MAINS_PERSIST_INTERVAL_MS
   return elapsedMs(previous.lastReplyAt, row.lastReplyAt) >= maxAgeMs
 }
 
@@ -111,7 +113,7 @@ function needsPersisting(row: StoredUpsState, previous: StoredUpsState): boolean
  * cause repeated shutdowns. The flag is obeyed only if it appeared while the watchdog was connected, or while the UPS
  * was continuously on battery.
  */
-function classifyFsd(
+function classifyForcedShutdownFlag(
   draft: Draft,
   reading: UpsReading,
   previous: StoredUpsState | undefined,
@@ -256,7 +258,7 @@ function trackUpsResponsiveness(draft: Draft, unit: UpsUnitPolicy, liveState: Li
       `UPS ${unit.name} has not reported a usable status for ${formatDurationText(unit.deadMs)}. ${reason}${batteryNote}`,
     )
   }
-  const unblockReason = getUpsUnblockReason(draft.state, unit, draft.now)
+  const unblockReason = getReasonToIgnoreUps(draft.state, unit, draft.now)
   if (unblockReason === undefined) return ['silent']
   if (!reportedProblems.includes('not-awaited')) {
     const reason = `its battery must be empty by now, and ${unblockReason}`

@@ -1,4 +1,4 @@
-import { asClause, formatGuestTitle } from '../../format.ts'
+import { formatGuestTitle, stripFinalPeriod } from '../../format.ts'
 import type { GuestProgress } from '../../state/features/ups.ts'
 import type { PowerPlanCluster, PowerPlanGuest } from '../../state/features/ups-observation.ts'
 import { memoizeByCollection } from '../../state/memoize.ts'
@@ -14,7 +14,7 @@ export function guestKey({ cluster, guest }: Pick<GuestProgress, 'cluster' | 'gu
  * Adds the guests that were last seen running to the cluster status, if the status is not trusted. A cluster without
  * quorum does not report which guests are running.
  */
-export function withLastRunning(clusterStatus: PowerPlanCluster, { powerSites }: State): PowerPlanCluster {
+export function withLastKnownRunningGuests(clusterStatus: PowerPlanCluster, { powerSites }: State): PowerPlanCluster {
   const previous = powerSites[clusterStatus.cluster]
   if (clusterStatus.trusted || previous === undefined) return clusterStatus
   return {
@@ -80,7 +80,7 @@ export function recordGuestBlocked(editor: OutageEditor, key: string, reason: st
   const summary = `${formatGuestTitle(guest.name, guest.guest)} on ${guest.node} cannot be ${isStop ? 'shut down' : 'started'} now`
   editor.report(
     'power-guest-held-up',
-    `${summary}: ${asClause(reason)}. The watchdog will retry, and is continuing with the other guests.`,
+    `${summary}: ${stripFinalPeriod(reason)}. The watchdog will retry, and is continuing with the other guests.`,
   )
 }
 

@@ -1,5 +1,5 @@
-import { INITIAL_ATTEMPT, isInFlight, mayRetry, sendPlanAction } from '../../actions/attempt.ts'
-import { asClause, formatDurationText, formatGuestTitle } from '../../format.ts'
+import { INITIAL_ATTEMPT, isInFlight, mayRetry, sendPowerPlanAction } from '../../actions/attempt.ts'
+import { formatDurationText, formatGuestTitle, stripFinalPeriod } from '../../format.ts'
 import type { GuestProgress } from '../../state/features/ups.ts'
 import type { PowerPlanGuest } from '../../state/features/ups-observation.ts'
 import { memoizeByIdentity } from '../../state/memoize.ts'
@@ -58,7 +58,7 @@ function stepGuest(editor: OutageEditor, key: string, mayStart: boolean): void {
   if (waitedMs >= GUEST_START_DEADLINE_MS) return giveUpStartingGuest(editor, key, guest)
   editor.draft.scheduleWakeIn(GUEST_START_DEADLINE_MS - waitedMs)
   if (!isFresh || guestStatus === undefined || !mayStart) return
-  const lockReason = describeStartBlockingLock(guest, guestStatus)
+  const lockReason = describeBlockingLock(guest, guestStatus)
   if (lockReason !== undefined) return recordGuestBlocked(editor, key, lockReason)
   if (startsAutomatically(editor, guest) && waitedMs < AUTOSTART_WAIT_MS)
     return editor.draft.scheduleWakeIn(AUTOSTART_WAIT_MS - waitedMs)
@@ -69,7 +69,7 @@ function stepGuest(editor: OutageEditor, key: string, mayStart: boolean): void {
  * Returns a message if a lock prevents the guest from starting. Hibernated guests and HA guests can start despite a
  * lock. If the shutdown interrupted a backup, the backup's lock remains until root removes it.
  */
-function describeStartBlockingLock({ ha, guest }: GuestProgress, guestStatus: PowerPlanGuest): string | undefined {
+function describeBlockingLock({ ha, guest }: GuestProgress, guestStatus: PowerPlanGuest): string | undefined {
   if (ha || guestStatus.lock === 'suspended') return undefined
   const [type, id] = guest.split('/')
   const lockReason = describeGuestLock(guestStatus)
@@ -104,15 +104,15 @@ function requestGuestStart(editor: OutageEditor, key: string, guest: GuestProgre
   editor.setGuest(key, {
     ...guest,
     step: 'starting',
-    attempt: sendPlanAction(editor.draft, previousAttempt, action, START_ACTION_TIMEOUT_MS),
+    attempt: sendPowerPlanAction(editor.draft, previousAttempt, action, START_ACTION_TIMEOUT_MS),
   })
 }
 
 function giveUpStartingGuest(editor: OutageEditor, key: string, guest: GuestProgress): void {
   editor.setGuest(key, { ...guest, step: 'given-up' })
   const guestStatus = indexGuestsById(editor.getClusterState(guest.cluster)?.guests ?? []).get(guest.guest)
-  const error = (guestStatus && describeStartBlockingLock(guest, guestStatus)) ?? guest.attempt.lastError
-  const errorSuffix = error === undefined ? '' : `: ${asClause(error)}`
+  const error = (guestStatus && describeBlockingLock(guest, guestStatus)) ?? guest.attempt.lastError
+  const errorSuffix = error === undefined ? '' : `: ${stripFinalPeriod(error)}`
   editor.report(
     'power-guest-not-back',
     `${formatGuestTitle(guest.name, guest.guest)} was running before the power failure but is still not running ${formatDurationText(GUEST_START_DEADLINE_MS)} after its node came back${errorSuffix}.`,

@@ -1,11 +1,16 @@
-import { INITIAL_ATTEMPT, mayRetry, sendPlanAction } from '../../actions/attempt.ts'
-import { asClause, formatDurationText, formatGuestTitle } from '../../format.ts'
+import { INITIAL_ATTEMPT, mayRetry, sendPowerPlanAction } from '../../actions/attempt.ts'
+import { formatDurationText, formatGuestTitle, stripFinalPeriod } from '../../format.ts'
 import type { GuestProgress, HostProgress } from '../../state/features/ups.ts'
 import type { PowerPlanGuest } from '../../state/features/ups-observation.ts'
 import { addMs, elapsedMs } from '../../time.ts'
-import { computeHostBattery, findShutdownUrgency } from '../battery/runtime.ts'
+import { computeHostBattery, findUrgentShutdownReason } from '../battery/runtime.ts'
 import type { OutageEditor } from '../outage-editor.ts'
-import { guestDurationKey, measuredMs, nodeDurationKey, recordDuration } from '../timing/measured-durations.ts'
+import {
+  guestDurationKey,
+  longestRecentDurationMs,
+  nodeDurationKey,
+  recordDuration,
+} from '../timing/measured-durations.ts'
 import {
   describeGuestLock,
   groupByShutdownOrder,
@@ -106,7 +111,7 @@ function newGuestProgress(
 /** Shuts down a host's guests. Returns true once every guest has stopped, been skipped or timed out. */
 export function stopGuests(editor: OutageEditor, host: HostProgress): boolean {
   if (elapsedMs(host.since, editor.now) >= guestDeadlineMs(editor, host)) {
-    for (const guest of editor.listHostGuests(host.host)) leaveGuestToNode(editor, guest)
+    for (const guest of editor.listHostGuests(host.host)) deferGuestStopToNode(editor, guest)
     return true
   }
   editor.draft.scheduleWakeIn(guestDeadlineMs(editor, host) - elapsedMs(host.since, editor.now))
@@ -136,11 +141,11 @@ function stopSingleGuest(editor: OutageEditor, guest: GuestProgress): void {
   const guestStatus = trustedGuestState(editor, guest)
   if (guestStatus !== undefined && guestStatus.node !== guest.node)
     return trackMigratedGuest(editor, guest, guestStatus)
-  if (isGuestSeenStopped(editor, guest)) return recordGuestStopped(editor, guest)
+  if (isGuestConfirmedStopped(editor, guest)) return recordGuestStopped(editor, guest)
   const { stopAskedAt, attempt } = guest
   if (stopAskedAt !== undefined) {
     const remainingMs = guest.downMs + FORCE_STOP_TIMEOUT_MS - elapsedMs(stopAskedAt, editor.now)
-    if (remainingMs <= 0) return leaveGuestToNode(editor, guest)
+    if (remainingMs <= 0) return deferGuestStopToNode(editor, guest)
     editor.draft.scheduleWakeIn(remainingMs)
   }
   const lockReason = guestStatus === undefined ? undefined : describeGuestLock(guestStatus)
@@ -148,7 +153,7 @@ function stopSingleGuest(editor: OutageEditor, guest: GuestProgress): void {
     editor.setGuest(guestKey(guest), { ...guest, stopAskedAt: stopAskedAt ?? editor.now })
     return recordGuestBlocked(editor, guestKey(guest), lockReason)
   }
-  const force = isTimeToForce(editor, guest)
+  const force = shouldForceStop(editor, guest)
   if (!force && !mayRetry(editor.draft, attempt)) return
   const timeoutMs = guestShutdownTimeoutMs(editor, guest)
   const action = {
@@ -162,7 +167,7 @@ function stopSingleGuest(editor: OutageEditor, guest: GuestProgress): void {
   editor.setGuest(guestKey(guest), {
     ...guest,
     step: 'stopping',
-    attempt: sendPlanAction(editor.draft, attempt, action, timeoutMs + FORCE_STOP_TIMEOUT_MS),
+    attempt: sendPowerPlanAction(editor.draft, attempt, action, timeoutMs + FORCE_STOP_TIMEOUT_MS),
     stopAskedAt: stopAskedAt ?? editor.now,
   })
 }
@@ -171,7 +176,7 @@ function stopSingleGuest(editor: OutageEditor, guest: GuestProgress): void {
  * Reports whether to force-stop a guest whose shutdown is blocked by a lock or a failed task. A forced stop is
  * attempted only once, when the guest's shutdown timeout expires.
  */
-function isTimeToForce(editor: OutageEditor, { heldUp, stopAskedAt, downMs, attempt }: GuestProgress): boolean {
+function shouldForceStop(editor: OutageEditor, { heldUp, stopAskedAt, downMs, attempt }: GuestProgress): boolean {
   if (heldUp !== 'stop' || stopAskedAt === undefined || attempt.actionId !== undefined) return false
   const endsAt = addMs(stopAskedAt, downMs)
   return editor.draft.hasReached(endsAt) && (attempt.askedAt === undefined || elapsedMs(attempt.askedAt, endsAt) > 0)
@@ -196,7 +201,10 @@ function trackMigratedGuest(editor: OutageEditor, guest: GuestProgress, { node }
  * Reports whether the guest was seen stopped after the shutdown request. This check works even if the response to the
  * request was lost.
  */
-function isGuestSeenStopped(editor: OutageEditor, { cluster, guest, attempt, stopAskedAt }: GuestProgress): boolean {
+function isGuestConfirmedStopped(
+  editor: OutageEditor,
+  { cluster, guest, attempt, stopAskedAt }: GuestProgress,
+): boolean {
   const clusterStatus = editor.getClusterState(cluster)
   const requestedAt = attempt.askedAt ?? stopAskedAt
   if (clusterStatus === undefined || requestedAt === undefined) return false
@@ -238,7 +246,7 @@ function guestDeadlineMs(editor: OutageEditor, host: HostProgress): number {
 }
 
 function isUrgent({ state, policy, outage, now }: OutageEditor, { hostPlan }: HostProgress): boolean {
-  return findShutdownUrgency(state, policy, outage, hostPlan, now) !== undefined
+  return findUrgentShutdownReason(state, policy, outage, hostPlan, now) !== undefined
 }
 
 /**
@@ -249,10 +257,10 @@ function runtimeForGuestsMs(editor: OutageEditor, host: HostProgress): number {
   const { state, policy, outage, now } = editor
   const runtimeMs = computeHostBattery(state, policy, outage, host.hostPlan, now)?.runtimeMs
   if (runtimeMs === undefined) return Number.MAX_SAFE_INTEGER
-  return Math.max(0, runtimeMs - (measuredMs(state, nodeDurationKey(host.host)) ?? policy.nodeDownMs))
+  return Math.max(0, runtimeMs - (longestRecentDurationMs(state, nodeDurationKey(host.host)) ?? policy.nodeDownMs))
 }
 
-function leaveGuestToNode(editor: OutageEditor, guest: GuestProgress): void {
+function deferGuestStopToNode(editor: OutageEditor, guest: GuestProgress): void {
   if (!isBeingStopped(guest)) return
   editor.setGuest(guestKey(guest), { ...guest, step: 'left' })
   const guestLabel = `${formatGuestTitle(guest.name, guest.guest)} on ${guest.node}`
@@ -262,7 +270,7 @@ function leaveGuestToNode(editor: OutageEditor, guest: GuestProgress): void {
   }
   const guestStatus = trustedGuestState(editor, guest)
   const error = (guestStatus === undefined ? undefined : describeGuestLock(guestStatus)) ?? guest.attempt.lastError
-  const errorSuffix = error === undefined ? '' : `: ${asClause(error)}`
+  const errorSuffix = error === undefined ? '' : `: ${stripFinalPeriod(error)}`
   editor.report(
     'power-guest-left',
     `${guestLabel} did not stop within ${formatDurationText(elapsedMs(guest.stopAskedAt, editor.now))}${errorSuffix}.`,

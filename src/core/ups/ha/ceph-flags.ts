@@ -1,5 +1,5 @@
-import { INITIAL_ATTEMPT, isInFlight, mayRetry, sendPlanAction } from '../../actions/attempt.ts'
-import { decideSettingRelease, listSettingOwners } from '../../actions/shared-settings.ts'
+import { INITIAL_ATTEMPT, isInFlight, mayRetry, sendPowerPlanAction } from '../../actions/attempt.ts'
+import { decideWhetherToRevert, listSettingOwners } from '../../actions/shared-settings.ts'
 import type { CephFlag } from '../../state/features/cluster-actions.ts'
 import type { ClusterProgress } from '../../state/features/ups.ts'
 import type { OutageEditor } from '../outage-editor.ts'
@@ -32,7 +32,7 @@ export function setNooutFlag(editor: OutageEditor, name: string): 'wait' | 'go' 
     return 'go'
   if (listLegacyCephFlags(cluster).length > 0 || !mayRetry(editor.draft, cephAttempt)) return 'wait'
   const action = { do: 'ceph-flags', cluster: name, set: true, flags: [NOOUT_FLAG] } as const
-  const attempt = sendPlanAction(
+  const attempt = sendPowerPlanAction(
     editor.draft,
     ceph === 'setting' ? cephAttempt : INITIAL_ATTEMPT,
     action,
@@ -64,7 +64,9 @@ export function clearLegacyCephFlags(editor: OutageEditor): void {
     const flags = listLegacyCephFlags(cluster)
     if (flags.length === 0 || ceph === 'clearing' || !mayRetry(editor.draft, cephAttempt)) continue
     const action = { do: 'ceph-flags', cluster: name, set: false, flags } as const
-    editor.setCluster(name, { cephAttempt: sendPlanAction(editor.draft, cephAttempt, action, CEPH_ACTION_TIMEOUT_MS) })
+    editor.setCluster(name, {
+      cephAttempt: sendPowerPlanAction(editor.draft, cephAttempt, action, CEPH_ACTION_TIMEOUT_MS),
+    })
   }
 }
 
@@ -87,7 +89,7 @@ export function clearCephFlags(editor: OutageEditor, name: string, waitForHealth
   const { ceph, cephAttempt } = cluster
   if (ceph === 'clear') return true
   if (ceph !== 'clearing' && listLegacyCephFlags(cluster).length === 0) {
-    const decision = decideSettingRelease(listSettingOwners(editor.state, name, 'noout', 'ups'))
+    const decision = decideWhetherToRevert(listSettingOwners(editor.state, name, 'noout', 'ups'))
     if (decision.action === 'leave' && !isInFlight(editor.draft, cephAttempt)) {
       editor.setCluster(name, { ceph: 'clear', cephFlags: undefined, cephAttempt: INITIAL_ATTEMPT })
       return true
@@ -99,7 +101,7 @@ export function clearCephFlags(editor: OutageEditor, name: string, waitForHealth
   }
   if (mayRetry(editor.draft, cephAttempt)) {
     const action = { do: 'ceph-flags', cluster: name, set: false, flags: cephFlagsToClear(cluster) } as const
-    const attempt = sendPlanAction(
+    const attempt = sendPowerPlanAction(
       editor.draft,
       ceph === 'clearing' ? cephAttempt : INITIAL_ATTEMPT,
       action,

@@ -1,13 +1,13 @@
-import { INITIAL_ATTEMPT, isInFlight, mayRetry, sendPlanAction } from '../../actions/attempt.ts'
-import { decideSettingRelease, listSettingOwners } from '../../actions/shared-settings.ts'
-import { asClause, formatDurationText, formatList } from '../../format.ts'
+import { INITIAL_ATTEMPT, isInFlight, mayRetry, sendPowerPlanAction } from '../../actions/attempt.ts'
+import { decideWhetherToRevert, listSettingOwners } from '../../actions/shared-settings.ts'
+import { formatDurationText, formatList, stripFinalPeriod } from '../../format.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/lrm.ts'
 import type { ActionAttempt } from '../../state/features/cluster-actions.ts'
 import type { ClusterProgress } from '../../state/features/ups.ts'
 import type { PowerPlanCluster } from '../../state/features/ups-observation.ts'
 import { getClusterFeeds } from '../../state/initial.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
-import { findShutdownUrgency } from '../battery/runtime.ts'
+import { findUrgentShutdownReason } from '../battery/runtime.ts'
 import type { OutageEditor } from '../outage-editor.ts'
 import { HA_RELEASE_MS } from '../timing/budget.ts'
 
@@ -81,7 +81,7 @@ function isHaReleaseOverdue(editor: OutageEditor, since: Instant): boolean {
   const { state, policy, outage, now } = editor
   const isUrgent = editor
     .hosts()
-    .some(({ hostPlan }) => findShutdownUrgency(state, policy, outage, hostPlan, now) !== undefined)
+    .some(({ hostPlan }) => findUrgentShutdownReason(state, policy, outage, hostPlan, now) !== undefined)
   const limitMs = isUrgent ? Math.min(policy.haDeadlineMs, HA_RELEASE_MS) : policy.haDeadlineMs
   return elapsedMs(since, now) >= limitMs
 }
@@ -104,13 +104,13 @@ function waitForIdleLrms(editor: OutageEditor, { cluster }: ClusterProgress, ign
     return recordReleaseFailed(
       editor,
       cluster,
-      `${watchdogHolders(editor, cluster)} did not release the HA watchdog in time`,
+      `${formatWatchdogHolders(editor, cluster)} did not release the HA watchdog in time`,
     )
   editor.draft.scheduleWakeIn(remainingMs)
   return 'holding'
 }
 
-function watchdogHolders(editor: OutageEditor, cluster: string): string {
+function formatWatchdogHolders(editor: OutageEditor, cluster: string): string {
   const holders = editor.getClusterState(cluster)?.ha.holding ?? []
   return holders.length === 0 ? 'the LRMs' : formatList(holders)
 }
@@ -134,7 +134,7 @@ function requestHaRelease(
     recordServicesIgnored(editor, name)
     return releaseHaWatchdogs(editor, name)
   }
-  const haAttempt = sendPlanAction(
+  const haAttempt = sendPowerPlanAction(
     editor.draft,
     cluster.haAttempt,
     { do: 'quiet-ha', cluster: name, method: way, services },
@@ -162,7 +162,7 @@ function recordReleaseFailed(editor: OutageEditor, name: string, reason: string)
   const durationSuffix = haSince === undefined ? '' : ` within ${formatDurationText(elapsedMs(haSince, editor.now))}`
   editor.report(
     'power-ha-refused',
-    `HA in cluster ${name}${serviceList} could not be disarmed${durationSuffix}: ${asClause(reason)}. If shutting down a node would break quorum, all nodes will shut down together.`,
+    `HA in cluster ${name}${serviceList} could not be disarmed${durationSuffix}: ${stripFinalPeriod(reason)}. If shutting down a node would break quorum, all nodes will shut down together.`,
   )
   return 'refused'
 }
@@ -180,7 +180,7 @@ export function recordServicesIgnored(editor: OutageEditor, name: string): void 
   if (editor.getClusterState(name)?.ha.disarmed === true) return
   editor.report(
     'power-ha-letting-go',
-    `HA in cluster ${name} has stopped managing its resources, but ${watchdogHolders(editor, name)} will keep the HA watchdog active for up to ${formatDurationText(LRM_IDLE_MS)} more. Until then, a node whose shutdown would break quorum will only shut down together with the rest.`,
+    `HA in cluster ${name} has stopped managing its resources, but ${formatWatchdogHolders(editor, name)} will keep the HA watchdog active for up to ${formatDurationText(LRM_IDLE_MS)} more. Until then, a node whose shutdown would break quorum will only shut down together with the rest.`,
   )
 }
 
@@ -205,10 +205,10 @@ export function armHa(editor: OutageEditor, name: string): boolean {
   if (!mustRearmHa(cluster) || cluster.haMethod === undefined) return true
   const clusterStatus = editor.getClusterState(name)
   if (clusterStatus?.trusted !== true) return false
-  const decision = decideSettingRelease(
+  const decision = decideWhetherToRevert(
     cluster.haMethod === 'disarm' ? listSettingOwners(editor.state, name, 'ha-disarmed', 'ups') : [],
   )
-  if (decision.action === 'wait' || isStartingGuestsWhileHaFrozen(editor, cluster, clusterStatus)) return false
+  if (decision.action === 'wait' || mustKeepServicesIgnored(editor, cluster, clusterStatus)) return false
   if (decision.action === 'leave') {
     editor.setCluster(name, { ha: 'rearmed', haAttempt: INITIAL_ATTEMPT })
     editor.report(
@@ -226,7 +226,7 @@ export function armHa(editor: OutageEditor, name: string): boolean {
   if (!mayRetry(editor.draft, cluster.haAttempt)) return false
   const previousAttempt = cluster.ha === 'arming' ? cluster.haAttempt : INITIAL_ATTEMPT
   const { haMethod, haServices: services } = cluster
-  const haAttempt = sendPlanAction(
+  const haAttempt = sendPowerPlanAction(
     editor.draft,
     previousAttempt,
     { do: 'arm-ha', cluster: name, method: haMethod, services },
@@ -240,7 +240,7 @@ export function armHa(editor: OutageEditor, name: string): boolean {
  * Reports whether HA is in `freeze` mode while the plan still has guests to start. HA starts no guests in that mode, so
  * its services must stay `ignored` until the plan has started the guests directly.
  */
-function isStartingGuestsWhileHaFrozen(
+function mustKeepServicesIgnored(
   { outage }: OutageEditor,
   { cluster, ha, haMethod }: ClusterProgress,
   clusterStatus: PowerPlanCluster,

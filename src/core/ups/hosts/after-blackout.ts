@@ -14,13 +14,17 @@ const BOOT_TIME_TOLERANCE_MS = 5 * 60_000
  * `booted` means that the host has rebooted and is not on battery. `unsure` means that its uptime or UPS status is not
  * known yet.
  */
-export type ShutdownValidity = 'applies' | 'booted' | 'unsure'
+export type ShutdownDecisionStatus = 'applies' | 'booted' | 'unsure'
 
 /**
  * Checks whether a shutdown still applies. `decidedAt` is the time of the decision, usually the start of the host's
  * stage.
  */
-export function checkShutdownValidity(editor: OutageEditor, host: HostProgress, decidedAt: Instant): ShutdownValidity {
+export function recheckShutdownDecision(
+  editor: OutageEditor,
+  host: HostProgress,
+  decidedAt: Instant,
+): ShutdownDecisionStatus {
   const { state, policy, outage, now } = editor
   if (mayShutDown(state, policy, outage, host.hostPlan, now))
     return isBatteryStatusOutdated(editor, host) ? 'unsure' : 'applies'
@@ -38,7 +42,7 @@ export function checkShutdownValidity(editor: OutageEditor, host: HostProgress, 
  * Reports whether the watchdog has waited long enough for the host to report its uptime. The timeout counts from the
  * return of mains or the start of this process, whichever is later.
  */
-export function hasWaitedForUptime(editor: OutageEditor, host: HostProgress): boolean {
+export function hasUptimeWaitExpired(editor: OutageEditor, host: HostProgress): boolean {
   const sourceChangeTimes = upsStatesOfHost(editor, host).flatMap(({ since }) =>
     since.bootId === editor.now.bootId ? [since] : [],
   )
@@ -55,12 +59,12 @@ export function hasWaitedForUptime(editor: OutageEditor, host: HostProgress): bo
 export function mayBeBooting(editor: OutageEditor, host: HostProgress): boolean {
   const readAt = getBootTime(editor.state, host.host)?.readAt
   const lostAt = editor.state.hosts[host.host]?.outage?.startedAt
-  if (readAt === undefined || isBatteryReported(editor, host)) return false
+  if (readAt === undefined || isUpsReportingOutage(editor, host)) return false
   return editor.state.liveHosts[host.host]?.verdict === 'down' || (lostAt !== undefined && isAfter(lostAt, readAt))
 }
 
 /** Reports whether a UPS of the host is currently reporting that it is on battery or in forced shutdown. */
-export function isBatteryReported(editor: OutageEditor, host: HostProgress): boolean {
+export function isUpsReportingOutage(editor: OutageEditor, host: HostProgress): boolean {
   return upsStatesOfHost(editor, host).some((row) => {
     const unit = findUpsUnitPolicy(editor.policy, row.unit)
     const isDraining = row.supply === 'battery' || row.fsd === 'ordered'
@@ -73,7 +77,7 @@ export function isBatteryReported(editor: OutageEditor, host: HostProgress): boo
  * or forced shutdown are considered. Returns undefined if there are none, or if a UPS is still reporting such a status.
  */
 export function lastBatteryReportAt(editor: OutageEditor, host: HostProgress): Instant | undefined {
-  if (isBatteryReported(editor, host)) return undefined
+  if (isUpsReportingOutage(editor, host)) return undefined
   return upsStatesOfHost(editor, host)
     .filter(({ supply, fsd }) => supply === 'battery' || fsd === 'ordered')
     .map(({ unit, lastReplyAt }) => editor.state.liveUps[unit]?.heard?.at ?? lastReplyAt)

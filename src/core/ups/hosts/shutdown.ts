@@ -1,25 +1,25 @@
-import { INITIAL_ATTEMPT, mayRetry, sendPlanAction } from '../../actions/attempt.ts'
-import { asClause, formatDurationText, formatList } from '../../format.ts'
+import { INITIAL_ATTEMPT, mayRetry, sendPowerPlanAction } from '../../actions/attempt.ts'
+import { formatDurationText, formatList, stripFinalPeriod } from '../../format.ts'
 import { LRM_IDLE_MS } from '../../node-watchdog/lrm.ts'
-import { findInstallingUpdate, hasUpdateStopped } from '../../queries/active-update.ts'
+import { findUpdateInstallingPackages, hasUpdateStopped } from '../../queries/active-update.ts'
 import { isIdle, isShutdownOver, runsWatchdog } from '../../queries/plan-progress.ts'
 import type { HostProgress } from '../../state/features/ups.ts'
 import { getClusterFeeds, getRoundState } from '../../state/initial.ts'
 import { addMs, elapsedMs, type Instant } from '../../time.ts'
-import { computeHostBattery, findShutdownUrgency, mayShutDown } from '../battery/runtime.ts'
+import { computeHostBattery, findUrgentShutdownReason, mayShutDown } from '../battery/runtime.ts'
 import { markGuestsForShutdown, recordClusterGuests, stopGuests } from '../guests/stop.ts'
 import { setNooutFlag } from '../ha/ceph-flags.ts'
 import { wouldLoseQuorumWithout } from '../ha/quorum.ts'
 import { type HaReleaseState, releaseHaWatchdogs } from '../ha/release.ts'
 import type { OutageEditor } from '../outage-editor.ts'
-import { isOutOfBudget } from '../timing/due.ts'
-import { measuredMs, nodeDurationKey, recordDuration } from '../timing/measured-durations.ts'
+import { hasNoSpareRuntime } from '../timing/due.ts'
+import { longestRecentDurationMs, nodeDurationKey, recordDuration } from '../timing/measured-durations.ts'
 import {
-  checkShutdownValidity,
-  hasWaitedForUptime,
-  isBatteryReported,
+  hasUptimeWaitExpired,
+  isUpsReportingOutage,
   mayBeBooting,
-  type ShutdownValidity,
+  recheckShutdownDecision,
+  type ShutdownDecisionStatus,
 } from './after-blackout.ts'
 import { hasRepliedSince, isVerifiedOff, lastReplyAt, probeHostNow } from './verify-off.ts'
 
@@ -62,13 +62,13 @@ function cancelShutdown(editor: OutageEditor, host: HostProgress): void {
   editor.setHost(host.host, { step: 'running', since: editor.now, ready: undefined })
 }
 
-function currentShutdownValidity(editor: OutageEditor, host: HostProgress): ShutdownValidity {
+function getShutdownDecisionStatus(editor: OutageEditor, host: HostProgress): ShutdownDecisionStatus {
   const { begunAt, lastOnBatteryAt } = editor.outage.stages[host.stage] ?? {}
   // Choose the time from which to look for a reboot. Normally this is the last on-battery report, because the stage may
   // have begun on an outdated UPS status while the host was already booting. A host that accepted the shutdown command
   // is shutting down anyway, so use the start of the stage for that host.
   const decidedAt = host.attempt.taken === true ? begunAt : (lastOnBatteryAt ?? begunAt)
-  return checkShutdownValidity(editor, host, decidedAt ?? host.since)
+  return recheckShutdownDecision(editor, host, decidedAt ?? host.since)
 }
 
 /**
@@ -76,13 +76,13 @@ function currentShutdownValidity(editor: OutageEditor, host: HostProgress): Shut
  * have rebooted.
  */
 function isShutdownSuspendedByBlackout(editor: OutageEditor, host: HostProgress): boolean {
-  const validity = currentShutdownValidity(editor, host)
+  const validity = getShutdownDecisionStatus(editor, host)
   if (validity === 'applies') return false
   if (validity === 'booted') recordHostRebooted(editor, host)
   else if (isVerifiedOff(editor.state, host.host, editor.now)) recordHostOff(editor, host)
   // Cancel the shutdown if the UPS status is outdated or the host has not reported its uptime in time. Waiting for an
   // unresponsive UPS would delay the later stages.
-  else if (isShutdownWarranted(editor, host) || hasWaitedForUptime(editor, host)) cancelShutdown(editor, host)
+  else if (isShutdownWarranted(editor, host) || hasUptimeWaitExpired(editor, host)) cancelShutdown(editor, host)
   else probeHostNow(editor, host.host)
   return true
 }
@@ -154,7 +154,7 @@ function isDeferredForQuorum(
   const areAllShuttingDown = remainingHosts.every((other) => other.step !== 'running' || other.stage < 0)
   if (
     areAllShuttingDown &&
-    (ha === 'refused' || !hasNodeStayingUp(editor, host.cluster) || isBatteryTooShortToWait(editor, host))
+    (ha === 'refused' || !hasNodeStayingUp(editor, host.cluster) || isBatteryTooLowToWait(editor, host))
   )
     return false
   const stage = editor.outage.stages[host.stage]
@@ -184,8 +184,8 @@ function hasNodeStayingUp(editor: OutageEditor, cluster: string): boolean {
 }
 
 /** Reports whether waiting longer would leave too little battery for an orderly shutdown. */
-function isBatteryTooShortToWait({ state, policy, outage, now }: OutageEditor, host: HostProgress): boolean {
-  return isOutOfBudget({ state, policy, outage, host, now }, host.stage)
+function isBatteryTooLowToWait({ state, policy, outage, now }: OutageEditor, host: HostProgress): boolean {
+  return hasNoSpareRuntime({ state, policy, outage, host, now }, host.stage)
 }
 
 function msUntilLrmsIdle(editor: OutageEditor, name: string): number {
@@ -201,7 +201,7 @@ function stopGuestsThenHost(editor: OutageEditor, host: HostProgress): void {
   if (isWaitingForUpgrade(editor, host)) return
   if (host.ready !== true) editor.setHost(host.host, { ready: true })
   if (!isNextToShutDown(editor, host) || setNooutFlag(editor, host.cluster) === 'wait') return
-  commitStage(editor, host)
+  markStageIrreversible(editor, host)
   editor.setHost(host.host, {
     step: 'shutting-down',
     since: editor.now,
@@ -220,10 +220,10 @@ function stopGuestsThenHost(editor: OutageEditor, host: HostProgress): void {
  * runtime gets too short. Once mains power is back, only the update's own deadlines limit the delay.
  */
 function isWaitingForUpgrade(editor: OutageEditor, host: HostProgress): boolean {
-  const run = findInstallingUpdate(editor.state, host.host)
+  const run = findUpdateInstallingPackages(editor.state, host.host)
   return (
     run !== undefined &&
-    !isBatteryTooShortToWait(editor, host) &&
+    !isBatteryTooLowToWait(editor, host) &&
     (isShutdownWarranted(editor, host) || !hasUpdateStopped(run))
   )
 }
@@ -239,7 +239,7 @@ function describeGuestOutcome(editor: OutageEditor, { host }: HostProgress): str
  * Marks the host's shutdown stage as irreversible, so that it completes even if mains power returns. If the cluster's
  * nodes must shut down together, the stages of all those nodes are marked.
  */
-function commitStage(editor: OutageEditor, host: HostProgress): void {
+function markStageIrreversible(editor: OutageEditor, host: HostProgress): void {
   const stages = mustShutDownTogether(editor, host)
     ? hostsStillToShutDown(editor, host).map(({ stage }) => stage)
     : [host.stage]
@@ -287,9 +287,12 @@ function isNextToShutDown(editor: OutageEditor, host: HostProgress): boolean {
 
 function isBatteryAlmostEmpty(editor: OutageEditor, host: HostProgress): boolean {
   const { state, policy, outage, now } = editor
-  if (findShutdownUrgency(state, policy, outage, host.hostPlan, now) === undefined) return false
+  if (findUrgentShutdownReason(state, policy, outage, host.hostPlan, now) === undefined) return false
   const runtimeMs = computeHostBattery(state, policy, outage, host.hostPlan, now)?.runtimeMs
-  return runtimeMs !== undefined && runtimeMs < (measuredMs(state, nodeDurationKey(host.host)) ?? policy.nodeDownMs)
+  return (
+    runtimeMs !== undefined &&
+    runtimeMs < (longestRecentDurationMs(state, nodeDurationKey(host.host)) ?? policy.nodeDownMs)
+  )
 }
 
 /** Reports whether all other hosts that have to shut down have done so. */
@@ -308,7 +311,7 @@ function isLastHostToShutDown(editor: OutageEditor, current: HostProgress): bool
 function waitForHostOff(editor: OutageEditor, host: HostProgress): void {
   if (isVerifiedOff(editor.state, host.host, editor.now)) return recordHostOff(editor, host)
   const from = host.shutdownAt ?? host.since
-  const validity = currentShutdownValidity(editor, host)
+  const validity = getShutdownDecisionStatus(editor, host)
   if (validity === 'booted') return recordHostRebooted(editor, host)
   const { nodeDeadlineMs } = editor.policy
   const remainingMs = nodeDeadlineMs - elapsedMs(from, editor.now)
@@ -338,7 +341,7 @@ function recordHostOff(editor: OutageEditor, host: HostProgress): void {
 function recordShutdownOverdue(editor: OutageEditor, host: HostProgress, from: Instant): void {
   editor.setHost(host.host, { step: 'not-off', since: editor.now })
   const errorNote =
-    host.attempt.lastError === undefined ? '' : ` The command failed: ${asClause(host.attempt.lastError)}.`
+    host.attempt.lastError === undefined ? '' : ` The command failed: ${stripFinalPeriod(host.attempt.lastError)}.`
   const detail = host.hostPlan.shutdownBy.length === 0 ? ' No shutdown method is configured for it.' : errorNote
   editor.report(
     'power-node-not-off',
@@ -355,12 +358,12 @@ function sendShutdownCommand(editor: OutageEditor, host: HostProgress): void {
   const { attempt, hostPlan } = host
   const methods = hostPlan.shutdownBy
   if (methods.length === 0 || !mayRetry(editor.draft, attempt)) return
-  if (currentShutdownValidity(editor, host) !== 'applies' || mayBeBooting(editor, host)) return
+  if (getShutdownDecisionStatus(editor, host) !== 'applies' || mayBeBooting(editor, host)) return
   const isRetry = attempt.taken === true || attempt.attempts > 0
   if (isRetry && !isShutdownWarranted(editor, host) && (attempt.taken === true || !isSameBoot(host, editor.now))) return
   const by = methods[Math.floor(attempt.attempts / ATTEMPTS_PER_METHOD) % methods.length] ?? 'api'
   const action = { do: 'shutdown-node', cluster: host.cluster, node: host.node, host: host.host, by } as const
-  editor.setHost(host.host, { attempt: sendPlanAction(editor.draft, attempt, action, SHUTDOWN_ACTION_TIMEOUT_MS) })
+  editor.setHost(host.host, { attempt: sendPowerPlanAction(editor.draft, attempt, action, SHUTDOWN_ACTION_TIMEOUT_MS) })
 }
 
 function isShutdownWarranted({ state, policy, outage, now }: OutageEditor, host: HostProgress): boolean {
@@ -377,7 +380,7 @@ function shutDownAgainIfRestarted(editor: OutageEditor, host: HostProgress): voi
   const { state, policy, outage, now } = editor
   if (offAt === undefined || computeHostBattery(state, policy, outage, host.hostPlan, now) === undefined) return
   // If the UPS is not responding and a host boots, mains power has probably returned.
-  if (!isBatteryReported(editor, host)) return
+  if (!isUpsReportingOutage(editor, host)) return
   const repliedAt = lastReplyAt(editor.state, host.host)
   if (repliedAt === undefined || elapsedMs(offAt, repliedAt) < LATE_REPLY_MARGIN_MS) return
   // A host that was starting when mains failed again keeps running until its stage begins.

@@ -21,7 +21,7 @@ const UNMETERED_START_GAP_MS = 60_000
 const BOOT_POWER_RATIO = 1.5
 const MAX_UPS_LOAD_PERCENT = 85
 const LOAD_RECHECK_MS = 15_000
-const CYCLE_BUSY_RETRY_MS = 5_000
+const POWER_CYCLE_RECHECK_MS = 5_000
 /**
  * A host's start is delayed by this much for each earlier attempt. This lets hosts with fewer attempts go first,
  * because a host that was already tried may just be booting slowly.
@@ -31,7 +31,7 @@ const DELAY_PER_ATTEMPT_MS = 5_000
  * If a node confirms a Wake-on-LAN request within this time, the packet is assumed to have been sent at the time of the
  * request.
  */
-const QUICK_CONFIRMATION_MS = 5_000
+const WAKE_CONFIRMATION_WINDOW_MS = 5_000
 /** A battery whose charge fell this low may have run out between two polls. */
 const EMPTY_BATTERY_PERCENT = 5
 
@@ -45,12 +45,12 @@ export function msUntilUpsesHaveCapacity(edit: OutageEditor, host: HostProgress)
 }
 
 function msUntilUpsHasCapacity(edit: OutageEditor, host: HostProgress, unit: string): number {
-  const { hostCount = 1, startedHosts = [] } = hostStartsByUps(edit.outage.hosts).get(unit) ?? {}
+  const { hostCount = 1, startedHosts = [] } = startupProgressByUps(edit.outage.hosts).get(unit) ?? {}
   const others = startedHosts.filter((other) => other.host !== host.host)
   const load = getUpsLoadPercent(edit.state, edit.policy, unit, edit.now)
   // A power cycle starts the host only after the outlet's off time has passed.
   const pauseMs = host.hostPlan.startBy[host.startMethodIndex ?? 0] === 'outlet' ? edit.policy.outletHoldMs : 0
-  const gapMs = Math.max(...others.map((other) => remainingGapMs(edit, other, load))) - pauseMs
+  const gapMs = Math.max(...others.map((other) => remainingStartDelayMs(edit, other, load))) - pauseMs
   const waitMs = gapMs + host.attempt.attempts * DELAY_PER_ATTEMPT_MS
   if (waitMs > 0) return waitMs
   if (load === undefined) return 0
@@ -60,34 +60,39 @@ function msUntilUpsHasCapacity(edit: OutageEditor, host: HostProgress, unit: str
   return isAnyBooting && load + BOOT_POWER_RATIO * expectedLoadPercent > MAX_UPS_LOAD_PERCENT ? LOAD_RECHECK_MS : 0
 }
 
-type UpsHostStarts = { readonly hostCount: number; readonly startedHosts: readonly HostProgress[] }
+type UpsStartupProgress = { readonly hostCount: number; readonly startedHosts: readonly HostProgress[] }
 
 /**
  * Returns each UPS's host count and recently started hosts. The started hosts determine how long the next start must
  * wait. Of the hosts that are already up, only the last one to start is included.
  */
-const hostStartsByUps = memoizeByIdentity((hosts: PowerOutage['hosts']): ReadonlyMap<string, UpsHostStarts> => {
-  const found = new Map<string, { hostCount: number; startedHosts: HostProgress[]; latestRunningHost?: HostProgress }>()
-  for (const host of Object.values(hosts)) {
-    for (const unit of host.hostPlan.units) {
-      const starts = found.get(unit) ?? { hostCount: 0, startedHosts: [] }
-      found.set(unit, starts)
-      starts.hostCount += 1
-      if (!isIdle(host)) {
-        if (hasStartAttempt(host) || host.switchedOnAt !== undefined) starts.startedHosts.push(host)
-      } else if (wasStartedLater(host, starts.latestRunningHost)) starts.latestRunningHost = host
+const startupProgressByUps = memoizeByIdentity(
+  (hosts: PowerOutage['hosts']): ReadonlyMap<string, UpsStartupProgress> => {
+    const found = new Map<
+      string,
+      { hostCount: number; startedHosts: HostProgress[]; latestRunningHost?: HostProgress }
+    >()
+    for (const host of Object.values(hosts)) {
+      for (const unit of host.hostPlan.units) {
+        const starts = found.get(unit) ?? { hostCount: 0, startedHosts: [] }
+        found.set(unit, starts)
+        starts.hostCount += 1
+        if (!isIdle(host)) {
+          if (hasStartAttempt(host) || host.switchedOnAt !== undefined) starts.startedHosts.push(host)
+        } else if (wasStartedLater(host, starts.latestRunningHost)) starts.latestRunningHost = host
+      }
     }
-  }
-  return new Map(
-    [...found].map(([unit, { hostCount, startedHosts, latestRunningHost }]) => [
-      unit,
-      {
-        hostCount,
-        startedHosts: latestRunningHost === undefined ? startedHosts : [...startedHosts, latestRunningHost],
-      },
-    ]),
-  )
-})
+    return new Map(
+      [...found].map(([unit, { hostCount, startedHosts, latestRunningHost }]) => [
+        unit,
+        {
+          hostCount,
+          startedHosts: latestRunningHost === undefined ? startedHosts : [...startedHosts, latestRunningHost],
+        },
+      ]),
+    )
+  },
+)
 
 function wasStartedLater({ switchedOnAt }: HostProgress, other: HostProgress | undefined): boolean {
   if (switchedOnAt === undefined) return false
@@ -98,7 +103,7 @@ function wasStartedLater({ switchedOnAt }: HostProgress, other: HostProgress | u
  * Returns how long other hosts must still wait after this host was switched on, or a negative value if the delay has
  * passed. Once the host is up, it has finished its POST, so the shorter `START_GAP_MS` always applies.
  */
-function remainingGapMs(edit: OutageEditor, host: HostProgress, load: number | undefined): number {
+function remainingStartDelayMs(edit: OutageEditor, host: HostProgress, load: number | undefined): number {
   const at = switchedOnAt(edit, host)
   if (at === undefined) return Number.NEGATIVE_INFINITY
   return (load === undefined && !isIdle(host) ? UNMETERED_START_GAP_MS : START_GAP_MS) - elapsedMs(at, edit.now)
@@ -145,7 +150,7 @@ export function lastPowerOnSentAt({ outlets }: PowerOperation): Instant | undefi
  */
 export function wakePacketSentAt({ hostPlan, attempt }: HostProgress, now: Instant): Instant {
   const { askedAt = now } = attempt
-  return hostPlan.mac !== undefined || elapsedMs(askedAt, now) <= QUICK_CONFIRMATION_MS ? askedAt : now
+  return hostPlan.mac !== undefined || elapsedMs(askedAt, now) <= WAKE_CONFIRMATION_WINDOW_MS ? askedAt : now
 }
 
 /**
@@ -153,7 +158,7 @@ export function wakePacketSentAt({ hostPlan, attempt }: HostProgress, now: Insta
  * time, so that a misconfigured outlet is noticed. The wait is shorter if the host is already off, because a power
  * cycle cannot harm it. In that case, the wait ends as soon as the previously cycled host has power again.
  */
-export function msUntilOutletMayCycle(
+export function msUntilPowerCycleAllowed(
   { state, now }: OutageEditor,
   host: HostProgress,
   policy: HostPolicy | undefined,
@@ -169,7 +174,7 @@ export function msUntilOutletMayCycle(
   const lastCycleEndedAt = getMeta(state).lastCycleEndedAt
   const spacingMs =
     isOff || lastCycleEndedAt === undefined ? 0 : state.policy.cycleSpacingMs - elapsedMs(lastCycleEndedAt, now)
-  return isBusy || isPlanned ? Math.max(CYCLE_BUSY_RETRY_MS, spacingMs) : Math.max(0, spacingMs)
+  return isBusy || isPlanned ? Math.max(POWER_CYCLE_RECHECK_MS, spacingMs) : Math.max(0, spacingMs)
 }
 
 /** Reports whether the host has had power ever since its shutdown, in which case its firmware will not start it. */

@@ -1,5 +1,5 @@
-import { INITIAL_ATTEMPT, isInFlight, mayRetry, sendPlanAction } from '../../actions/attempt.ts'
-import { asClause, formatDurationText } from '../../format.ts'
+import { INITIAL_ATTEMPT, isInFlight, mayRetry, sendPowerPlanAction } from '../../actions/attempt.ts'
+import { formatDurationText, stripFinalPeriod } from '../../format.ts'
 import { createRequest, endRequest } from '../../power/requests.ts'
 import { isShutdownOver } from '../../queries/plan-progress.ts'
 import { findUpsUnitPolicy, getPowerSource, hasFreshStatus } from '../../queries/supply.ts'
@@ -10,15 +10,15 @@ import type { State } from '../../state/types.ts'
 import type { UpsHostPolicy } from '../../state/ups-policy.ts'
 import { addMs, elapsedMs, type Instant } from '../../time.ts'
 import type { OutageEditor } from '../outage-editor.ts'
-import { bootDurationKey, measuredMs, recordDuration } from '../timing/measured-durations.ts'
+import { bootDurationKey, longestRecentDurationMs, recordDuration } from '../timing/measured-durations.ts'
 import {
   findHostPowerCycle,
   hadUninterruptedPower,
   lastPowerOnSentAt,
-  msUntilOutletMayCycle,
+  msUntilPowerCycleAllowed,
   msUntilUpsesHaveCapacity,
 } from './start-pacing.ts'
-import { drawsOnlyStandby, hasRepliedSince, isVerifiedOff, probeHostNow } from './verify-off.ts'
+import { drawsOnlyStandbyPower, hasRepliedSince, isVerifiedOff, probeHostNow } from './verify-off.ts'
 
 const WAKE_ACTION_TIMEOUT_MS = 20_000
 /** The interval at which a Wake-on-LAN packet is resent. */
@@ -70,7 +70,7 @@ export function hasStartTimedOut(
 
 /** Returns how long a host may take to boot before the next start method is tried. */
 function bootTimeoutMs(editor: OutageEditor, host: string): number {
-  return Math.max(editor.policy.bootPatienceMs, 2 * (measuredMs(editor.state, bootDurationKey(host)) ?? 0))
+  return Math.max(editor.policy.bootPatienceMs, 2 * (longestRecentDurationMs(editor.state, bootDurationKey(host)) ?? 0))
 }
 
 function stepHost(editor: OutageEditor, name: string): void {
@@ -133,7 +133,7 @@ function continueHostStart(editor: OutageEditor, host: HostProgress): void {
   }
   editor.draft.scheduleWakeIn(remainingMs)
   if (method === 'wake') wakeHost(editor, current)
-  else if (method === 'outlet') powerCycleToStart(editor, current, startMethodSince)
+  else if (method === 'outlet') startHostByPowerCycle(editor, current, startMethodSince)
 }
 
 function startMethodTimeoutMs(
@@ -143,7 +143,7 @@ function startMethodTimeoutMs(
 ): number {
   const { host } = current
   if (method === 'firmware') return firmwareStartTimeoutMs(editor, current)
-  if (method === 'wake' && drawsOnlyStandby(editor.state, host, editor.now)) return WAKE_TIMEOUT_MS
+  if (method === 'wake' && drawsOnlyStandbyPower(editor.state, host, editor.now)) return WAKE_TIMEOUT_MS
   return bootTimeoutMs(editor, host)
 }
 
@@ -156,9 +156,9 @@ function firmwareStartTimeoutMs(editor: OutageEditor, host: HostProgress): numbe
   const { firmwareWaitMs, bootPatienceMs } = editor.policy
   const nextMethod = host.hostPlan.startBy[(host.startMethodIndex ?? 0) + 1]
   const isSeenOff =
-    nextMethod !== 'outlet' || host.offAt === undefined || drawsOnlyStandby(editor.state, host.host, editor.now)
+    nextMethod !== 'outlet' || host.offAt === undefined || drawsOnlyStandbyPower(editor.state, host.host, editor.now)
   if (nextMethod !== undefined && isSeenOff) return firmwareWaitMs
-  const measuredBootMs = measuredMs(editor.state, bootDurationKey(host.host))
+  const measuredBootMs = longestRecentDurationMs(editor.state, bootDurationKey(host.host))
   return Math.max(firmwareWaitMs, measuredBootMs === undefined ? bootPatienceMs : 2 * measuredBootMs)
 }
 
@@ -203,7 +203,7 @@ function backOffAfterFailedStart(editor: OutageEditor, host: HostProgress): void
       host.startBegunAt === undefined ? '' : ` after ${formatDurationText(elapsedMs(host.startBegunAt, editor.now))}`
     const reason =
       host.hostPlan.startBy.length === 0 ? 'no start method is configured' : 'all start methods have been tried'
-    const errorSuffix = host.attempt.lastError === undefined ? '' : ` (${asClause(host.attempt.lastError)})`
+    const errorSuffix = host.attempt.lastError === undefined ? '' : ` (${stripFinalPeriod(host.attempt.lastError)})`
     editor.report(
       'power-node-not-back',
       `${host.host} has not come back${durationSuffix}: ${reason}${errorSuffix}. Start it manually.`,
@@ -238,7 +238,7 @@ function wakeHost(editor: OutageEditor, host: HostProgress): void {
     host: host.host,
     mac: hostPlan.mac,
   } as const
-  const attempt = sendPlanAction(editor.draft, host.attempt, action, WAKE_ACTION_TIMEOUT_MS)
+  const attempt = sendPowerPlanAction(editor.draft, host.attempt, action, WAKE_ACTION_TIMEOUT_MS)
   editor.draft.scheduleWakeIn(WAKE_RETRY_MS)
   editor.setHost(host.host, { attempt, ...(mayHaveBeenWoken(editor, host) ? {} : { startMethodSince: editor.now }) })
 }
@@ -255,7 +255,7 @@ function mayHaveBeenWoken(
   return (
     attempt.attempts > 1 ||
     hostPlan.startBy[(startMethodIndex ?? 0) + 1] !== undefined ||
-    !drawsOnlyStandby(state, host, now)
+    !drawsOnlyStandbyPower(state, host, now)
   )
 }
 
@@ -264,14 +264,14 @@ function mayHaveBeenWoken(
  * interrupted. Hosts are cycled one at a time, and only once per pass through their start methods. A power cycle that
  * was cancelled before cutting power is requested again.
  */
-function powerCycleToStart(editor: OutageEditor, host: HostProgress, startMethodSince: Instant): void {
+function startHostByPowerCycle(editor: OutageEditor, host: HostProgress, startMethodSince: Instant): void {
   const { state, now, policy } = editor
   recordPowerOnTime(editor, host)
   const config = findHostPolicy(state, host.host)
   const graceEndsAt = state.hosts[host.host]?.bootGraceUntil
   const wasCycled = graceEndsAt !== undefined && elapsedMs(startMethodSince, graceEndsAt) > (config?.bootGraceMs ?? 0)
   if (wasCycled || listUpsCycleRequests(editor, host.host).length > 0 || !mayRetry(editor.draft, host.attempt)) return
-  const waitMs = Math.max(msUntilOutletMayCycle(editor, host, config), msUntilHostMayStart(editor, host))
+  const waitMs = Math.max(msUntilPowerCycleAllowed(editor, host, config), msUntilHostMayStart(editor, host))
   if (waitMs > 0) return waitForTurn(editor, host, waitMs)
   // A host that is down but was never verified off is assumed to be hung, so it is power-cycled even if it still draws
   // power.

@@ -28,10 +28,10 @@ export function lastReplyAt(state: State, host: string): Instant | undefined {
 
 /** Returns the host's boot time, as calculated from its uptime, and the time at which the uptime was read. */
 export function getBootTime(state: State, host: string): NonNullable<ClusterPeerStatus['boots']>[string] | undefined {
-  return findPeersView(state, host)?.boots?.[host]
+  return findClusterPeerStatus(state, host)?.boots?.[host]
 }
 
-function findPeersView(state: State, host: string): ClusterPeerStatus | undefined {
+function findClusterPeerStatus(state: State, host: string): ClusterPeerStatus | undefined {
   const policy = state.policy.hosts.find(({ name }) => name === host)
   return policy === undefined ? undefined : getClusterFeeds(state).peers[policy.cluster]
 }
@@ -80,7 +80,7 @@ function awaitsFirstReading(state: State, host: string, refs: readonly DeviceRef
  * case the host is still running, and only the watchdog cannot reach it.
  */
 function isStillClusterMember(state: State, host: string, now: Instant): boolean {
-  const view = findPeersView(state, host)
+  const view = findClusterPeerStatus(state, host)
   if (view?.quorate !== true || !view.members.includes(host) || elapsedMs(view.at, now) > MAX_EVIDENCE_AGE_MS)
     return false
   const repliedAt = lastReplyAt(state, host)
@@ -92,14 +92,14 @@ function isStillClusterMember(state: State, host: string, now: Instant): boolean
  * up.
  */
 function isRebooting(state: State, host: string, now: Instant): boolean {
-  const stop = findPeersView(state, host)?.cleanStops[host]
+  const stop = findClusterPeerStatus(state, host)?.cleanStops[host]
   if (stop?.kind !== 'rebooting' || elapsedMs(stop.at, now) > (state.policy.ups?.bootPatienceMs ?? 0)) return false
   const orderedAt = activePowerOutage(state)?.hosts[host]?.shutdownAt
   return orderedAt === undefined || elapsedMs(stop.at, orderedAt) > 0
 }
 
 /** Reports whether the host's meters show only standby power. Returns false if it has no meter. */
-export function drawsOnlyStandby(state: State, host: string, now: Instant): boolean {
+export function drawsOnlyStandbyPower(state: State, host: string, now: Instant): boolean {
   const policy = state.policy.hosts.find(({ name }) => name === host)
   return (
     policy !== undefined &&

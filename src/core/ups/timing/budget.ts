@@ -5,7 +5,7 @@ import type { State } from '../../state/types.ts'
 import type { StagePolicy, UpsHostPolicy, UpsPolicy } from '../../state/ups-policy.ts'
 import { groupByShutdownOrder, runningGuestsOfHost } from '../guests/progress.ts'
 import { countRemainingVotes } from '../ha/quorum.ts'
-import { guestDurationKey, measuredMs, nodeDurationKey } from './measured-durations.ts'
+import { guestDurationKey, longestRecentDurationMs, nodeDurationKey } from './measured-durations.ts'
 
 /** The time allowed for disarming HA and setting the Ceph flag. */
 export const HA_RELEASE_MS = 30_000
@@ -127,7 +127,7 @@ function computeEstimate(state: State, policy: UpsPolicy, hostPlan: UpsHostPolic
   for (const group of groupByShutdownOrder(guests.map(({ guest }) => guest))) {
     const times = group.map(({ guest, downMs }) => {
       const cluster = guests.find((entry) => entry.guest.guest === guest)?.cluster ?? ''
-      const measuredGuestMs = measuredMs(state, guestDurationKey(cluster, guest))
+      const measuredGuestMs = longestRecentDurationMs(state, guestDurationKey(cluster, guest))
       if (measuredGuestMs === undefined) learned = false
       return measuredGuestMs ?? downMs ?? policy.guestDownMs
     })
@@ -138,7 +138,7 @@ function computeEstimate(state: State, policy: UpsPolicy, hostPlan: UpsHostPolic
     .filter(({ guest }) => guest.locked)
     .map(({ guest }) => guest.downMs ?? policy.guestDownMs)
   guestsMs = Math.max(guestsMs, ...lockedTimeoutsMs)
-  const measuredNodeMs = measuredMs(state, nodeDurationKey(hostPlan.host))
+  const measuredNodeMs = longestRecentDurationMs(state, nodeDurationKey(hostPlan.host))
   if (measuredNodeMs === undefined) learned = false
   return {
     host: hostPlan.host,

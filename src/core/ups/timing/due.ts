@@ -3,7 +3,7 @@ import type { HostProgress, PowerOutage, StageProgress } from '../../state/featu
 import type { State } from '../../state/types.ts'
 import type { UpsPolicy } from '../../state/ups-policy.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
-import { type BatteryStatus, computeHostBattery, findShutdownUrgency } from '../battery/runtime.ts'
+import { type BatteryStatus, computeHostBattery, findUrgentShutdownReason } from '../battery/runtime.ts'
 import { estimateHostShutdown, HA_RELEASE_MS, lrmWaitMs, stageDurationMs } from './budget.ts'
 
 /**
@@ -13,13 +13,13 @@ import { estimateHostShutdown, HA_RELEASE_MS, lrmWaitMs, stageDurationMs } from 
  */
 const MIN_EARLY_START_WINDOW_MS = 2 * 60_000
 
-export type DueReason = {
+export type StageStartReason = {
   readonly triggerCode: 'time' | 'charge' | 'runtime' | 'budget' | 'low-battery' | 'forced-shutdown'
   readonly sentence: string
 }
 
 /** The inputs for deciding whether a stage is due for one host on battery. */
-export type StageDueInput = {
+export type StageTimingInput = {
   readonly state: State
   readonly policy: UpsPolicy
   readonly outage: PowerOutage
@@ -28,14 +28,14 @@ export type StageDueInput = {
 }
 
 /** Returns why a stage is due for this host, or undefined if it is not due or the host is not on battery. */
-export function stageDueReason(input: StageDueInput, index: number): DueReason | undefined {
+export function findStageStartReason(input: StageTimingInput, index: number): StageStartReason | undefined {
   const { outage, host, policy, state, now } = input
   const stage = outage.stages[index]
   const battery = computeHostBattery(state, policy, outage, host.hostPlan, now)
-  const urgency = findShutdownUrgency(state, policy, outage, host.hostPlan, now)
+  const urgency = findUrgentShutdownReason(state, policy, outage, host.hostPlan, now)
   if (urgency !== undefined) return urgency
   if (stage === undefined || battery === undefined) return undefined
-  return triggerDueReason(stage, battery) ?? budgetDueReason(input, index, battery)
+  return checkStageThresholds(stage, battery) ?? checkRuntimeBudget(input, index, battery)
 }
 
 /** Returns the time on battery after which a stage is due, or undefined if it has no time trigger. */
@@ -43,7 +43,7 @@ export function stageTriggerMs({ plan, postponedToMs }: StageProgress): number |
   return postponedToMs ?? plan.afterMs
 }
 
-function triggerDueReason(stage: StageProgress, battery: BatteryStatus): DueReason | undefined {
+function checkStageThresholds(stage: StageProgress, battery: BatteryStatus): StageStartReason | undefined {
   const { plan } = stage
   const { onBatteryMs, chargePercent, runtimeMs } = battery
   if (onBatteryMs >= (stageTriggerMs(stage) ?? Number.POSITIVE_INFINITY)) {
@@ -59,7 +59,11 @@ function triggerDueReason(stage: StageProgress, battery: BatteryStatus): DueReas
 }
 
 /** Returns a reason to begin the stage if the battery would otherwise not last for the rest of the shutdown. */
-function budgetDueReason(input: StageDueInput, index: number, { runtimeMs }: BatteryStatus): DueReason | undefined {
+function checkRuntimeBudget(
+  input: StageTimingInput,
+  index: number,
+  { runtimeMs }: BatteryStatus,
+): StageStartReason | undefined {
   if (runtimeMs === undefined) return undefined
   const { marginMs } = input.policy
   const needMs = remainingShutdownMs(input, index)
@@ -83,21 +87,25 @@ function budgetDueReason(input: StageDueInput, index: number, { runtimeMs }: Bat
  * Estimates when a stage will be due, for display only. Returns infinity if the UPS reports too little data for an
  * estimate, and undefined if the host is not on battery.
  */
-function msUntilStageDue(input: StageDueInput, index: number): number | undefined {
-  if (stageDueReason(input, index) !== undefined) return 0
+function msUntilStageDue(input: StageTimingInput, index: number): number | undefined {
+  if (findStageStartReason(input, index) !== undefined) return 0
   const { outage, host, policy, state, now } = input
   const stage = outage.stages[index]
   const battery = computeHostBattery(state, policy, outage, host.hostPlan, now)
   if (stage === undefined || battery === undefined) return undefined
   const byTimeMs = (stageTriggerMs(stage) ?? Number.POSITIVE_INFINITY) - battery.onBatteryMs
-  return Math.min(byTimeMs, msUntilDueByBattery(input, index, battery))
+  return Math.min(byTimeMs, msUntilBatteryThreshold(input, index, battery))
 }
 
 /**
  * Estimates the time until the battery level triggers a stage. A stage is triggered by its charge or runtime threshold,
  * or when just enough runtime is left to finish the shutdown.
  */
-function msUntilDueByBattery(input: StageDueInput, index: number, { chargePercent, runtimeMs }: BatteryStatus): number {
+function msUntilBatteryThreshold(
+  input: StageTimingInput,
+  index: number,
+  { chargePercent, runtimeMs }: BatteryStatus,
+): number {
   const { outage, policy } = input
   const plan = outage.stages[index]?.plan
   if (plan === undefined || runtimeMs === undefined) return Number.POSITIVE_INFINITY
@@ -118,7 +126,7 @@ function msUntilDueByBattery(input: StageDueInput, index: number, { chargePercen
  * Returns how long a stage can still be postponed, or 0 if the runtime is unknown. The shutdown must finish before the
  * UPS reports a low battery, because upsmon then forces a shutdown and cuts the power.
  */
-export function spareRuntimeMs(input: StageDueInput, index: number): number {
+export function spareRuntimeMs(input: StageTimingInput, index: number): number {
   const { outage, host, policy, state, now } = input
   const battery = computeHostBattery(state, policy, outage, host.hostPlan, now)
   if (battery?.runtimeMs === undefined) return 0
@@ -132,7 +140,7 @@ export function spareRuntimeMs(input: StageDueInput, index: number): number {
     remainingShutdownMs(input, index) +
     remainingLrmWaitMs(input, index) +
     policy.marginMs
-  return Math.min(runtimeMs - reservedMs, msUntilDueByBattery(input, index, battery))
+  return Math.min(runtimeMs - reservedMs, msUntilBatteryThreshold(input, index, battery))
 }
 
 /**
@@ -142,7 +150,7 @@ export function spareRuntimeMs(input: StageDueInput, index: number): number {
 export type UpcomingStage = {
   readonly index: number
   readonly stage: StageProgress
-  readonly queries: readonly StageDueInput[]
+  readonly queries: readonly StageTimingInput[]
   /** The time until the stage is due, for a countdown. */
   readonly dueInMs: number
 }
@@ -175,14 +183,14 @@ export function upcomingStages(state: State, outage: PowerOutage, now: Instant):
  * Reports whether there is no time to spare: the shutdown is urgent, or finishing it needs all the remaining battery
  * runtime.
  */
-export function isOutOfBudget(input: StageDueInput, index: number): boolean {
+export function hasNoSpareRuntime(input: StageTimingInput, index: number): boolean {
   const { state, policy, outage, host, now } = input
-  if (findShutdownUrgency(state, policy, outage, host.hostPlan, now) !== undefined) return true
+  if (findUrgentShutdownReason(state, policy, outage, host.hostPlan, now) !== undefined) return true
   const runtimeMs = computeHostBattery(state, policy, outage, host.hostPlan, now)?.runtimeMs
   return runtimeMs !== undefined && runtimeMs <= remainingShutdownMs(input, index) + policy.marginMs
 }
 
-function remainingLrmWaitMs({ state, outage, host, now }: StageDueInput, index: number): number {
+function remainingLrmWaitMs({ state, outage, host, now }: StageTimingInput, index: number): number {
   const plans = outage.stages.map(({ plan }) => plan)
   const { ha, haFollowedAt } = outage.clusters[host.cluster] ?? {}
   if (ha === 'refused') return 0
@@ -194,7 +202,7 @@ function remainingLrmWaitMs({ state, outage, host, now }: StageDueInput, index: 
  * Returns the time needed to run the stage at `index` and all later stages. Only hosts that share a UPS with `host` are
  * included.
  */
-function remainingShutdownMs({ state, policy, outage, host }: StageDueInput, index: number): number {
+function remainingShutdownMs({ state, policy, outage, host }: StageTimingInput, index: number): number {
   let needMs = HA_RELEASE_MS
   for (let stageIndex = index; stageIndex < outage.stages.length; stageIndex += 1) {
     const estimates = Object.values(outage.hosts)

@@ -13,7 +13,7 @@ export function recordDuration(draft: Draft, key: string, tookMs: number): void 
  * Returns the longest of the recent measurements for `key`, or undefined if there are none. The maximum is used because
  * the battery could run out if a shutdown takes longer than estimated.
  */
-export function measuredMs(state: State, key: string): number | undefined {
+export function longestRecentDurationMs(state: State, key: string): number | undefined {
   const took = state.learnedTimes[key]?.tookMs
   return took === undefined || took.length === 0 ? undefined : Math.max(...took)
 }

@@ -5,9 +5,9 @@ import type { PowerOutage, StageProgress } from '../../state/features/ups.ts'
 import { getClusterFeeds, getRoundState } from '../../state/initial.ts'
 import type { State } from '../../state/types.ts'
 import { elapsedMs, type Instant } from '../../time.ts'
-import { computeHostBattery, dischargingUpses, findShutdownUrgency } from '../battery/runtime.ts'
+import { computeHostBattery, dischargingUpses, findUrgentShutdownReason } from '../battery/runtime.ts'
 import type { OutageEditor } from '../outage-editor.ts'
-import { type StageDueInput, spareRuntimeMs, stageTriggerMs, type UpcomingStage, upcomingStages } from './due.ts'
+import { type StageTimingInput, spareRuntimeMs, stageTriggerMs, type UpcomingStage, upcomingStages } from './due.ts'
 
 /**
  * How long to wait for the cluster's guest list after a watchdog restart or a change of leader. If the list is still
@@ -38,7 +38,7 @@ export function computePostponement(
   requestedMs: number,
 ): Result<Postponement, CodedFailure> {
   const upcoming = upcomingStages(state, outage, now)
-  const refusal = refusalIfStageInProgress(outage) ?? refusalIfBatteryUnreliable(upcoming, true)
+  const refusal = checkNoStageInProgress(outage) ?? checkSafeToPostpone(upcoming, true)
   if (refusal !== undefined) return refusal
   const timedStages = upcoming.flatMap(({ index, stage, queries }) => {
     const onBatteryMs = Math.max(...queries.map(timeOnBatteryMs))
@@ -76,15 +76,15 @@ export function reviewPostponement(edit: OutageEditor): void {
   const begunStage = postponed.find(({ begunAt }) => begunAt !== undefined)
   const refusal =
     begunStage === undefined
-      ? (refusalIfStageInProgress(outage) ?? refusalIfBatteryUnreliable(upcoming, false))
-      : stageBegunFailure(begunStage)
+      ? (checkNoStageInProgress(outage) ?? checkSafeToPostpone(upcoming, false))
+      : stageAlreadyStartedFailure(begunStage)
   if (refusal === undefined && maxDelayMs(upcoming) > 0) return
   edit.set({ stages: outage.stages.map(({ postponedToMs: _ended, ...stage }) => stage) })
   const reason = refusal?.sentence ?? 'There is not enough battery left to wait any longer.'
   edit.report('power-postponement-ended', `The postponement of stage ${first.name} has ended. ${reason}`)
 }
 
-function stageBegunFailure({ name }: StageProgress): CodedFailure {
+function stageAlreadyStartedFailure({ name }: StageProgress): CodedFailure {
   return failure('stage-begun', `Stage ${name} has begun.`)
 }
 
@@ -92,9 +92,9 @@ function stageBegunFailure({ name }: StageProgress): CodedFailure {
  * Returns a failure if a stage is in progress. In dry-run mode, a stage is only reported and never finishes, so it is
  * not considered to be in progress.
  */
-function refusalIfStageInProgress({ stages, dryRun }: PowerOutage): CodedFailure | undefined {
+function checkNoStageInProgress({ stages, dryRun }: PowerOutage): CodedFailure | undefined {
   const stage = stages.find(({ begunAt, finishedAt }) => begunAt !== undefined && finishedAt === undefined)
-  return stage === undefined || dryRun ? undefined : stageBegunFailure(stage)
+  return stage === undefined || dryRun ? undefined : stageAlreadyStartedFailure(stage)
 }
 
 /**
@@ -102,9 +102,9 @@ function refusalIfStageInProgress({ stages, dryRun }: PowerOutage): CodedFailure
  * new postponement requires fresh data. An existing postponement is kept while the watchdog fetches that data after a
  * restart or a change of leader.
  */
-function refusalIfBatteryUnreliable(upcoming: readonly UpcomingStage[], isNew: boolean): CodedFailure | undefined {
+function checkSafeToPostpone(upcoming: readonly UpcomingStage[], isNew: boolean): CodedFailure | undefined {
   for (const { state, policy, outage, host, now } of upcoming.flatMap(({ queries }) => queries)) {
-    const urgency = findShutdownUrgency(state, policy, outage, host.hostPlan, now)
+    const urgency = findUrgentShutdownReason(state, policy, outage, host.hostPlan, now)
     if (urgency !== undefined)
       return failure(urgency.triggerCode, `The shutdown cannot be postponed: ${urgency.sentence}.`)
     for (const row of dischargingUpses(state, policy, host.hostPlan, now)) {
@@ -137,7 +137,7 @@ function maxDelayMs(upcoming: readonly UpcomingStage[]): number {
   return Math.min(...upcoming.flatMap(({ index, queries }) => queries.map((input) => spareRuntimeMs(input, index))))
 }
 
-function timeOnBatteryMs({ state, policy, outage, host, now }: StageDueInput): number {
+function timeOnBatteryMs({ state, policy, outage, host, now }: StageTimingInput): number {
   return computeHostBattery(state, policy, outage, host.hostPlan, now)?.onBatteryMs ?? 0
 }
 

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
 import { tlsSchema } from '../../../io/tls/pinning.ts'
-import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
+import type { ChannelDriver, ShortUrlParseResult } from '../../../ports/notifier.ts'
 import type { InferSettings } from '../../../ports/settings.ts'
 import { serverUrlSchema, tryDecode } from '../addresses.ts'
 import { invalidShortUrl } from '../short-url.ts'
@@ -85,7 +85,7 @@ export const alertmanagerDriver = {
 } satisfies ChannelDriver<AlertmanagerSettings>
 
 /** Parses `alertmanager://user:password@host:9093/path`, which uses http, or `alertmanagers://`, which uses https. */
-export function fromUrl(url: URL): ShortUrlResult<AlertmanagerSettings> {
+export function fromUrl(url: URL): ShortUrlParseResult<AlertmanagerSettings> {
   if (url.search !== '' || url.hash !== '') return invalidShortUrl('the URL cannot have a query or a fragment')
   if (url.host === '') return invalidShortUrl('expected an Alertmanager hostname')
   const user = tryDecode(url.username)

@@ -1,13 +1,19 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { SecretMissing } from '../../../config/secret.ts'
+import { MissingSecretError } from '../../../config/secret.ts'
 import { parseJson, parseJsonObject } from '../../../core/json.ts'
 import { type HttpCall, type HttpFailure, type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
-import type { Notifier, ReadBackResult, SendOutcome, SendRequest, StatefulServer } from '../../../ports/notifier.ts'
+import type {
+  Notifier,
+  ReadBackResult,
+  SendOutcome,
+  SendRequest,
+  StatefulAlertServer,
+} from '../../../ports/notifier.ts'
 import {
   catchMissingSecret,
   failureFromStatus,
   noResponseFailure,
-  permanentIfAlreadyPlain,
+  preventRepeatedPlainTextRetry,
   redactedExcerpt,
   sendFailure,
 } from '../outcome.ts'
@@ -86,7 +92,7 @@ export class AlertmanagerNotifier implements Notifier {
       if (lists.some((alerts) => alerts !== undefined)) return { ok: true, found: false }
       return { ok: false, sentence: 'could not fetch the alerts from any Alertmanager' }
     } catch (error) {
-      if (error instanceof SecretMissing) return { ok: false, sentence: error.message }
+      if (error instanceof MissingSecretError) return { ok: false, sentence: error.message }
       throw error
     }
   }
@@ -177,14 +183,14 @@ const CLOCK_TOLERANCE_MS = 30_000
  * Timestamps are adjusted to the server's clock, which determines when an alert expires. For example, a Raspberry Pi
  * can be hours behind after booting offline. Without the adjustment, its alerts would expire on arrival.
  */
-class AlertmanagerServer implements StatefulServer {
+class AlertmanagerServer implements StatefulAlertServer {
   readonly name: string
   readonly #url: string
   readonly #settings: AlertmanagerSettings
   readonly #deps: AlertmanagerDeps
   readonly #closeSignal: AbortSignal
   #missedCount = 0
-  #lastError: StatefulServer['trouble']
+  #lastError: StatefulAlertServer['trouble']
   #pendingCount = 0
   #lastRequest: Promise<unknown> = Promise.resolve()
   #clockOffsetMs = 0
@@ -205,7 +211,7 @@ class AlertmanagerServer implements StatefulServer {
     return this.#missedCount
   }
 
-  get trouble(): StatefulServer['trouble'] {
+  get trouble(): StatefulAlertServer['trouble'] {
     return this.#lastError
   }
 
@@ -287,7 +293,10 @@ class AlertmanagerServer implements StatefulServer {
     if (!response.ok) return noResponseFailure(response)
     if (response.status === 200) return { ok: true }
     const { secrets } = buildCredentials(this.#settings)
-    return permanentIfAlreadyPlain(failureFromStatus(response, redactedExcerpt(response.text, secrets)), isPlainText)
+    return preventRepeatedPlainTextRetry(
+      failureFromStatus(response, redactedExcerpt(response.text, secrets)),
+      isPlainText,
+    )
   }
 }
 
@@ -299,7 +308,7 @@ function isCausedByAlert(
   return retryAdvice === 'plain' || (isPlainText && (code === 'rejected' || code === 'too-large'))
 }
 
-/** Returns the authorization header and the secrets in it. Throws `SecretMissing` if a secret is unreadable. */
+/** Returns the authorization header and the secrets in it. Throws `MissingSecretError` if a secret is unreadable. */
 function buildCredentials({ user, password, token }: AlertmanagerSettings): {
   readonly header: Record<string, string>
   readonly secrets: readonly string[]

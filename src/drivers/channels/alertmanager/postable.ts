@@ -41,9 +41,8 @@ export type PostOptions = {
 export function toPostableAlerts(message: Message, options: PostOptions): readonly PostableAlert[] {
   const { kind, key, severity } = message
   if (kind === 'drill')
-    return [drillOrTestAlert({ alertname: 'WatchdogDrill', drill_id: key, severity: 'drill' }, message, options)]
-  if (kind === 'test')
-    return [drillOrTestAlert({ alertname: 'WatchdogTest', test_id: key, severity }, message, options)]
+    return [buildTestAlert({ alertname: 'WatchdogDrill', drill_id: key, severity: 'drill' }, message, options)]
+  if (kind === 'test') return [buildTestAlert({ alertname: 'WatchdogTest', test_id: key, severity }, message, options)]
   return message.alerts.map((alert) => toPostableAlert(alert, message, options))
 }
 
@@ -55,7 +54,7 @@ export function toAlertIdentity({ labels }: PostableAlert): {
   return { alertname: labels.alertname ?? '', fingerprint: computeFingerprint(labels) }
 }
 
-function drillOrTestAlert(labels: Labels, { title, sender }: Message, { nowMs }: PostOptions): PostableAlert {
+function buildTestAlert(labels: Labels, { title, sender }: Message, { nowMs }: PostOptions): PostableAlert {
   const summary = `${oneLine(title)} (from ${oneLine(sender)})`
   return { labels, annotations: { summary }, startsAt: toIsoTime(nowMs), endsAt: toIsoTime(nowMs + NOTICE_DURATION_MS) }
 }
@@ -113,7 +112,7 @@ export function sanitizeLabels(labels: Labels): Record<string, string> {
   const nonEmptyLabels = Object.entries(labels).filter(([, value]) => value !== '')
   for (const [name, value] of nonEmptyLabels) if (isValidLabelName(name)) sanitized.set(name, value)
   for (const [name, value] of nonEmptyLabels)
-    if (!isValidLabelName(name)) sanitized.set(unusedName(sanitizeLabelName(name), sanitized), value)
+    if (!isValidLabelName(name)) sanitized.set(uniqueLabelName(sanitizeLabelName(name), sanitized), value)
   return Object.fromEntries(sanitized)
 }
 
@@ -127,7 +126,7 @@ function sanitizeLabelName(text: string): string {
 }
 
 /** Returns an unused name, so that no value is lost if two names are equal after sanitizing. */
-function unusedName(name: string, existingLabels: ReadonlyMap<string, string>): string {
+function uniqueLabelName(name: string, existingLabels: ReadonlyMap<string, string>): string {
   let candidate = name
   for (let count = 2; existingLabels.has(candidate); count += 1) candidate = `${name}_${count}`
   return candidate

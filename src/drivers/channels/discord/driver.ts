@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
-import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
+import type { ChannelDriver, ShortUrlParseResult } from '../../../ports/notifier.ts'
 import type { InferSettings } from '../../../ports/settings.ts'
 import { parseUrlOptions } from '../short-url.ts'
 
@@ -77,7 +77,7 @@ const IGNORED_URL_PARAMETERS = [
 ]
 
 /** Parses shoutrrr's `discord://TOKEN@ID?thread_id=...`, with the optional parameters `username` and `avatar`. */
-export function fromUrl(url: URL): ShortUrlResult<DiscordSettings> {
+export function fromUrl(url: URL): ShortUrlParseResult<DiscordSettings> {
   const { hostname: id, username: token } = url
   if (!/^\d+$/.test(id) || !/^[\w-]+$/.test(token)) {
     return { ok: false, sentence: 'expected discord://TOKEN@ID, with the token and ID from the webhook URL' }

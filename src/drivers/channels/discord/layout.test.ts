@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { formError } from '../../../lab/servers/channels/discord-validation.ts'
+import { findFormError } from '../../../lab/servers/channels/discord-validation.ts'
 import { oneLine } from '../format.ts'
 import { MARKUP_INJECTIONS } from '../testing/markup.ts'
 import { alertMarker, findAlertMarkers, numberedMessage } from '../testing/numbered-message.ts'
@@ -26,7 +26,7 @@ describe('the posts of a message', () => {
         expect(parts.length).toBeGreaterThan(0)
         let from = 0
         for (const [index, { alertCount, body }] of parts.entries()) {
-          expect(formError({ ...body, embeds: [...body.embeds] })).toBeUndefined()
+          expect(findFormError({ ...body, embeds: [...body.embeds] })).toBeUndefined()
           expect(body.content.trim() !== '' || body.embeds.length > 0).toBe(true)
           if (index > 0)
             expect([...splitIntoPosts(from, { message, isPlainText, mention: MENTION })]).toEqual(parts.slice(index))

@@ -34,10 +34,10 @@ export type LayoutOptions = {
  * many. A retry that resumes partway through groups the remaining alerts as the first attempt did.
  */
 export function splitIntoPosts(from: number, layout: LayoutOptions): Iterable<MessagePart<Post>> {
-  return layout.isPlainText ? plainTextPosts(from, layout) : embedPosts(from, layout)
+  return layout.isPlainText ? buildPlainTextPosts(from, layout) : buildEmbedPosts(from, layout)
 }
 
-function* embedPosts(from: number, { message, mention }: LayoutOptions): Generator<MessagePart<Post>> {
+function* buildEmbedPosts(from: number, { message, mention }: LayoutOptions): Generator<MessagePart<Post>> {
   const max = sizePerAlert(message.alerts.length, { total: 30_000, min: 580, max: 5900 })
   const embeds = mapLazily(message.alerts.slice(from), (alert) => buildEmbed(alert, message, max))
   let isFirst = from === 0
@@ -52,7 +52,7 @@ function* embedPosts(from: number, { message, mention }: LayoutOptions): Generat
   }
 }
 
-function* plainTextPosts(from: number, { message, mention }: LayoutOptions): Generator<MessagePart<Post>> {
+function* buildPlainTextPosts(from: number, { message, mention }: LayoutOptions): Generator<MessagePart<Post>> {
   const first = renderHeading(message, mention, true, true)
   const next = renderHeading(message, mention, false, true)
   const maxLength = MAX_CONTENT_LENGTH - Math.max(first.text.length, next.text.length)

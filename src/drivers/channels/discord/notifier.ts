@@ -14,7 +14,7 @@ import {
   catchMissingSecret,
   failureFromStatus,
   noResponseFailure,
-  permanentIfAlreadyPlain,
+  preventRepeatedPlainTextRetry,
   redactedExcerpt,
   resendIfEditRejected,
   sendFailure,
@@ -88,7 +88,7 @@ export class DiscordNotifier implements Notifier {
       signal,
       now: this.#now,
     })
-    if (failure !== undefined) return failureWithProgress(permanentIfAlreadyPlain(failure, isPlainText), progress)
+    if (failure !== undefined) return failureWithProgress(preventRepeatedPlainTextRetry(failure, isPlainText), progress)
     // The edited message may need fewer posts than the original, so the surplus posts are deleted.
     for (const id of previousIds.slice(progress.ids.length)) {
       const deleteFailure = await this.#client.remove(webhook, id, signal)
@@ -171,7 +171,7 @@ class DiscordClient {
   /** Deletes a post and returns the failure, if any. It is not a failure if the post has already been deleted. */
   async remove(webhook: Webhook, id: string, signal: AbortSignal): Promise<PostFailure | undefined> {
     const response = await this.#call({ method: 'DELETE', url: webhook.address(`/messages/${id}`) }, signal)
-    return deletionFailure(response, webhook.token)
+    return parseDeleteResponse(response, webhook.token)
   }
 
   async find(webhook: Webhook, id: string, signal: AbortSignal): Promise<boolean | PostFailure> {
@@ -224,7 +224,7 @@ function toPostResult(response: HttpResponse | HttpFailure, token: string): Post
 }
 
 /** Interprets the response to a deletion. Returns undefined if the post no longer exists. */
-function deletionFailure(response: HttpResponse | HttpFailure, token: string): PostFailure | undefined {
+function parseDeleteResponse(response: HttpResponse | HttpFailure, token: string): PostFailure | undefined {
   if (!response.ok) return noResponseFailure(response)
   if (response.status === 204) return undefined
   const failure = failureFromResponse(response, parseResponseBody(response), token)

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, networkAddress, port, secret } from '../../../config/values.ts'
 import { tlsSchema } from '../../../io/tls/pinning.ts'
-import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
+import type { ChannelDriver, ShortUrlParseResult } from '../../../ports/notifier.ts'
 import type { InferSettings } from '../../../ports/settings.ts'
 import { tryDecode } from '../addresses.ts'
 import { invalidShortUrl, parseUrlOptions, type UrlOptions } from '../short-url.ts'
@@ -77,7 +77,10 @@ const publicSettings = {
 const publicSchema = z.strictObject(publicSettings)
 
 /** Checks that a password comes with a user and is sent only over an encrypted connection. */
-function passwordProblem({ user, security }: z.output<typeof publicSchema>, hasPassword: boolean): string | undefined {
+function validateCredentials(
+  { user, security }: z.output<typeof publicSchema>,
+  hasPassword: boolean,
+): string | undefined {
   if (hasPassword !== (user !== undefined)) return 'user and password must be set together'
   if (hasPassword && security === 'none') return 'a password is only sent over TLS: set security to starttls or tls'
   return undefined
@@ -90,7 +93,7 @@ export const schema = z
     password: secret().optional().describe('The password for `user`, given as a secret.'),
   })
   .superRefine((settings, context) => {
-    const message = passwordProblem(settings, settings.password !== undefined)
+    const message = validateCredentials(settings, settings.password !== undefined)
     if (message !== undefined) context.addIssue({ code: 'custom', path: ['password'], message })
   })
 
@@ -143,7 +146,7 @@ const SECURITY_BY_ENCRYPTION: Readonly<Record<string, Security>> = {
  * STARTTLS, or `smtps://`, which uses implicit TLS. `security=none` disables encryption and cannot be combined with a
  * password.
  */
-export function fromUrl(url: URL): ShortUrlResult<EmailSettings> {
+export function fromUrl(url: URL): ShortUrlParseResult<EmailSettings> {
   const options = parseUrlOptions(url, URL_PARAMETER_ALIASES, IGNORED_URL_PARAMETERS)
   // The error message omits the unknown parameter's name, because a missing `&` could make a password part of that
   // name.
@@ -171,7 +174,7 @@ export function fromUrl(url: URL): ShortUrlResult<EmailSettings> {
   })
   if (!parsed.success)
     return invalidShortUrl(parsed.error.issues.map(({ path, message }) => `${String(path[0])}: ${message}`).join('; '))
-  const problem = passwordProblem(parsed.data, password !== '')
+  const problem = validateCredentials(parsed.data, password !== '')
   if (problem !== undefined) return invalidShortUrl(problem)
   return {
     ok: true,

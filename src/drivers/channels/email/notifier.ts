@@ -187,7 +187,7 @@ class SmtpSession {
    * Sends the mail. `onBodyStart` is called when the server has accepted the envelope, just before the body is written.
    */
   async send({ from, to }: SmtpSettings, message: Buffer, onBodyStart: () => void): Promise<SmtpSuccess> {
-    const body = Readable.from(bodyWithCallback(message, onBodyStart), { objectMode: false })
+    const body = Readable.from(streamMessageBody(message, onBodyStart), { objectMode: false })
     const envelope = { from, to: [...to], size: message.length }
     const info = await this.#runStep<SMTPConnection.SentMessageInfo | undefined>((done) =>
       this.#connection.send(envelope, body, (error, result) => done(error, result)),
@@ -224,7 +224,7 @@ class SmtpSession {
   }
 }
 
-function* bodyWithCallback(message: Buffer, onBodyStart: () => void): Generator<Buffer> {
+function* streamMessageBody(message: Buffer, onBodyStart: () => void): Generator<Buffer> {
   onBodyStart()
   yield message
 }

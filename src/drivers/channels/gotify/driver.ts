@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
 import { tlsSchema } from '../../../io/tls/pinning.ts'
-import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
+import type { ChannelDriver, ShortUrlParseResult } from '../../../ports/notifier.ts'
 import type { InferSettings } from '../../../ports/settings.ts'
 import { serverUrlSchema, tryDecode } from '../addresses.ts'
 import { parseUrlOptions } from '../short-url.ts'
@@ -41,7 +41,7 @@ export const gotifyDriver = {
   },
 } satisfies ChannelDriver<GotifySettings>
 
-function fromUrl(url: URL): ShortUrlResult<GotifySettings> {
+function fromUrl(url: URL): ShortUrlParseResult<GotifySettings> {
   const invalid = (reason: string) => ({ ok: false, sentence: `${reason}; expected ${URL_FORMAT}` }) as const
   const segments = url.pathname.split('/').filter((segment) => segment !== '')
   const token = tryDecode(segments.at(-1) ?? '')

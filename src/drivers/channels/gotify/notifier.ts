@@ -1,4 +1,4 @@
-import { SecretMissing } from '../../../config/secret.ts'
+import { MissingSecretError } from '../../../config/secret.ts'
 import { parseJsonObject } from '../../../core/json.ts'
 import { type HttpCall, type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
 import type { Message, Notifier, ReadBackResult, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
@@ -8,7 +8,7 @@ import {
   catchMissingSecret,
   failureFromStatus,
   noResponseFailure,
-  permanentIfAlreadyPlain,
+  preventRepeatedPlainTextRetry,
   redactedExcerpt,
   sendFailure,
 } from '../outcome.ts'
@@ -77,7 +77,7 @@ export class GotifyNotifier implements Notifier {
       if (!Array.isArray(messages)) return { ok: false, sentence: 'the response is not a list of messages' }
       return { ok: true, found: messages.some((entry: { id?: unknown } | null) => entry?.id === id) }
     } catch (error) {
-      if (error instanceof SecretMissing) return { ok: false, sentence: error.message }
+      if (error instanceof MissingSecretError) return { ok: false, sentence: error.message }
       throw error
     }
   }
@@ -123,7 +123,7 @@ function toPriority({ kind, status, severity }: Message, { startIndex }: TextPar
 
 function toPostResult(response: HttpResponse, token: string, plain: boolean): PostResult {
   if (response.status !== 200)
-    return permanentIfAlreadyPlain(failureFromStatus(response, extractErrorText(response, token)), plain)
+    return preventRepeatedPlainTextRetry(failureFromStatus(response, extractErrorText(response, token)), plain)
   const { id } = parseJsonObject(response.text) ?? {}
   if (typeof id === 'number') return { ok: true, id: String(id) }
   return sendFailure(

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
 import { tlsSchema } from '../../../io/tls/pinning.ts'
-import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
+import type { ChannelDriver, ShortUrlParseResult } from '../../../ports/notifier.ts'
 import type { InferSettings } from '../../../ports/settings.ts'
 import { serverUrlSchema, tryDecode } from '../addresses.ts'
 import { parseUrlOptions, type UrlOptions } from '../short-url.ts'
@@ -83,7 +83,7 @@ export const ntfyDriver = {
   },
 } satisfies ChannelDriver<NtfySettings>
 
-function fromUrl(url: URL): ShortUrlResult<NtfySettings> {
+function fromUrl(url: URL): ShortUrlParseResult<NtfySettings> {
   const invalid = (reason: string) => ({ ok: false, sentence: `${reason}; expected ${URL_FORMAT}` }) as const
   const [username, password] = [tryDecode(url.username), tryDecode(url.password)]
   const topic = tryDecode(url.pathname.replace(/^\/|\/$/g, ''))

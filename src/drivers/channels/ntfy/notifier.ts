@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { SecretMissing } from '../../../config/secret.ts'
+import { MissingSecretError } from '../../../config/secret.ts'
 import { createFullBucket, msUntilNextToken, takeToken } from '../../../core/alerts/delivery/rate-limit.ts'
 import { parseJsonObject } from '../../../core/json.ts'
 import { type HttpResponse, httpCall } from '../../../io/http-client/call.ts'
@@ -11,7 +11,7 @@ import {
   catchMissingSecret,
   failureFromStatus,
   noResponseFailure,
-  permanentIfAlreadyPlain,
+  preventRepeatedPlainTextRetry,
   redactedExcerpt,
   sendFailure,
 } from '../outcome.ts'
@@ -20,7 +20,7 @@ import type { TextLimits, TextPart } from '../text-parts.ts'
 import type { NtfySettings } from './driver.ts'
 
 /** How long ntfy makes a client wait for the next request once its burst allowance is used up. */
-const REFILL_MS = 5_000
+const RATE_LIMIT_REFILL_MS = 5_000
 /** The error code for an exhausted daily quota, which resets at midnight UTC. */
 const QUOTA_EXCEEDED_CODE = 42_908
 const QUOTA_WAIT_MS = 15 * 60_000
@@ -29,7 +29,7 @@ const QUOTA_WAIT_MS = 15 * 60_000
  * The rate limit for requests that clear notifications. It is low because these requests share ntfy.sh's rate limit
  * with regular messages.
  */
-const CLEAR_RATE = { burst: 8, refillMs: 60_000 }
+const CLEAR_REQUEST_RATE_LIMIT = { burst: 8, refillMs: 60_000 }
 
 type TopicCredentials = {
   readonly topic: string
@@ -48,7 +48,7 @@ export class NtfyNotifier implements Notifier {
   readonly type = 'ntfy'
   readonly edits = 'end'
   readonly #settings: NtfySettings
-  #clearTokenBucket = createFullBucket(CLEAR_RATE, performance.now())
+  #clearTokenBucket = createFullBucket(CLEAR_REQUEST_RATE_LIMIT, performance.now())
 
   constructor(name: string, settings: NtfySettings) {
     this.name = name
@@ -91,8 +91,8 @@ export class NtfyNotifier implements Notifier {
   async #clearNotification(ref: string, credentials: TopicCredentials, signal: AbortSignal): Promise<void> {
     const [, , sequence] = ref.split(' ')
     const nowMs = performance.now()
-    if (sequence === undefined || msUntilNextToken(this.#clearTokenBucket, CLEAR_RATE, nowMs) > 0) return
-    this.#clearTokenBucket = takeToken(this.#clearTokenBucket, CLEAR_RATE, nowMs)
+    if (sequence === undefined || msUntilNextToken(this.#clearTokenBucket, CLEAR_REQUEST_RATE_LIMIT, nowMs) > 0) return
+    this.#clearTokenBucket = takeToken(this.#clearTokenBucket, CLEAR_REQUEST_RATE_LIMIT, nowMs)
     await this.#call(`/${credentials.topic}/${sequence}/clear`, credentials, signal, '', 'PUT')
   }
 
@@ -128,7 +128,7 @@ export class NtfyNotifier implements Notifier {
       if (ids.includes(undefined)) return { ok: false, sentence: 'the response is not a list of messages' }
       return { ok: true, found: ids.includes(id) }
     } catch (error) {
-      if (error instanceof SecretMissing) return { ok: false, sentence: error.message }
+      if (error instanceof MissingSecretError) return { ok: false, sentence: error.message }
       throw error
     }
   }
@@ -170,9 +170,9 @@ function toPostResult(response: HttpResponse, { secrets }: TopicCredentials, pla
       },
     )
   }
-  const failure = permanentIfAlreadyPlain(failureFromStatus(response, extractErrorText(response, secrets)), plain)
+  const failure = preventRepeatedPlainTextRetry(failureFromStatus(response, extractErrorText(response, secrets)), plain)
   if (response.status !== 429 || failure.retryAfterMs !== undefined) return failure
-  return { ...failure, retryAfterMs: code === QUOTA_EXCEEDED_CODE ? QUOTA_WAIT_MS : REFILL_MS }
+  return { ...failure, retryAfterMs: code === QUOTA_EXCEEDED_CODE ? QUOTA_WAIT_MS : RATE_LIMIT_REFILL_MS }
 }
 
 function extractErrorText({ text }: HttpResponse, secrets: readonly string[]): string {

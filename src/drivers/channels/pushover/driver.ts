@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
-import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
+import type { ChannelDriver, ShortUrlParseResult } from '../../../ports/notifier.ts'
 import type { InferSettings } from '../../../ports/settings.ts'
 import { serverUrlSchema, tryDecode } from '../addresses.ts'
 import { parseUrlOptions } from '../short-url.ts'
@@ -56,7 +56,7 @@ export const pushoverDriver = {
   },
 } satisfies ChannelDriver<PushoverSettings>
 
-function fromUrl(url: URL): ShortUrlResult<PushoverSettings> {
+function fromUrl(url: URL): ShortUrlParseResult<PushoverSettings> {
   const invalid = (reason: string) => ({ ok: false, sentence: `${reason}; expected ${URL_FORMAT}` }) as const
   const token = tryDecode(url.password)
   const options = parseUrlOptions(url, { devices: 'device' }, ['priority', 'title'])

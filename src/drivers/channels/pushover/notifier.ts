@@ -8,7 +8,7 @@ import {
   catchMissingSecret,
   failureFromStatus,
   noResponseFailure,
-  permanentIfAlreadyPlain,
+  preventRepeatedPlainTextRetry,
   redactedExcerpt,
   sendFailure,
 } from '../outcome.ts'
@@ -120,7 +120,7 @@ function toPostResult(response: HttpResponse, secrets: readonly string[], plain:
   if (response.status >= 500)
     return { ...failure, retryAfterMs: Math.max(SERVER_ERROR_DELAY_MS, failure.retryAfterMs ?? 0) }
   if (token === 'invalid' || user === 'invalid') return sendFailure('credentials-refused', 'never', sentence)
-  return permanentIfAlreadyPlain(failure, plain)
+  return preventRepeatedPlainTextRetry(failure, plain)
 }
 
 function quotaRetryDelayMs({ headers, retryAfterMs }: HttpResponse): number {

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
-import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
+import type { ChannelDriver, ShortUrlParseResult } from '../../../ports/notifier.ts'
 import type { InferSettings } from '../../../ports/settings.ts'
 import { parseUrlOptions } from '../short-url.ts'
 
@@ -54,7 +54,7 @@ const IGNORED_URL_PARAMETERS = ['botname', 'username', 'icon', 'icon_emoji', 'ic
 /**
  * Parses shoutrrr's `slack://hook:T-B-X@webhook` or `slack://NAME@T/B/X`. T, B and X are the parts of the webhook URL.
  */
-export function fromUrl(url: URL): ShortUrlResult<SlackSettings> {
+export function fromUrl(url: URL): ShortUrlParseResult<SlackSettings> {
   const { username, password, hostname, pathname } = url
   const isHook = username === 'hook' && hostname === 'webhook'
   const parts = isHook ? password.split(/[-,/]/) : [hostname, ...pathname.split('/').slice(1)]

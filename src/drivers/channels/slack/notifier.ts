@@ -5,7 +5,7 @@ import {
   catchMissingSecret,
   failureFromStatus,
   noResponseFailure,
-  permanentIfAlreadyPlain,
+  preventRepeatedPlainTextRetry,
   redactedExcerpt,
   sendFailure,
 } from '../outcome.ts'
@@ -42,7 +42,7 @@ export class SlackNotifier implements Notifier {
       const result = await sendParts(parts, initialProgress, (post) => this.#post(url, post, signal), options)
       return result.failure === undefined
         ? { ok: true }
-        : failureWithProgress(permanentIfAlreadyPlain(result.failure, isPlainText), result.progress)
+        : failureWithProgress(preventRepeatedPlainTextRetry(result.failure, isPlainText), result.progress)
     })
   }
 

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { InMemorySecret } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
-import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
+import type { ChannelDriver, ShortUrlParseResult } from '../../../ports/notifier.ts'
 import type { InferSettings } from '../../../ports/settings.ts'
 import { parseUrlOptions } from '../short-url.ts'
 
@@ -58,7 +58,7 @@ const URL_PARAMETER_ALIASES = { chats: 'chats', channels: 'chats', notification:
 const IGNORED_URL_PARAMETERS = ['preview', 'parsemode', 'title']
 
 /** Parses shoutrrr's `telegram://TOKEN@telegram?chats=ID,ID:THREAD,@name`. `notification=no` turns off the sound. */
-export function fromUrl(url: URL): ShortUrlResult<TelegramSettings> {
+export function fromUrl(url: URL): ShortUrlParseResult<TelegramSettings> {
   const { username, password, hostname } = url
   if (hostname !== 'telegram' || !/^\d+$/.test(username) || !/^[\w-]+$/.test(password)) {
     return { ok: false, sentence: 'expected telegram://TOKEN@telegram?chats=ID, where TOKEN is the bot token' }

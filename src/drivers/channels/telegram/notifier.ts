@@ -15,7 +15,7 @@ import {
   catchMissingSecret,
   failureFromStatus,
   noResponseFailure,
-  permanentIfAlreadyPlain,
+  preventRepeatedPlainTextRetry,
   redactedExcerpt,
   resendIfEditRejected,
   sendFailure,
@@ -120,7 +120,7 @@ export class TelegramNotifier implements Notifier {
     const first = failures.find(({ failure }) => failure.retryAdvice === advice)
     if (first === undefined) return { ok: true, ref: JSON.stringify(nonEmptyProgress) }
     const retryDelaysMs = failures.flatMap(({ failure }) => failure.retryAfterMs ?? [])
-    const refusal = permanentIfAlreadyPlain(first.failure, isPlainText)
+    const refusal = preventRepeatedPlainTextRetry(first.failure, isPlainText)
     const chatCount = this.#settings.chats.length
     const sentCount = Object.values(progressByChat).filter((progress) =>
       isAllSent(progress, message.alerts.length),

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { InMemorySecret, type Revealable } from '../../../config/secret.ts'
 import { duration, secret } from '../../../config/values.ts'
 import { tlsSchema } from '../../../io/tls/pinning.ts'
-import type { ChannelDriver, ShortUrlResult } from '../../../ports/notifier.ts'
+import type { ChannelDriver, ShortUrlParseResult } from '../../../ports/notifier.ts'
 import type { InferSettings } from '../../../ports/settings.ts'
 import { invalidShortUrl, parseYesNo } from '../short-url.ts'
 
@@ -115,7 +115,7 @@ type ClassifiedQuery = {
  * the target URL, because other servers may log that URL. Unrecognised parameters are kept. See
  * pkg/services/specialized/generic in nicholas-fedor/shoutrrr 0.9.1.
  */
-export function fromUrl(url: URL): ShortUrlResult<WebhookSettings> {
+export function fromUrl(url: URL): ShortUrlParseResult<WebhookSettings> {
   const { protocol, host } = url
   if (host === '') return invalidShortUrl('the host is missing; expected generic://HOST/PATH')
   const { targetParams, headers, extraFields, options } = classifyQuery(url.search)

@@ -8,7 +8,7 @@ import {
   catchMissingSecret,
   failureFromStatus,
   noResponseFailure,
-  permanentIfAlreadyPlain,
+  preventRepeatedPlainTextRetry,
   redactedExcerpt,
 } from '../outcome.ts'
 import { serializePayload } from '../payload.ts'
@@ -61,7 +61,10 @@ export class WebhookNotifier implements Notifier {
       })
       if (!response.ok) return noResponseFailure(response)
       if (response.status >= 200 && response.status < 300) return { ok: true }
-      return permanentIfAlreadyPlain(failureFromStatus(response, extractErrorText(response, secrets)), isPlainText)
+      return preventRepeatedPlainTextRetry(
+        failureFromStatus(response, extractErrorText(response, secrets)),
+        isPlainText,
+      )
     })
   }
 

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { commandIdentity } from '../../../io/process/command-secrets.ts'
+import { computeCommandId } from '../../../io/process/command-secrets.ts'
 import {
   type DeviceError,
   type DeviceIdentity,
@@ -35,7 +35,7 @@ export class CommandDevice implements PowerDevice {
   async identify(signal: AbortSignal): Promise<DeviceOutcome<DeviceIdentity>> {
     const { command, id } = this.#settings
     const status = Array.isArray(command) ? command : command.status
-    this.#identity ??= id ?? commandIdentity(status)
+    this.#identity ??= id ?? computeCommandId(status)
     let deviceId = this.#identity
     if (!Array.isArray(command) && command.identify !== undefined) {
       const run = await runCommand(this.name, this.#settings, 'identify', '', signal)

@@ -1,4 +1,4 @@
-import { Secret, SecretMissing } from '../../../config/secret.ts'
+import { MissingSecretError, Secret } from '../../../config/secret.ts'
 import { formatDurationText } from '../../../core/format.ts'
 import { secretArguments } from '../../../io/process/command-secrets.ts'
 import { lastOutputLine } from '../../../io/process/last-output-line.ts'
@@ -9,7 +9,7 @@ import type { CommandSettings } from './driver.ts'
 export type CommandAction = 'status' | 'off' | 'on' | 'identify'
 
 /** The output of a successful run, or the error. */
-export type CommandRun = { readonly stdout: string } | { readonly error: DeviceError }
+export type CommandRunResult = { readonly stdout: string } | { readonly error: DeviceError }
 
 const MAX_OUTPUT_BYTES = 64 * 1024
 const KILL_GRACE_MS = 1000
@@ -26,18 +26,20 @@ export async function runCommand(
   action: CommandAction,
   outlet: string,
   signal: AbortSignal,
-): Promise<CommandRun> {
+): Promise<CommandRunResult> {
   const env: Record<string, string> = {}
   const secrets: string[] = []
   for (const [name, value] of Object.entries(settings.env)) {
     try {
       env[name] = value instanceof Secret ? value.reveal() : value
     } catch (error) {
-      if (!(error instanceof SecretMissing)) throw error
-      return notRunError(`the ${action} command was not run: could not set the variable ${name}: ${error.message}`)
+      if (!(error instanceof MissingSecretError)) throw error
+      return commandRefusedResult(
+        `the ${action} command was not run: could not set the variable ${name}: ${error.message}`,
+      )
     }
     if (env[name].includes('\0'))
-      return notRunError(`the ${action} command was not run: the variable ${name} contains a NUL byte`)
+      return commandRefusedResult(`the ${action} command was not run: the variable ${name} contains a NUL byte`)
     if (value instanceof Secret) secrets.push(env[name])
   }
   const [program = '', ...args] = buildArgv(settings.command, action, outlet)
@@ -65,11 +67,11 @@ function buildArgv(command: CommandSettings['command'], action: CommandAction, o
 const configuredArgv = (command: CommandSettings['command'], action: CommandAction): readonly string[] =>
   Array.isArray(command) ? command : (command[action] ?? [])
 
-function classifyRun(outcome: ChildOutcome, action: CommandAction, secrets: readonly string[]): CommandRun {
+function classifyRun(outcome: ChildOutcome, action: CommandAction, secrets: readonly string[]): CommandRunResult {
   const { termination } = outcome
   const started = termination.kind !== 'not-started'
   const mayHaveTakenEffect = started && (action === 'off' || action === 'on')
-  const error = (code: DeviceErrorCode, sentence: string): CommandRun => {
+  const error = (code: DeviceErrorCode, sentence: string): CommandRunResult => {
     const lastLine = lastOutputLine(outcome, secrets)
     return { error: { code, sentence: lastLine === '' ? sentence : `${sentence}: ${lastLine}`, mayHaveTakenEffect } }
   }
@@ -96,6 +98,6 @@ function classifyRun(outcome: ChildOutcome, action: CommandAction, secrets: read
   return { stdout: outcome.stdout }
 }
 
-function notRunError(sentence: string): CommandRun {
+function commandRefusedResult(sentence: string): CommandRunResult {
   return { error: { code: 'refused', sentence, mayHaveTakenEffect: false } }
 }

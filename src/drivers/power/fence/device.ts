@@ -25,7 +25,7 @@ const IDENTIFY_TIME_LIMIT_MS = 8000
  * A device check calls `readAll` right after `identify`. Readings younger than this are reused, so that the outlets are
  * not queried twice.
  */
-const READING_REUSE_MS = 1000
+const READING_CACHE_TTL_MS = 1000
 
 /** These failures affect the whole device, so the remaining outlets are not queried. */
 const DEVICE_WIDE_ERRORS: readonly DeviceErrorCode[] = ['unreachable', 'timeout', 'credentials-refused', 'aborted']
@@ -83,7 +83,7 @@ export class FenceDevice implements PowerDevice {
     const recentReadings = this.#recentReadings
     const { timeout } = this.#settings
     this.#recentReadings = undefined
-    const isSameCheck = recentReadings !== undefined && performance.now() - recentReadings.atMs < READING_REUSE_MS
+    const isSameCheck = recentReadings !== undefined && performance.now() - recentReadings.atMs < READING_CACHE_TTL_MS
     return isSameCheck && this.#outletsWithoutState.length > 0
       ? this.#readEachOutlet(recentReadings.outlets, timeout, signal)
       : this.#readOutlets(timeout, signal)

@@ -3,7 +3,7 @@ import { duration, secret } from '../../../config/values.ts'
 import type { PowerDriver } from '../../../ports/power-device.ts'
 import { findUnencryptedSecret } from './unencrypted-secret.ts'
 
-const ONE_LINE = /^[^\r\n\0]*$/
+const SINGLE_LINE_PATTERN = /^[^\r\n\0]*$/
 const OPTION_NAME = /^[a-z][a-z0-9_-]*$/i
 
 /** The driver-specific settings of a `fence` power device. Outlet labels and limits are not part of this schema. */
@@ -23,7 +23,12 @@ export const schema = z.strictObject({
           (name) => !['action', 'option'].includes(name),
           'this option is not allowed, because the watchdog sets the action itself',
         ),
-      z.union([z.string().regex(ONE_LINE, 'expected a single line of text'), z.number(), z.boolean(), secret()]),
+      z.union([
+        z.string().regex(SINGLE_LINE_PATTERN, 'expected a single line of text'),
+        z.number(),
+        z.boolean(),
+        secret(),
+      ]),
     )
     .default({})
     .describe(

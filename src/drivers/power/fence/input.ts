@@ -1,4 +1,4 @@
-import { Secret, SecretMissing } from '../../../config/secret.ts'
+import { MissingSecretError, Secret } from '../../../config/secret.ts'
 import { secretArguments } from '../../../io/process/command-secrets.ts'
 import type { FenceSettings } from './driver.ts'
 
@@ -44,7 +44,7 @@ function resolveOptionValue(option: FenceSettings['options'][string]): string | 
   try {
     return option.reveal()
   } catch (error) {
-    if (error instanceof SecretMissing) return { problem: error.message }
+    if (error instanceof MissingSecretError) return { problem: error.message }
     throw error
   }
 }

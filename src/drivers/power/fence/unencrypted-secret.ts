@@ -6,15 +6,15 @@ type Options = Readonly<Record<string, unknown>>
 /**
  * The fence agents, grouped by their default protocol (agents/ and lib/fencing.py.py in ClusterLabs/fence-agents 4.17).
  */
-const TELNET_AGENTS = agentNames('apc bladecenter brocade drac5 hds_cb hpblade ilo_mp raritan_px3 rsa rsb wti')
-const TELNET_ONLY_AGENTS = agentNames('cdu drac netio raritan sanbox2')
-const HTTP_AGENTS = agentNames(
+const TELNET_AGENTS = parseAgentNames('apc bladecenter brocade drac5 hds_cb hpblade ilo_mp raritan_px3 rsa rsb wti')
+const TELNET_ONLY_AGENTS = parseAgentNames('cdu drac netio raritan sanbox2')
+const HTTP_AGENTS = parseAgentNames(
   'cisco_ucs nutanix_ahv ovm rhevm shelly_gen2 skalar vmware_rest vmware_soap vmware_vcloud',
 )
-const SNMP_AGENTS = agentNames('apc_snmp cisco_mds eaton_snmp emerson ibmblade ifmib intelmodular lindypdu')
-const IPMI_AGENTS = agentNames('ipmilan idrac imm')
+const SNMP_AGENTS = parseAgentNames('apc_snmp cisco_mds eaton_snmp emerson ibmblade ifmib intelmodular lindypdu')
+const IPMI_AGENTS = parseAgentNames('ipmilan idrac imm')
 
-function agentNames(text: string): ReadonlySet<string> {
+function parseAgentNames(text: string): ReadonlySet<string> {
   return new Set(text.split(' ').map((word) => `fence_${word}`))
 }
 

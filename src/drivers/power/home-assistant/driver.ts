@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { secret } from '../../../config/values.ts'
 import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { PowerDriver } from '../../../ports/power-device.ts'
-import { slowestCommandMs, timingSchemaFields } from '../timing.ts'
+import { maxCommandDurationMs, timingSchemaFields } from '../timing.ts'
 
 const schema = z.strictObject({
   url: z
@@ -50,7 +50,7 @@ export const homeAssistantDriver = {
           remedy: 'Use an https URL, or run Home Assistant on localhost.',
         }
       : undefined,
-  slowestCommandMs,
+  slowestCommandMs: maxCommandDurationMs,
   create: async (name, settings) => (await import('./device.ts')).createHomeAssistantDevice(name, settings),
   async setup() {
     const { setup } = await import('./setup.ts')

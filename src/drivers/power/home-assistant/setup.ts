@@ -47,7 +47,7 @@ export const setup: DeviceSetup<ApiSettings> = {
         error: { ...states.error, sentence: `Home Assistant at ${hub.url}: ${states.error.sentence}` },
       }
     const byId = new Map(states.value.map((state) => [state.entity_id, state]))
-    const outlets = states.value.filter(mayBePlug).map((candidate) => toHubSwitch(candidate, byId))
+    const outlets = states.value.filter(isPlugCandidate).map((candidate) => toHubSwitch(candidate, byId))
     return { ok: true, value: { deviceId: hub.url, model: 'Home Assistant', transport: 'REST API', outlets } }
   },
   search: (network) =>
@@ -57,7 +57,7 @@ export const setup: DeviceSetup<ApiSettings> = {
 }
 
 /** Hue and some Zigbee integrations list plugs as lights. A light that supports colours is assumed to be a lamp. */
-function mayBePlug({ entity_id, attributes }: EntityState): boolean {
+function isPlugCandidate({ entity_id, attributes }: EntityState): boolean {
   if (!/^light\.\w+$/.test(entity_id)) return /^switch\.\w+$/.test(entity_id)
   return [attributes.supported_color_modes ?? []].flat().every((mode) => mode === 'onoff' || mode === 'brightness')
 }

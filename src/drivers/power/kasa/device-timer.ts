@@ -2,7 +2,7 @@ import type { Dialect, OutletTarget, QueryFailure } from './dialects/dialect.ts'
 import type { RequestQueue } from './request-queue.ts'
 
 /** The handle for one outlet's countdown timer. */
-export type Countdown = {
+export type OutletTimerHandle = {
   readonly queue: RequestQueue
   readonly timers: Dialect['timers']
   readonly target: OutletTarget
@@ -19,7 +19,7 @@ const deviceResponded = (result: TimerResult): boolean => result.ok || result.er
 
 /** Deletes all of the outlet's countdown rules, then adds a rule that turns the outlet on after `seconds`. */
 async function replaceRule(
-  { queue, timers, target }: Countdown,
+  { queue, timers, target }: OutletTimerHandle,
   seconds: number,
   signal: AbortSignal,
 ): Promise<TimerResult> {
@@ -33,7 +33,7 @@ async function replaceRule(
  * cannot list its rules, because there is then no way to check.
  */
 async function verifyTimerRule(
-  { queue, timers, target }: Countdown,
+  { queue, timers, target }: OutletTimerHandle,
   shouldExist: boolean,
   signal: AbortSignal,
 ): Promise<TimerResult> {
@@ -55,14 +55,18 @@ async function verifyTimerRule(
  * If the device reports that a rule already exists, the rule is replaced once more. This can happen if an earlier
  * attempt succeeded but its response was lost.
  */
-export async function armTimer(countdown: Countdown, seconds: number, signal: AbortSignal): Promise<TimerResult> {
+export async function armTimer(
+  countdown: OutletTimerHandle,
+  seconds: number,
+  signal: AbortSignal,
+): Promise<TimerResult> {
   let added = await replaceRule(countdown, seconds, signal)
   if (!added.ok && countdown.timers.timerExistsCodes.includes(added.errorCode ?? 0))
     added = await replaceRule(countdown, seconds, signal)
   return added.ok ? verifyTimerRule(countdown, true, signal) : added
 }
 
-export async function disarmTimer(countdown: Countdown, signal: AbortSignal): Promise<TimerResult> {
+export async function disarmTimer(countdown: OutletTimerHandle, signal: AbortSignal): Promise<TimerResult> {
   const cleared = await countdown.queue.send(countdown.timers.clear(countdown.target), signal)
   return cleared.ok ? verifyTimerRule(countdown, false, signal) : cleared
 }
@@ -72,7 +76,7 @@ export async function disarmTimer(countdown: Countdown, signal: AbortSignal): Pr
  * its timer (KP115, firmware 1.0.20).
  */
 export async function rearmTimerIfCancelled(
-  countdown: Countdown,
+  countdown: OutletTimerHandle,
   seconds: number,
   signal: AbortSignal,
 ): Promise<TimerResult> {

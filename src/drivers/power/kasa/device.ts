@@ -3,12 +3,12 @@ import { formatDurationText } from '../../../core/format.ts'
 import {
   type DeviceIdentity,
   type DeviceOutcome,
-  OFF_SEND_DEADLINE_MS,
+  OFF_COMMAND_SEND_DEADLINE_MS,
   type OutletReading,
   type PowerDevice,
 } from '../../../ports/power-device.ts'
 import { BACKOFF_AFTER_TIMEOUT_MS, callBudgetMs, MAX_TRIES } from './budget.ts'
-import { armTimer, type Countdown, disarmTimer, rearmTimerIfCancelled } from './device-timer.ts'
+import { armTimer, disarmTimer, type OutletTimerHandle, rearmTimerIfCancelled } from './device-timer.ts'
 import { failed, type KasaOutlet, type KasaResult, type Sysinfo } from './dialects/dialect.ts'
 import type { KasaSettings } from './driver.ts'
 import { DeviceReader, type DeviceSnapshot, toOutletReading } from './reader.ts'
@@ -126,7 +126,11 @@ export class KasaDevice implements PowerDevice {
     })
   }
 
-  turnOff(outlet: string, signal: AbortSignal, withinMs = OFF_SEND_DEADLINE_MS): Promise<DeviceOutcome<OutletReading>> {
+  turnOff(
+    outlet: string,
+    signal: AbortSignal,
+    withinMs = OFF_COMMAND_SEND_DEADLINE_MS,
+  ): Promise<DeviceOutcome<OutletReading>> {
     return this.#call(`turning outlet ${outlet} off`, signal, async (within) => {
       const switched = await this.#switchOff(outlet, withinMs, within)
       return switched.ok ? this.#readBack(outlet, within) : switched
@@ -210,7 +214,7 @@ export class KasaDevice implements PowerDevice {
     return found.ok ? { ok: true, value: { info: snapshot.value, outlet: found.value } } : found
   }
 
-  #createCountdown({ info, outlet }: FoundOutlet): Countdown {
+  #createCountdown({ info, outlet }: FoundOutlet): OutletTimerHandle {
     return { queue: this.#queue, timers: info.dialect.timers, target: outlet.target }
   }
 

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from 'vitest'
 import { Secret } from '../../../config/secret.ts'
 import { LAB_CREDENTIALS, type Lab, startLab } from '../../../lab/servers/index.ts'
-import { FREE_PORTS, reserveSubnet } from '../../../lab/testing/network.ts'
+import { EPHEMERAL_PORTS, reserveSubnet } from '../../../lab/testing/network.ts'
 import { homeLab } from '../../../lab/world/index.ts'
 import { KasaDevice } from './device.ts'
 import { connect, expectFailure, listRelayMessages, signal, useDeviceFixture } from './testing/device-fixture.ts'
@@ -122,7 +122,7 @@ describe('on a bad network', () => {
     lab = await startLab({
       spec: homeLab(),
       network: await reserveSubnet(),
-      ports: FREE_PORTS,
+      ports: EPHEMERAL_PORTS,
       transport: transport === 'klap' ? 'klap-v2' : 'legacy-xor',
     })
     const strip = lab.strip('strip')

@@ -26,7 +26,7 @@ const MAX_AUTH_FAILURES = AUTH_RETRY_DELAYS_MS.length + 1
 /**
  * A message to send. For a read-only request, this may be a function that builds the message for the transport in use.
  */
-type MessageSource = KasaRequest | ((kind: TransportKind) => KasaRequest)
+type RequestOrBuilder = KasaRequest | ((kind: TransportKind) => KasaRequest)
 
 export type QueryResult =
   | { readonly ok: true; readonly value: JsonObject; readonly transport: TransportLabel }
@@ -98,7 +98,12 @@ export class RequestQueue {
   }
 
   /** Sends `message` with at most `maxTries` attempts, and stops as soon as `canSend` returns false. */
-  send(message: MessageSource, signal: AbortSignal, maxTries = MAX_TRIES, canSend = alwaysSend): Promise<QueryResult> {
+  send(
+    message: RequestOrBuilder,
+    signal: AbortSignal,
+    maxTries = MAX_TRIES,
+    canSend = alwaysSend,
+  ): Promise<QueryResult> {
     return this.#withLock(signal, () => this.#sendWithRetries(message, signal, maxTries, canSend))
   }
 
@@ -115,7 +120,7 @@ export class RequestQueue {
   }
 
   async #exchange(
-    source: MessageSource,
+    source: RequestOrBuilder,
     signal: AbortSignal,
     canSend: SendGuard,
   ): Promise<DeviceReply | ExchangeFailure> {
@@ -151,7 +156,7 @@ export class RequestQueue {
   }
 
   async #sendWithRetries(
-    message: MessageSource,
+    message: RequestOrBuilder,
     signal: AbortSignal,
     maxTries: number,
     canSend: SendGuard,

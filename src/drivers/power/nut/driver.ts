@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { networkAddress, port, secret } from '../../../config/values.ts'
 import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { PowerDriver } from '../../../ports/power-device.ts'
-import { slowestCommandMs, timingSchemaFields } from '../timing.ts'
+import { maxCommandDurationMs, timingSchemaFields } from '../timing.ts'
 
 const { timeout, verifyWithin } = timingSchemaFields('5s', '60s')
 
@@ -55,7 +55,7 @@ export const nutDriver = {
           how: 'to upsd without TLS',
           remedy: 'Configure a certificate for upsd, and set `tls` for this device.',
         },
-  slowestCommandMs,
+  slowestCommandMs: maxCommandDurationMs,
   create: async (name, settings) => (await import('./device.ts')).createNutDevice(name, settings),
   setup: async () => (await import('./setup.ts')).setup,
 } satisfies PowerDriver<NutOutletSettings>

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { networkAddress, port, secret } from '../../../config/values.ts'
 import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { PowerDriver } from '../../../ports/power-device.ts'
-import { slowestCommandMs, timingSchemaFields } from '../timing.ts'
+import { maxCommandDurationMs, timingSchemaFields } from '../timing.ts'
 
 const schema = z
   .strictObject({
@@ -41,7 +41,7 @@ export const redfishDriver = {
   endpoint: (settings) => `${settings.address}:${resolvePort(settings)} ${settings.system ?? ''}`.trim(),
   secretInClear: ({ address, https }) =>
     https ? undefined : { to: address, how: 'over plain HTTP', remedy: 'Remove `https: false`.' },
-  slowestCommandMs,
+  slowestCommandMs: maxCommandDurationMs,
   create: async (name, settings) =>
     (await import('./device.ts')).createRedfishDevice(name, { ...settings, port: resolvePort(settings) }),
   setup: async () => (await import('./setup.ts')).setup,

@@ -1,5 +1,10 @@
 import { isNetworkAddress } from '../../../config/values.ts'
-import type { DeviceOutcome, DeviceSetup, DiscoveryNetwork, FoundDevice } from '../../../ports/power-device.ts'
+import type {
+  DeviceOutcome,
+  DeviceSetup,
+  DiscoveredPowerDevice,
+  DiscoveryNetwork,
+} from '../../../ports/power-device.ts'
 import { fetchCertificatePin } from '../certificate-pin.ts'
 import { searchByUdp } from '../udp-search.ts'
 import { failed } from '../verified-device.ts'
@@ -39,7 +44,11 @@ export const setup: DeviceSetup = {
 }
 
 /** Searches by SSDP, based on rfSsdpServer.py in DMTF's Redfish-Mockup-Server 1.2.6. */
-async function search({ bindAddress, ssdp, waitMs }: DiscoveryNetwork): Promise<DeviceOutcome<readonly FoundDevice[]>> {
+async function search({
+  bindAddress,
+  ssdp,
+  waitMs,
+}: DiscoveryNetwork): Promise<DeviceOutcome<readonly DiscoveredPowerDevice[]>> {
   if (ssdp === undefined) return { ok: true, value: [] }
   const { address, port } = ssdp
   const request = `M-SEARCH * HTTP/1.1\r\nHOST: ${address}:${port}\r\nMAN: "ssdp:discover"\r\nMX: 1\r\nST: ${SEARCH_TARGET}\r\n\r\n`
@@ -49,7 +58,7 @@ async function search({ bindAddress, ssdp, waitMs }: DiscoveryNetwork): Promise<
     address,
     waitMs,
     queries: [{ port, datagram: Buffer.from(request) }],
-    read(datagram, from): FoundDevice[] {
+    read(datagram, from): DiscoveredPowerDevice[] {
       const header = (name: string) => new RegExp(`^${name}: *(.*)`, 'im').exec(datagram.toString())?.[1] ?? ''
       // Some televisions and bridges respond to every SSDP search, regardless of the search target.
       if (!header('ST').startsWith(SEARCH_TARGET)) return []

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { networkAddress, port, secret } from '../../../config/values.ts'
 import { tlsSchema } from '../../../io/tls/pinning.ts'
 import type { PowerDriver } from '../../../ports/power-device.ts'
-import { slowestCommandMs, timingSchemaFields } from '../timing.ts'
+import { maxCommandDurationMs, timingSchemaFields } from '../timing.ts'
 
 const schema = z.strictObject({
   address: networkAddress().describe('Host name or IP address of the Shelly. A DHCP reservation is recommended.'),
@@ -45,7 +45,7 @@ export const shellyDriver = {
           how: 'over plain HTTP if the Shelly is a Gen 1 model',
           remedy: 'For Gen 2 and later, set `digestOnly: true`. For Gen 1, do not reuse this password anywhere else.',
         },
-  slowestCommandMs,
+  slowestCommandMs: maxCommandDurationMs,
   create: async (name, settings) =>
     (await import('./device.ts')).createShellyDevice(name, { ...settings, port: resolvePort(settings) }),
   setup: async () => (await import('./setup.ts')).setup,

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { networkAddress, port, secret } from '../../../config/values.ts'
 import type { PowerDriver } from '../../../ports/power-device.ts'
-import { slowestCommandMs, timingSchemaFields } from '../timing.ts'
+import { maxCommandDurationMs, timingSchemaFields } from '../timing.ts'
 
 const schema = z.strictObject({
   address: networkAddress().describe('Host name or IP address of the device. A DHCP reservation is recommended.'),
@@ -32,7 +32,7 @@ export const tasmotaDriver = {
       how: 'over plain HTTP',
       remedy: 'Do not reuse this password anywhere else, and keep the device on an isolated network.',
     },
-  slowestCommandMs,
+  slowestCommandMs: maxCommandDurationMs,
   create: async (name, settings) => (await import('./device.ts')).createTasmotaDevice(name, settings),
   setup: async () => (await import('./setup.ts')).setup,
 } satisfies PowerDriver<TasmotaSettings>

@@ -106,7 +106,7 @@ async function pingAllOnce(options: FpingRunOptions): Promise<FpingRun | 'missin
   const child = await runFping(options, ['-q', '-C', '1', '-p', formatWholeMs(options.plan.attemptTimeoutMs)])
   if (isNotInstalled(child)) return 'missing'
   const rttMsByAddress = parseFpingSummary(child.stderr)
-  return { rttMsByAddress, unanswered: new Set(), unsent: new Map(), unreliableReason: findUnreliableReason(child, 0) }
+  return { rttMsByAddress, unanswered: new Set(), unsent: new Map(), unreliableReason: findFpingFailure(child, 0) }
 }
 
 /**
@@ -122,7 +122,7 @@ async function pingWithRetries(options: FpingRunOptions): Promise<FpingRun | 'mi
     rttMsByAddress,
     unanswered,
     unsent: parseSendErrors(child.stderr),
-    unreliableReason: findUnreliableReason(child, unanswered.size),
+    unreliableReason: findFpingFailure(child, unanswered.size),
   }
 }
 
@@ -208,7 +208,7 @@ function parseSendErrors(stderr: string): Map<string, string> {
  * Returns the reason why a run cannot be trusted, if any. fping exits with 0 if all hosts are alive, 1 if some are
  * unreachable, 2 if some were not found, 3 for invalid arguments, and 4 if a system call failed.
  */
-function findUnreliableReason(
+function findFpingFailure(
   { termination, stderr, timedOut, aborted }: ChildOutcome,
   unansweredCount: number,
 ): string | undefined {

@@ -305,10 +305,11 @@ export async function callNotifier(
   stopSignal: AbortSignal,
 ): Promise<SendOutcome> {
   const outcome = await callWithDeadline(clock, stopSignal, (signal) => notifier.send(request, signal))
-  if (outcome === 'stopped') return uncertainFailure('aborted', 'Sending was cancelled: the watchdog is stopping.')
+  if (outcome === 'stopped')
+    return unconfirmedSendFailure('aborted', 'Sending was cancelled: the watchdog is stopping.')
   if (outcome === 'overdue')
-    return uncertainFailure('timeout', `No reply within ${formatDurationText(CALL_TIMEOUT_MS)}.`)
-  if ('failed' in outcome) return uncertainFailure('agent-failed', `The integration failed: ${outcome.failed}`)
+    return unconfirmedSendFailure('timeout', `No reply within ${formatDurationText(CALL_TIMEOUT_MS)}.`)
+  if ('failed' in outcome) return unconfirmedSendFailure('agent-failed', `The integration failed: ${outcome.failed}`)
   // A notifier returns `aborted` for both a shutdown and a timeout. Change the code to `timeout` unless the worker is
   // stopping.
   if (!outcome.ok && outcome.code === 'aborted') {
@@ -363,6 +364,6 @@ async function callWithDeadline<T>(
 }
 
 /** Returns a failure for a message that may or may not have arrived. */
-function uncertainFailure(code: SendFailure['code'], sentence: string): SendFailure {
+function unconfirmedSendFailure(code: SendFailure['code'], sentence: string): SendFailure {
   return { ok: false, code, sentence, retryAdvice: 'later', mayHaveArrived: true }
 }

@@ -30,7 +30,7 @@ const DEAD_LETTER_BATCH_SIZE = 50
  * Tracks channels that were removed from the configuration. Their queued deliveries become dead letters, and the next
  * escalation step takes over.
  */
-export class RemovedChannels {
+export class RemovedChannelTracker {
   readonly #names = new Set<string>()
 
   add(channel: string): void {

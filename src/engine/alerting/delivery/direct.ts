@@ -1,5 +1,5 @@
 import type { AlertEventKind, AlertUpdate, InboxItem, Incident } from '../../../core/alert-catalog/types.ts'
-import { stateWithoutResend, withRoutingLabels } from '../../../core/alerts/delivery/alertmanager-state.ts'
+import { fallbackAlertmanagerState, withRoutingLabels } from '../../../core/alerts/delivery/alertmanager-state.ts'
 import { buildThreadId, composeAlertMessage } from '../../../core/alerts/delivery/compose.ts'
 import { lastImmediateEscalationStep, listEscalationTargets } from '../../../core/alerts/delivery/escalation.ts'
 import { retryBackoffMs } from '../../../core/alerts/delivery/outcome.ts'
@@ -156,7 +156,7 @@ function composeDirectMessage(
     endsMs,
     id: 0,
   }
-  const state = isStatefulChannel ? stateWithoutResend(update.status) : undefined
+  const state = isStatefulChannel ? fallbackAlertmanagerState(update.status) : undefined
   const outgoingIncident = isStatefulChannel ? withRoutingLabels(incident) : incident
   const message = composeAlertMessage(
     { id: 0, createdMs: wallMs, digest: false },

@@ -7,8 +7,8 @@ import { forgetProblemMessage, recordProblemSent } from '../problems/messages.ts
 import { type ChannelHealth, INITIAL_CHANNEL_HEALTH, updateChannelHealth } from '../proof/channel-health.ts'
 import { type AlertTransaction, addTimelineEntries, type TransactionRunner } from '../transaction-runner.ts'
 import {
+  expediteNextDelivery,
   type MergedDelivery,
-  makeFirstDeliveryDue,
   type OtherDeliveryPaths,
   type OutgoingMessage,
   type PreparedDelivery,
@@ -112,7 +112,7 @@ export class Outbox {
   }
 
   #prepare(tx: AlertTransaction): PreparedDelivery {
-    if (this.#skipBackoff) makeFirstDeliveryDue(tx, this.#channel)
+    if (this.#skipBackoff) expediteNextDelivery(tx, this.#channel)
     return prepareDelivery(tx, this.#channel, this.#deps.otherPaths)
   }
 
@@ -233,7 +233,7 @@ function recordDelivered(
   addTimelineEntries(tx, outgoing.incidents, [
     { kind: 'sent', sentence: `${describeDelivery(outgoing, setup.getEditSupport(channel))} ${channel}${note}` },
   ])
-  for (const merged of outgoing.merged) mergeCoveredDelivery(tx, merged, delivery.id)
+  for (const merged of outgoing.merged) removeAlreadySentIncidents(tx, merged, delivery.id)
   // Update any older message that still shows the alert as firing. Reminders and grouped notifications can leave such
   // messages behind.
   if (isFinal) for (const incident of rows.incidents(outgoing.incidents)) queueMessageEdits(tx, incident, channel)
@@ -294,7 +294,7 @@ function queueRemainingRecipients(
  * Removes incidents from another queued delivery on the same channel, because the message that was just sent already
  * included them. If no incidents remain, that delivery is marked as merged.
  */
-function mergeCoveredDelivery(
+function removeAlreadySentIncidents(
   tx: AlertTransaction,
   { delivery: id, incidents }: MergedDelivery,
   targetId: number,

@@ -24,7 +24,7 @@ import { EMPTY_CHANNEL_RECORD } from '../../../core/problems/notify.ts'
 import { getChannelRecord, type ProblemRecord } from '../../../core/problems/record.ts'
 import type { Message } from '../../../ports/notifier.ts'
 import { reviewNotification } from '../grouping/notifications.ts'
-import { buildNextProblemMessage, loadProblemMembers, type SentProblem } from '../problems/messages.ts'
+import { buildNextProblemMessage, loadProblemMembers, type SentProblemMessage } from '../problems/messages.ts'
 import { findProblemByGroup, saveChannelRecord } from '../problems/records.ts'
 import { advanceProblem } from '../problems/tracker.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
@@ -48,7 +48,7 @@ export type OutgoingMessage = {
   /** True if the edit only refreshes the existing message and contains no new events. */
   readonly update?: boolean
   /** Set if the message describes a problem (a group of alerts with a common cause) rather than individual alerts. */
-  readonly problem?: SentProblem
+  readonly problem?: SentProblemMessage
 }
 
 export type PreparedDelivery =
@@ -84,9 +84,9 @@ export function prepareDelivery(
   if (partialMessage !== undefined) return markSending(tx, delivery, partialMessage)
   const relayKeys = listRelayQueryKeys(tx, delivery, otherPaths)
   if (relayKeys.length > 0) return { kind: 'ask', eventKeys: relayKeys }
-  if (dropSentElsewhere(tx, delivery, otherPaths)) return TRY_AGAIN
+  if (dropAlreadySentEvents(tx, delivery, otherPaths)) return TRY_AGAIN
   const events = rows.deliveryEvents(delivery.id)
-  const problem = findDeliveryProblem(tx, delivery)
+  const problem = findProblemForDelivery(tx, delivery)
   if (problem !== undefined) return prepareProblemMessage(tx, delivery, events, advanceProblem(tx, problem))
   const otherDeliveries = rows
     .queuedDeliveriesForIncidents(channel, listIncidentIds(events), delivery.id, MAX_MERGED_DELIVERIES)
@@ -101,12 +101,12 @@ export function prepareDelivery(
 }
 
 /** Makes the first queued delivery of a channel due now. */
-export function makeFirstDeliveryDue({ rows, nowMs }: AlertTransaction, channel: string): void {
+export function expediteNextDelivery({ rows, nowMs }: AlertTransaction, channel: string): void {
   const first = rows.nextDelivery(channel, Number.MAX_SAFE_INTEGER)
   if (first !== undefined && first.dueMs > nowMs) rows.updateDelivery({ ...first, dueMs: nowMs })
 }
 
-function findDeliveryProblem(tx: AlertTransaction, { channel, notification }: Delivery): ProblemRecord | undefined {
+function findProblemForDelivery(tx: AlertTransaction, { channel, notification }: Delivery): ProblemRecord | undefined {
   if (tx.setup.site === undefined || !tx.setup.isHumanFacing(channel)) return undefined
   return findProblemByGroup(tx, tx.rows.notification(notification)?.group)
 }
@@ -185,7 +185,7 @@ function prepareMessage(
   const delayNotice = edit === undefined && !delivery.digest ? describeDeliveryDelay(delivery, tx.nowMs) : undefined
   const message = composeAlertMessage(
     delivery,
-    setup.isHumanFacing(channel) ? notified.map((entry) => formatLikeProblem(tx, entry)) : notified,
+    setup.isHumanFacing(channel) ? notified.map((entry) => formatStandaloneAlert(tx, entry)) : notified,
     { thread, delayNotice },
     setup.senderInfo,
   )
@@ -197,14 +197,14 @@ function prepareMessage(
         delivery: other.id,
         incidents: listIncidentIds(other.events).filter((incident) => incidents.has(incident)),
       })),
-      ...recordIncludedResolutions(tx, delivery, allEvents, notified),
+      ...queueResolutionsForMerge(tx, delivery, allEvents, notified),
     ],
     ...(edit === undefined ? {} : { edit, update: hasOnlyUpdateEvents(allEvents) }),
   })
 }
 
 /** Formats a standalone built-in alert like any other problem notification. */
-function formatLikeProblem({ setup, nowMs }: AlertTransaction, entry: NotifiedIncident): NotifiedIncident {
+function formatStandaloneAlert({ setup, nowMs }: AlertTransaction, entry: NotifiedIncident): NotifiedIncident {
   const { incident } = entry
   if (incident.source !== 'own') return entry
   const { summary, description } = toProblemAlert(incident, setup.site?.())
@@ -220,7 +220,7 @@ function formatLikeProblem({ setup, nowMs }: AlertTransaction, entry: NotifiedIn
  * already shows it as resolved. This function queues a delivery for such resolutions and returns it, so that the caller
  * can merge it into the message.
  */
-function recordIncludedResolutions(
+function queueResolutionsForMerge(
   { rows, nowMs }: AlertTransaction,
   delivery: Delivery,
   events: readonly AlertEvent[],
@@ -347,7 +347,7 @@ function listRelayQueryKeys(
  * Removes the events that were already sent by the other relay instance or directly from memory. Returns true if the
  * delivery has nothing left to send.
  */
-function dropSentElsewhere(tx: AlertTransaction, delivery: Delivery, otherPaths: OtherDeliveryPaths): boolean {
+function dropAlreadySentEvents(tx: AlertTransaction, delivery: Delivery, otherPaths: OtherDeliveryPaths): boolean {
   const { rows } = tx
   const { relay, wasSentDirectly: sentDirectly } = otherPaths
   const events = rows.deliveryEvents(delivery.id)
@@ -368,7 +368,7 @@ function dropSentElsewhere(tx: AlertTransaction, delivery: Delivery, otherPaths:
   )
   if (notified.length === 0) return false
   addTimelineEntries(tx, notified, [
-    { kind: 'sent', sentence: describeSentElsewhere(delivery.channel, relayedKeys.size > 0) },
+    { kind: 'sent', sentence: describeSkippedDuplicate(delivery.channel, relayedKeys.size > 0) },
   ])
   if (notified.length < listIncidentIds(events).length) {
     rows.removeDeliveryEvents(delivery.id, notified)
@@ -380,7 +380,7 @@ function dropSentElsewhere(tx: AlertTransaction, delivery: Delivery, otherPaths:
   return true
 }
 
-function describeSentElsewhere(channel: string, wasRelayed: boolean): string {
+function describeSkippedDuplicate(channel: string, wasRelayed: boolean): string {
   return wasRelayed
     ? `The other relay already delivered this alert, so it was not sent to ${channel}.`
     : `Delivered by ${channel} while the state database was not writable.`

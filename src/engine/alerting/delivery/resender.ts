@@ -14,7 +14,7 @@ import { selectReceivers } from '../../../core/alerts/routing/routing.ts'
 import type { AlertStore } from '../../../ports/alert-store.ts'
 import type { ServerStatus } from '../../../ports/alerting.ts'
 import type { Clock } from '../../../ports/clock.ts'
-import type { Notifier, StatefulServer } from '../../../ports/notifier.ts'
+import type { Notifier, StatefulAlertServer } from '../../../ports/notifier.ts'
 import type { AlertingSetup, LogLevel } from '../deps.ts'
 import { Sleeper } from '../sleeper.ts'
 import type { TransactionRunner } from '../transaction-runner.ts'
@@ -60,7 +60,7 @@ export class AlertResender {
   readonly #onServerRecovered: () => void
   readonly #trackedAlerts: TrackedAlerts
   readonly #sleeper: Sleeper
-  readonly #serverStates = new WeakMap<StatefulServer, ServerResendState>()
+  readonly #serverStates = new WeakMap<StatefulAlertServer, ServerResendState>()
   readonly #stopping = new AbortController()
   #running: Promise<void> | undefined
   #lastSentMs = Number.NEGATIVE_INFINITY
@@ -117,7 +117,7 @@ export class AlertResender {
     await this.#running
   }
 
-  get #servers(): readonly StatefulServer[] {
+  get #servers(): readonly StatefulAlertServer[] {
     return this.#notifier().servers ?? []
   }
 
@@ -150,7 +150,7 @@ export class AlertResender {
   }
 
   /** Starts a resend to `server` if one is due. Returns the time by which the server must be checked again. */
-  #checkServer(server: StatefulServer): number {
+  #checkServer(server: StatefulAlertServer): number {
     const { monoMs: nowMs, wallMs } = this.#deps.clock.now()
     const state = this.#serverStates.get(server) ?? {
       isBusy: false,
@@ -171,7 +171,7 @@ export class AlertResender {
   }
 
   /** Resends all alerts to one server. */
-  async #resendAll(server: StatefulServer, state: ServerResendState): Promise<void> {
+  async #resendAll(server: StatefulAlertServer, state: ServerResendState): Promise<void> {
     const { clock, random } = this.#deps
     const startedMs = clock.now().monoMs
     const { missed } = server
@@ -188,7 +188,7 @@ export class AlertResender {
     }
   }
 
-  async #pushAll(server: StatefulServer): Promise<boolean> {
+  async #pushAll(server: StatefulAlertServer): Promise<boolean> {
     const resolvedRetentionMs = Math.max(RESOLVED_RETENTION_MS, server.forgetsMs)
     const { keys } = this.#trackedAlerts
     for (let offset = 0; offset < keys.length; offset += ALERTS_PER_REQUEST) {
@@ -202,7 +202,7 @@ export class AlertResender {
    * Sends a batch of alerts and reports whether the server is accepting alerts. A rejected batch is split, so that one
    * invalid alert does not block the others.
    */
-  async #push(server: StatefulServer, alerts: readonly NotifiedIncident[], isPlainText = false): Promise<boolean> {
+  async #push(server: StatefulAlertServer, alerts: readonly NotifiedIncident[], isPlainText = false): Promise<boolean> {
     const { clock, setup } = this.#deps
     const delivery = { id: 0, createdMs: clock.now().wallMs, digest: false }
     const message = composeAlertMessage(
@@ -233,7 +233,7 @@ export class AlertResender {
     }
   }
 
-  #recordAvailability({ name, trouble }: StatefulServer, state: ServerResendState, wallMs: number): void {
+  #recordAvailability({ name, trouble }: StatefulAlertServer, state: ServerResendState, wallMs: number): void {
     if ((trouble === undefined) === (state.unreachableSinceMs === undefined)) return
     state.unreachableSinceMs = trouble === undefined ? undefined : wallMs
     const { log } = this.#deps

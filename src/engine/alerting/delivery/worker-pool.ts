@@ -4,11 +4,11 @@ import type { Notifier } from '../../../ports/notifier.ts'
 import type { AlertingSetup } from '../deps.ts'
 import type { AlertTransaction, TransactionRunner } from '../transaction-runner.ts'
 import { ChannelWorker, type ChannelWorkerDeps, callNotifier } from './channel-worker.ts'
-import type { RemovedChannels } from './dead-letters.ts'
+import type { RemovedChannelTracker } from './dead-letters.ts'
 import type { DirectJob } from './direct.ts'
 
 type ChannelWorkerPoolDeps = ChannelWorkerDeps & {
-  readonly removedChannels: RemovedChannels
+  readonly removedChannels: RemovedChannelTracker
   readonly onChannelRemoved: () => void
 }
 

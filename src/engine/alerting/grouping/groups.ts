@@ -2,7 +2,7 @@ import {
   ALERT_SEVERITIES,
   type AlertEvent,
   type AlertEventKind,
-  type HeldEvent,
+  type DeferredAlertEvent,
   type Incident,
 } from '../../../core/alert-catalog/types.ts'
 import { isEventRelevant } from '../../../core/alerts/delivery/events.ts'
@@ -43,7 +43,7 @@ function bufferEvent(tx: AlertTransaction, receiver: string, incident: Incident,
   const { severity } = incident
   const relayDelayMs = isFromWebhook(incident) ? setup.relayWaitMs : 0
   const isDeferred = isDeferredByQuietHours(policy.quietHours, severity, setup.quietHoursMinuteOfDay(nowMs))
-  const why: HeldEvent['why'] = isDeferred ? 'quiet-hours' : relayDelayMs > 0 ? 'relay' : 'group'
+  const why: DeferredAlertEvent['why'] = isDeferred ? 'quiet-hours' : relayDelayMs > 0 ? 'relay' : 'group'
   const groupDelayMs = severity === 'emergency' ? 0 : policy.groupWaitMs
   tx.rows.holdEvent({
     ...event,
@@ -112,8 +112,8 @@ export function flushDueGroups(tx: AlertTransaction, relay: Relay): FlushResult 
   return { hasMore: dueEvents.length >= limit && waiting < dueEvents.length, relayQueryKeys }
 }
 
-function groupDueEvents(dueEvents: readonly HeldEvent[]): Iterable<readonly HeldEvent[]> {
-  const groups = new Map<string, HeldEvent[]>()
+function groupDueEvents(dueEvents: readonly DeferredAlertEvent[]): Iterable<readonly DeferredAlertEvent[]> {
+  const groups = new Map<string, DeferredAlertEvent[]>()
   for (const event of dueEvents) {
     const key = JSON.stringify([event.receiver, event.group])
     const group = groups.get(key)
@@ -124,7 +124,7 @@ function groupDueEvents(dueEvents: readonly HeldEvent[]): Iterable<readonly Held
 }
 
 /** Routes events again after their receiver was removed from the configuration. */
-function rerouteEvents(tx: AlertTransaction, bufferedEvents: readonly HeldEvent[]): void {
+function rerouteEvents(tx: AlertTransaction, bufferedEvents: readonly DeferredAlertEvent[]): void {
   tx.rows.removeHeldEvents(bufferedEvents.map(({ id }) => id))
   for (const { incident: id, kind, atMs } of bufferedEvents) {
     for (const incident of tx.rows.incidents([id])) queueEventForReceivers(tx, incident, kind, atMs)
@@ -138,10 +138,10 @@ function rerouteEvents(tx: AlertTransaction, bufferedEvents: readonly HeldEvent[
 function flushGroup(
   tx: AlertTransaction,
   receiver: ReceiverPolicy,
-  bufferedEvents: readonly HeldEvent[],
+  bufferedEvents: readonly DeferredAlertEvent[],
   relay: Relay,
 ): { readonly relayQueryKeys: readonly string[]; readonly bufferedCount: number } {
-  const incidents = new Map(loadWithMuting(tx, bufferedEvents).map((incident) => [incident.id, incident]))
+  const incidents = new Map(loadIncidentsAndApplyMuting(tx, bufferedEvents).map((incident) => [incident.id, incident]))
   const processedIds: number[] = []
   const relayQueryKeys: string[] = []
   let bufferedCount = 0
@@ -181,7 +181,10 @@ function flushGroup(
 }
 
 /** Loads the incidents that `bufferedEvents` refer to, and re-evaluates whether each incident is muted. */
-function loadWithMuting(tx: AlertTransaction, bufferedEvents: readonly HeldEvent[]): readonly Incident[] {
+function loadIncidentsAndApplyMuting(
+  tx: AlertTransaction,
+  bufferedEvents: readonly DeferredAlertEvent[],
+): readonly Incident[] {
   return tx.rows.incidents([...new Set(bufferedEvents.map(({ incident }) => incident))]).map((incident) => {
     if (incident.status === 'resolved' && incident.told) return incident
     const cause = tx.muting.findMuteCause(tx.rows, incident, tx.nowMs)
@@ -205,7 +208,7 @@ function isStillRelevant(
   receiver: ReceiverPolicy,
   event: AlertEvent,
   incident: Incident,
-  bufferedEvents: readonly HeldEvent[],
+  bufferedEvents: readonly DeferredAlertEvent[],
 ): boolean {
   if (incident.muted !== undefined && !(incident.told && event.kind === 'resolved')) return false
   const resolvedKey = eventKey(incident, 'resolved', 0)
@@ -228,6 +231,6 @@ function recordSentByOtherRelay(tx: AlertTransaction, incident: Incident, event:
   if (!incident.told) tx.rows.updateIncident(markNotified(incident, tx.setup.policy.remindEveryMs, tx.nowMs))
 }
 
-function toAlertEvent({ incident, kind, atMs, key }: HeldEvent): AlertEvent {
+function toAlertEvent({ incident, kind, atMs, key }: DeferredAlertEvent): AlertEvent {
   return { incident, kind, atMs, key }
 }

@@ -25,7 +25,7 @@ import { toDeadLetter } from '../../../core/alerts/delivery/outcome.ts'
 import { eventKey, highestSeverity, markNotified, newAlertEvent } from '../../../core/alerts/incidents/incident.ts'
 import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
 import { formatDurationText, formatList } from '../../../core/format.ts'
-import { withProblemAcknowledged } from '../problems/records.ts'
+import { applyProblemAcknowledgement } from '../problems/records.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
 
 // A notification sends a group of alert events along a receiver's escalation chain. It queues a delivery for each
@@ -66,7 +66,11 @@ function openNotification(
 ): void {
   const { isPresent } = tx.setup
   const severity = highestSeverity(incidents.map((incident) => incident.severity))
-  const lastImmediateStep = lastImmediateEscalationStep(receiver, severity, findReachedStep(tx, receiver.name, events))
+  const lastImmediateStep = lastImmediateEscalationStep(
+    receiver,
+    severity,
+    findHighestEscalationStep(tx, receiver.name, events),
+  )
   const initialTargets = listEscalationTargets(receiver, 0, lastImmediateStep, isPresent)
   const step =
     initialTargets.length > 0
@@ -118,7 +122,7 @@ function withLocalChannels(
  * Returns the highest escalation step reached by any resolved alert in `events`. The caller uses it to send the
  * resolution to the same channels as the firing alert.
  */
-function findReachedStep(
+function findHighestEscalationStep(
   { listDeliveries }: AlertTransaction,
   receiver: string,
   events: readonly AlertEvent[],
@@ -180,7 +184,7 @@ export function reviewNotification(tx: AlertTransaction, id: number): void {
   const incidents = rows.incidents(listIncidentIds(events))
   const deliveries = rows.listNotificationDeliveries(id)
   const nextStep = nextEscalationStep(receiver, notification.step, setup.isPresent)
-  const firingIncidents = stillFiringIncidents(events, withProblemAcknowledged(tx, notification, incidents))
+  const firingIncidents = stillFiringIncidents(events, applyProblemAcknowledgement(tx, notification, incidents))
   const action = nextEscalationAction({
     notification,
     deliveries,
@@ -296,7 +300,7 @@ function queueDeliveries(
   incidents: readonly Incident[],
 ): number {
   let queuedCount = 0
-  const allEvents = withResolutions(events, incidents)
+  const allEvents = withResolutionEvents(events, incidents)
   for (const { channel, step } of targets) {
     const toSend = eventsStillToSend(tx, channel, allEvents, incidents)
     if (toSend.length === 0) continue
@@ -345,7 +349,7 @@ function newDelivery(
  * Adds a resolution event for each incident that is already resolved and not muted, so that the resolution is not sent
  * again in a separate message.
  */
-function withResolutions(events: readonly AlertEvent[], incidents: readonly Incident[]): readonly AlertEvent[] {
+function withResolutionEvents(events: readonly AlertEvent[], incidents: readonly Incident[]): readonly AlertEvent[] {
   const resolutionEvents = incidents
     .filter(({ status, muted }) => status === 'resolved' && muted === undefined)
     .map((incident) => newAlertEvent(incident, 'resolved', incident.endsMs ?? incident.updatedMs))

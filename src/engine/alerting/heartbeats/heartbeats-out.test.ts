@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { HealthResult } from '../../../core/alerts/heartbeats/health-checks.ts'
 import { uptimeKumaDriver } from '../../../drivers/heartbeats/uptime-kuma.ts'
-import { wouldMonitorGoDown } from '../../../lab/servers/heartbeats/uptime-kuma.ts'
+import { hasMissedPushDeadline } from '../../../lab/servers/heartbeats/uptime-kuma.ts'
 import type { HeartbeatOutcome } from '../../../ports/heartbeat.ts'
 import { ManualClock } from '../../testing/manual-clock.ts'
 import {
@@ -79,7 +79,7 @@ describe('while the watchdog is healthy', () => {
     }
     await clock.advance(30 * MINUTE)
     expect(heardMs.length).toBeGreaterThan(30)
-    expect(wouldMonitorGoDown(heardMs, MINUTE, clock.now().monoMs)).toBe(false)
+    expect(hasMissedPushDeadline(heardMs, MINUTE, clock.now().monoMs)).toBe(false)
     await out.close()
   })
 

@@ -15,12 +15,12 @@ import {
 import { isDeferredByQuietHours } from '../../../core/alerts/routing/routing.ts'
 import { queueEventForReceivers, quietHoursEndMs } from '../grouping/groups.ts'
 import { reviewIncidentNotifications } from '../grouping/notifications.ts'
-import { joinProblem } from '../problems/records.ts'
+import { assignIncidentToProblem } from '../problems/records.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
 
 // This file writes incidents, and re-evaluates them when a reminder is due or their muting has changed.
 
-const DISABLED_TIMELINE_ENTRY: TimelineLine = {
+const ALERT_DISABLED_TIMELINE_ENTRY: TimelineLine = {
   kind: 'muted',
   sentence: 'No notifications will be sent: the alert is disabled in the configuration.',
 }
@@ -36,14 +36,14 @@ export function writeIncidentChange(tx: AlertTransaction, change: IncidentChange
   const lines = [
     ...change.lines,
     ...(cause === undefined ? [] : [{ kind: 'muted' as const, sentence: describeMuteCause(cause) }]),
-    ...(disabled && isNew ? [DISABLED_TIMELINE_ENTRY] : []),
+    ...(disabled && isNew ? [ALERT_DISABLED_TIMELINE_ENTRY] : []),
   ]
   addTimelineEntries(tx, incident.id, lines, atMs)
   const wasInhibiting = tx.muting.inhibits(incident)
   tx.muting.updateCache(incident)
   scheduleMutingSweep(tx, incident, wasInhibiting)
   if (disabled) return incident
-  if (isNew) joinProblem(tx, incident)
+  if (isNew) assignIncidentToProblem(tx, incident)
   for (const kind of notifiableEvents(incident, change.events)) queueEventForReceivers(tx, incident, kind, atMs)
   if (incident.status === 'resolved' && !isNew) reviewIncidentNotifications(tx, incident.id)
   return incident

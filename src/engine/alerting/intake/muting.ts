@@ -30,7 +30,7 @@ type CachedFiringIncident = {
  * Tracks the silences and inhibiting incidents that mute alerts. It caches only IDs and keys, and reloads them from
  * disk after a failed transaction or a configuration change.
  */
-export class Muting {
+export class MuteTracker {
   #routing: Routing | undefined
   #silences: readonly ParsedSilence[] = []
   #silenceIds: ReadonlySet<number> = new Set()

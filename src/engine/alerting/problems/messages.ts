@@ -15,17 +15,17 @@ import { getProblemRecord, saveChannelRecord } from './records.ts'
 // This file builds the messages that each notification channel receives about a problem (a group of alerts with a
 // common cause), and records which messages were sent.
 
-export type StoredMember = ProblemMember & { readonly incident: Incident; readonly hasLeft: boolean }
+export type LoadedProblemMember = ProblemMember & { readonly incident: Incident; readonly hasLeft: boolean }
 
 /** The send options of a message about a problem, together with the key of that problem's record. */
-export type SentProblem = ProblemSendOptions & { readonly key: number }
+export type SentProblemMessage = ProblemSendOptions & { readonly key: number }
 
 const MAX_TIMELINE_ENTRIES = 20
 
 export function loadProblemMembers(
   { rows, setup }: AlertTransaction,
   { members }: ProblemRecord,
-): readonly StoredMember[] {
+): readonly LoadedProblemMember[] {
   const incidents = new Map(rows.incidents(members.map(({ id }) => id)).map((incident) => [incident.id, incident]))
   const site = setup.site?.()
   return members.flatMap(({ id, role, left }) => {
@@ -43,7 +43,7 @@ export function loadProblemMembers(
 export function buildNextProblemMessage(
   tx: AlertTransaction,
   record: ProblemRecord,
-  allMembers: readonly StoredMember[],
+  allMembers: readonly LoadedProblemMember[],
   channel: string,
   events: readonly AlertEvent[],
 ): ProblemMessage | undefined {
@@ -75,7 +75,7 @@ export function buildNextProblemMessage(
  * Records that a channel has accepted a message about a problem. `ref` is the message reference that the channel
  * returned.
  */
-export function recordProblemSent(tx: AlertTransaction, channel: string, sent: SentProblem, ref?: string): void {
+export function recordProblemSent(tx: AlertTransaction, channel: string, sent: SentProblemMessage, ref?: string): void {
   const record = getProblemRecord(tx, sent.key)
   if (record === undefined) return
   const edits = tx.setup.getEditSupport(channel)
@@ -89,7 +89,7 @@ export function recordProblemSent(tx: AlertTransaction, channel: string, sent: S
 }
 
 /** Removes the stored reference to a sent message, because the channel can no longer edit that message. */
-export function forgetProblemMessage(tx: AlertTransaction, channel: string, { key, ref }: SentProblem): void {
+export function forgetProblemMessage(tx: AlertTransaction, channel: string, { key, ref }: SentProblemMessage): void {
   const record = getProblemRecord(tx, key)
   const sent = record && getChannelRecord(record, channel)
   if (sent !== undefined)

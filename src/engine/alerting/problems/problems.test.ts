@@ -9,7 +9,7 @@ import { fakeSendFailure } from '../../testing/alert-channel.ts'
 import { AlertHarness, type AlertHarnessOptions, SkewableClock } from '../../testing/alert-harness.ts'
 import { alertUpdate, channelPolicy, HOUR, MINUTE, receiverPolicy } from '../../testing/alert-samples.ts'
 import { MAX_PROBLEM_MEMBERS } from './records.ts'
-import { CONSEQUENCE_GRACE_MS } from './tracker.ts'
+import { DEPENDENT_ALERT_GRACE_MS } from './tracker.ts'
 
 function own(name: string, summary: string, labels: Labels, severity: AlertSeverity = 'critical'): AlertUpdate {
   const annotations = { summary, runbook_url: `docs/runbook.md#${name.toLowerCase()}` }
@@ -123,7 +123,7 @@ test('a consequence that outlasts its cause becomes a problem of its own', async
   await bench.submitAlerts(NOT_STARTED)
   await recover(bench)
   expect(posts(bench, 'mail')).toEqual(['pve2 is down'])
-  await bench.advance(CONSEQUENCE_GRACE_MS)
+  await bench.advance(DEPENDENT_ALERT_GRACE_MS)
   await bench.submitAlerts(resolved(NOT_STARTED))
   const statuses = bench
     .channel('mail')
@@ -139,14 +139,14 @@ test('a turn for the worse that outlasts its cause is posted again, because its 
   const bench = await withFailedHost()
   await bench.submitAlerts(QUORUM)
   await recover(bench)
-  await bench.advance(CONSEQUENCE_GRACE_MS + 20_000)
+  await bench.advance(DEPENDENT_ALERT_GRACE_MS + 20_000)
   expect(posts(bench, 'chat')).toEqual(['pve2 is down', 'Quorum is lost', 'Quorum is lost'])
 })
 
 test('a problem does not end as resolved while the alert of its cause still fires', async () => {
   const bench = await withFailedHost()
   setVerdict('pve2', 'up')
-  await bench.advance(CONSEQUENCE_GRACE_MS + 20_000)
+  await bench.advance(DEPENDENT_ALERT_GRACE_MS + 20_000)
   expect(bench.channel('mail').acceptedMessages.map(({ status }) => status)).not.toContain('resolved')
 })
 

@@ -77,7 +77,7 @@ export function deleteProblemRecord(tx: AlertTransaction, { key }: ProblemRecord
   tx.rows.deleteRecord('problem', String(key))
 }
 
-export function collectFormerGuests(records: readonly ProblemRecord[]): NonNullable<ProblemContext['formerGuests']> {
+export function indexGuestsByCause(records: readonly ProblemRecord[]): NonNullable<ProblemContext['formerGuests']> {
   return Object.fromEntries(
     records
       .filter((record) => isProblemOpen(record) && record.guests.length > 0)
@@ -98,7 +98,7 @@ export function getSiteSnapshot(tx: AlertTransaction): SiteSnapshot | undefined 
   const site = tx.setup.site()
   const cached = snapshotCache.get(site.state)
   if (cached !== undefined && Math.abs(site.now.wallMs - cached.context.now.wallMs) < SNAPSHOT_CACHE_MS) return cached
-  const siteWithGuests = { ...site, formerGuests: collectFormerGuests(listProblemRecords(tx)) }
+  const siteWithGuests = { ...site, formerGuests: indexGuestsByCause(listProblemRecords(tx)) }
   const snapshot = {
     context: siteWithGuests,
     causes: listCauses(siteWithGuests, listCurrentAlerts(siteWithGuests, [])),
@@ -118,7 +118,7 @@ function findIncidentProblem(tx: AlertTransaction, { id, source }: Incident): Pr
  * Adds an incident to the problem whose root cause explains it, creating the problem's record if necessary. Returns the
  * record, or undefined if the incident was not assigned to a problem.
  */
-export function joinProblem(tx: AlertTransaction, incident: Incident): ProblemRecord | undefined {
+export function assignIncidentToProblem(tx: AlertTransaction, incident: Incident): ProblemRecord | undefined {
   if (findCorrelationRule(incident.labels.alertname) === undefined && !canCauseOtherAlerts(incident.labels))
     return undefined
   const existingRecord = findIncidentProblem(tx, incident)
@@ -167,7 +167,8 @@ export function splitByProblem(
     const incident = incidents.get(id)
     // If no notification has been queued for the incident yet, try again to assign it to a problem. Its root cause may
     // have been detected while the event was waiting to be grouped.
-    const record = incident && (incident.told ? findIncidentProblem(tx, incident) : joinProblem(tx, incident))
+    const record =
+      incident && (incident.told ? findIncidentProblem(tx, incident) : assignIncidentToProblem(tx, incident))
     return record === undefined ? group : problemGroupName(record)
   })
 }
@@ -203,7 +204,7 @@ export function listSiblingIncidents(tx: AlertTransaction, incident: Incident): 
  * a primary or urgent alert that is still firing and is routed to `receiver`. Urgent alerts do not inherit it and must
  * be acknowledged separately.
  */
-export function withProblemAcknowledged(
+export function applyProblemAcknowledgement(
   tx: AlertTransaction,
   { group, receiver }: { readonly group: string; readonly receiver: string },
   incidents: readonly Incident[],

@@ -1,5 +1,5 @@
 import { isDeferredByQuietHours } from '../../../core/alerts/routing/routing.ts'
-import { findClearedFiringAlerts } from '../../../core/problems/alerts.ts'
+import { findLingeringAlerts } from '../../../core/problems/alerts.ts'
 import { isUrgentRole } from '../../../core/problems/list.ts'
 import type { ProblemRecord } from '../../../core/problems/record.ts'
 import { buildResolutionSummary } from '../../../core/problems/resolution.ts'
@@ -7,14 +7,14 @@ import type { Cause } from '../../../core/problems/types.ts'
 import { queueEventForReceivers } from '../grouping/groups.ts'
 import { queueUpdate } from '../grouping/notifications.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
-import { buildNextProblemMessage, loadProblemMembers, type StoredMember } from './messages.ts'
+import { buildNextProblemMessage, type LoadedProblemMember, loadProblemMembers } from './messages.ts'
 import {
+  assignIncidentToProblem,
   deleteProblemRecord,
   getProblemRecord,
   getSiteSnapshot,
   hasCachedRecords,
   isProblemOpen,
-  joinProblem,
   listProblemRecords,
   MAX_PROBLEM_RECORDS,
   problemGroupName,
@@ -33,9 +33,9 @@ const MIN_EDIT_INTERVAL_MS = 60_000
  * How long to wait for a problem's alerts to resolve once the root cause has cleared. Alerts that are still firing
  * after this time are reported separately.
  */
-export const CONSEQUENCE_GRACE_MS = 120_000
+export const DEPENDENT_ALERT_GRACE_MS = 120_000
 /** How long an ended problem is retained. This is long enough for events deferred by quiet hours to be sent. */
-const ENDED_RETENTION_MS = 26 * 3_600_000
+const ENDED_PROBLEM_RETENTION_MS = 26 * 3_600_000
 
 /** Keeps the notifications about each problem up to date, and closes a problem once its root cause has cleared. */
 export class ProblemTracker {
@@ -109,7 +109,7 @@ function isFinished({ setup }: AlertTransaction, record: ProblemRecord): boolean
 
 /**
  * Updates a problem's record from the current state and returns it. The problem is closed once its root cause has
- * cleared and its alerts have either resolved or outlasted `CONSEQUENCE_GRACE_MS`.
+ * cleared and its alerts have either resolved or outlasted `DEPENDENT_ALERT_GRACE_MS`.
  */
 export function advanceProblem(tx: AlertTransaction, record: ProblemRecord): ProblemRecord {
   const snapshot = isProblemOpen(record) ? getSiteSnapshot(tx) : undefined
@@ -126,22 +126,22 @@ export function advanceProblem(tx: AlertTransaction, record: ProblemRecord): Pro
     const failures = record.cause.planned && !currentCause.planned ? (record.failures ?? 0) + 1 : record.failures
     const cause = { ...currentCause, sinceMs: Math.min(currentCause.sinceMs, record.cause.sinceMs) }
     const next = { ...record, goneMs: undefined, failures, cause }
-    return record.goneMs === undefined && isSameForStorage(currentCause, record.cause) ? next : saveRecord(tx, next)
+    return record.goneMs === undefined && areCausesEquivalent(currentCause, record.cause) ? next : saveRecord(tx, next)
   }
   const goneMs = Math.min(record.goneMs ?? tx.nowMs, tx.nowMs)
   const clearedRecord = goneMs === record.goneMs ? record : saveRecord(tx, { ...record, goneMs })
-  const lingering = findClearedFiringAlerts(context.state)
+  const lingering = findLingeringAlerts(context.state)
   // Also wait while the inbox is not empty, because it may hold alerts that were raised when the root cause cleared.
   const isUnsettled = firing.length > 0 || tx.rows.inbox(1).length > 0
   if (firing.some(({ alert }) => lingering.has(alert.fingerprint))) return clearedRecord
-  if (isUnsettled && tx.nowMs - goneMs < CONSEQUENCE_GRACE_MS) return clearedRecord
+  if (isUnsettled && tx.nowMs - goneMs < DEPENDENT_ALERT_GRACE_MS) return clearedRecord
   const isStillFiring = (id: number) => firing.some(({ incident }) => incident.id === id)
   const ended = saveRecord(tx, {
     ...clearedRecord,
     ending: buildResolutionSummary(context, clearedRecord, members),
     members: record.members.map((member) => (isStillFiring(member.id) ? { ...member, left: true } : member)),
   })
-  for (const member of firing) detachConsequence(tx, member, ended)
+  for (const member of firing) detachAlertFromProblem(tx, member, ended)
   return ended
 }
 
@@ -149,7 +149,7 @@ export function advanceProblem(tx: AlertTransaction, record: ProblemRecord): Pro
  * Compares two root causes to decide whether the stored record is still up to date. Details and countdowns are ignored,
  * because they change too often to justify a write.
  */
-function isSameForStorage(a: Cause, b: Cause): boolean {
+function areCausesEquivalent(a: Cause, b: Cause): boolean {
   const serialize = ({ title, doing, planned, milestones }: Cause) =>
     JSON.stringify([title, doing, planned, milestones])
   return serialize(a) === serialize(b)
@@ -159,12 +159,16 @@ function isSameForStorage(a: Cause, b: Cause): boolean {
  * Handles an alert that is still firing after its problem was closed. The alert is assigned to another problem if
  * possible, and a reminder is queued so that the alert is not overlooked.
  */
-function detachConsequence(tx: AlertTransaction, member: StoredMember, { cause, ending }: ProblemRecord): void {
+function detachAlertFromProblem(
+  tx: AlertTransaction,
+  member: LoadedProblemMember,
+  { cause, ending }: ProblemRecord,
+): void {
   const { incident } = member
   addTimelineEntries(tx, incident.id, [
     { kind: 'note', sentence: `This alert is no longer part of the problem “${cause.title}”.` },
   ])
-  const next = joinProblem(tx, incident)
+  const next = assignIncidentToProblem(tx, incident)
   // Skip the reminder for an urgent alert if the problem did not end cleanly. The alert had its own notification, and
   // the problem's closing summary sends a second one. This does not apply if the alert has joined a new problem.
   const isAlreadyReported = isUrgentRole(member) && next === undefined && ending?.isClean === false
@@ -181,7 +185,7 @@ function pruneRecords(tx: AlertTransaction): void {
     .filter((record) => !isProblemOpen(record))
     .sort((a, b) => b.key - a.key)
   for (const [newerCount, record] of ended.entries()) {
-    const isOld = Math.abs(tx.nowMs - (record.ending?.atMs ?? 0)) > ENDED_RETENTION_MS && isFinished(tx, record)
+    const isOld = Math.abs(tx.nowMs - (record.ending?.atMs ?? 0)) > ENDED_PROBLEM_RETENTION_MS && isFinished(tx, record)
     if (isOld || newerCount >= MAX_PROBLEM_RECORDS / 2) deleteProblemRecord(tx, record)
   }
 }

@@ -32,64 +32,64 @@ type JsonObject = Readonly<Record<string, unknown>>
  * Validates a request body against Discord's documented rules for webhooks and messages, and returns the first error.
  * As in Discord, length limits apply after whitespace is trimmed.
  */
-export function formError(body: JsonObject): FormError | undefined {
+export function findFormError(body: JsonObject): FormError | undefined {
   const { content, username, avatar_url: avatar, embeds, allowed_mentions: mentions } = body
   return (
-    (content === null ? undefined : textError(content, 'content', 0, 2000)) ??
-    textError(username, 'username', 1, 80) ??
+    (content === null ? undefined : validateText(content, 'content', 0, 2000)) ??
+    validateText(username, 'username', 1, 80) ??
     (typeof username === 'string' && /clyde|discord/i.test(username)
       ? { at: 'username', code: 'USERNAME_INVALID_CONTAINS' }
       : undefined) ??
-    urlError(avatar, 'avatar_url') ??
-    embedsError(embeds) ??
-    mentionsError(mentions)
+    validateUrl(avatar, 'avatar_url') ??
+    validateEmbeds(embeds) ??
+    validateMentions(mentions)
   )
 }
 
-function embedsError(embeds: unknown): FormError | undefined {
+function validateEmbeds(embeds: unknown): FormError | undefined {
   if (embeds === undefined || embeds === null) return undefined
   if (!Array.isArray(embeds)) return { at: 'embeds', code: 'LIST_TYPE_CONVERT' }
   if (embeds.length > 10) return { at: 'embeds', code: 'BASE_TYPE_MAX_LENGTH' }
   for (const [index, embed] of embeds.entries()) {
-    const error = embedError(embed, `embeds.${index}`)
+    const error = validateEmbed(embed, `embeds.${index}`)
     if (error !== undefined) return error
   }
   const total = (embeds as DiscordEmbed[]).reduce((sum, embed) => sum + embedTextLength(embed), 0)
   return total > 6000 ? { at: 'embeds', code: 'MAX_EMBED_SIZE_EXCEEDED' } : undefined
 }
 
-function embedError(embed: unknown, at: string): FormError | undefined {
+function validateEmbed(embed: unknown, at: string): FormError | undefined {
   if (!isJsonObject(embed)) return { at, code: 'MODEL_TYPE_CONVERT' }
   const { title, description, url, color, timestamp, footer, author, fields } = embed
   if ([title, description, fields, footer, author].every((part) => part === undefined)) {
     return { at, code: 'BASE_TYPE_REQUIRED' }
   }
   return (
-    textError(title, `${at}.title`, 0, 256) ??
-    textError(description, `${at}.description`, 0, 4096) ??
-    urlError(url, `${at}.url`) ??
-    colorError(color, `${at}.color`) ??
-    timestampError(timestamp, `${at}.timestamp`) ??
-    requiredTextError(footer, 'text', `${at}.footer`, 2048) ??
-    requiredTextError(author, 'name', `${at}.author`, 256) ??
-    fieldsError(fields, `${at}.fields`)
+    validateText(title, `${at}.title`, 0, 256) ??
+    validateText(description, `${at}.description`, 0, 4096) ??
+    validateUrl(url, `${at}.url`) ??
+    validateColor(color, `${at}.color`) ??
+    validateTimestamp(timestamp, `${at}.timestamp`) ??
+    validateRequiredText(footer, 'text', `${at}.footer`, 2048) ??
+    validateRequiredText(author, 'name', `${at}.author`, 256) ??
+    validateFields(fields, `${at}.fields`)
   )
 }
 
-function fieldsError(fields: unknown, at: string): FormError | undefined {
+function validateFields(fields: unknown, at: string): FormError | undefined {
   if (fields === undefined) return undefined
   if (!Array.isArray(fields)) return { at, code: 'LIST_TYPE_CONVERT' }
   if (fields.length > 25) return { at, code: 'BASE_TYPE_MAX_LENGTH' }
   for (const [index, field] of fields.entries()) {
     const error =
-      requiredTextError(field, 'name', `${at}.${index}`, 256) ??
-      requiredTextError(field, 'value', `${at}.${index}`, 1024)
+      validateRequiredText(field, 'name', `${at}.${index}`, 256) ??
+      validateRequiredText(field, 'value', `${at}.${index}`, 1024)
     if (error !== undefined) return error
   }
   return undefined
 }
 
-function mentionsError(mentions: unknown): FormError | undefined {
+function validateMentions(mentions: unknown): FormError | undefined {
   if (mentions === undefined) return undefined
   if (!isJsonObject(mentions)) return { at: 'allowed_mentions', code: 'MODEL_TYPE_CONVERT' }
   const parse = mentions.parse ?? []
@@ -114,7 +114,7 @@ function embedTextLength({ title, description, footer, author, fields = [] }: Di
   return texts.reduce((sum, text) => sum + (text?.trim().length ?? 0), 0)
 }
 
-function textError(value: unknown, at: string, minLength: number, maxLength: number): FormError | undefined {
+function validateText(value: unknown, at: string, minLength: number, maxLength: number): FormError | undefined {
   if (value === undefined) return undefined
   if (typeof value !== 'string') return { at, code: 'STRING_TYPE_CONVERT' }
   const { length } = value.trim()
@@ -126,21 +126,21 @@ function textError(value: unknown, at: string, minLength: number, maxLength: num
  * Validates an optional object in an embed, such as the footer. If the object is present, its `key` property must be a
  * non-empty string.
  */
-function requiredTextError(value: unknown, key: string, at: string, maxLength: number): FormError | undefined {
+function validateRequiredText(value: unknown, key: string, at: string, maxLength: number): FormError | undefined {
   if (value === undefined) return undefined
   if (!isJsonObject(value)) return { at, code: 'MODEL_TYPE_CONVERT' }
   return value[key] === undefined
     ? { at: `${at}.${key}`, code: 'BASE_TYPE_REQUIRED' }
-    : textError(value[key], `${at}.${key}`, 1, maxLength)
+    : validateText(value[key], `${at}.${key}`, 1, maxLength)
 }
 
-function colorError(value: unknown, at: string): FormError | undefined {
+function validateColor(value: unknown, at: string): FormError | undefined {
   const isValid =
     value === undefined || (Number.isInteger(value) && (value as number) >= 0 && (value as number) <= 0xff_ff_ff)
   return isValid ? undefined : { at, code: 'NUMBER_TYPE_COERCE' }
 }
 
-function timestampError(value: unknown, at: string): FormError | undefined {
+function validateTimestamp(value: unknown, at: string): FormError | undefined {
   const ISO_TIMESTAMP_PATTERN = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)$/
   const isValid =
     value === undefined ||
@@ -148,7 +148,7 @@ function timestampError(value: unknown, at: string): FormError | undefined {
   return isValid ? undefined : { at, code: 'DATE_TIME_TYPE_PARSE' }
 }
 
-function urlError(value: unknown, at: string): FormError | undefined {
+function validateUrl(value: unknown, at: string): FormError | undefined {
   if (value === undefined || (typeof value === 'string' && /^https?:$/.test(URL.parse(value)?.protocol ?? ''))) {
     return undefined
   }

@@ -1,5 +1,5 @@
 import type { ChannelEmulator, ChannelReply, ChannelRequest } from './channel-server.ts'
-import { type AllowedMentions, type DiscordBody, type DiscordEmbed, formError } from './discord-validation.ts'
+import { type AllowedMentions, type DiscordBody, type DiscordEmbed, findFormError } from './discord-validation.ts'
 import { type BucketOptions, type BucketState, RateLimitBucket } from './rate-limit-bucket.ts'
 
 /** A message in the channel, with all edits applied. */
@@ -150,7 +150,7 @@ export class DiscordEmulator implements ChannelEmulator {
       content,
       embeds,
       username: body.username,
-      pinged: triggeredMentions(content, body.allowed_mentions),
+      pinged: listTriggeredMentions(content, body.allowed_mentions),
       edits: 0,
     }
     this.#messages.set(message.id, message)
@@ -198,7 +198,7 @@ function parseBody({ headers, text }: ChannelRequest): DiscordBody | ChannelRepl
   if (typeof body !== 'object' || body === null || Array.isArray(body)) {
     return errorReply(400, 'The request body contains invalid JSON.', 50_109)
   }
-  const error = formError(body as Record<string, unknown>)
+  const error = findFormError(body as Record<string, unknown>)
   if (error === undefined) return body as DiscordBody
   const errors = { [error.at]: { _errors: [{ code: error.code }] } }
   return jsonReply(400, { message: 'Invalid Form Body', code: 50_035, errors })
@@ -214,7 +214,7 @@ function dedupeEmbeds(embeds: readonly DiscordEmbed[]): DiscordEmbed[] {
  * Returns the mentions in `content` that trigger a notification. Embeds are not searched, because mentions in embeds
  * never trigger notifications. If `allowed_mentions` is missing, all mentions are allowed.
  */
-function triggeredMentions(
+function listTriggeredMentions(
   content: string,
   allowed: AllowedMentions = { parse: ['roles', 'users', 'everyone'] },
 ): string[] {

@@ -22,12 +22,12 @@ export function findSlackError(message: JsonObject): string | undefined {
   if (!Array.isArray(blocks) || blocks.length === 0 || blocks.length > 50) return 'invalid_blocks'
   const ids = blocks.flatMap((block) => (isJsonObject(block) && block.block_id !== undefined ? [block.block_id] : []))
   if (new Set(ids).size < ids.length || !blocks.every(isValidBlock)) return 'invalid_blocks'
-  const total = blockTexts(blocks).reduce((sum, { length }) => sum + length, 0)
+  const total = extractBlockTexts(blocks).reduce((sum, { length }) => sum + length, 0)
   return total > MAX_TOTAL_TEXT ? 'msg_blocks_too_long' : undefined
 }
 
 /** Returns all text in the blocks, which must already have been validated. */
-export function blockTexts(blocks: readonly unknown[]): string[] {
+export function extractBlockTexts(blocks: readonly unknown[]): string[] {
   return (blocks as JsonObject[]).flatMap(({ text, fields, elements }) => {
     const objects = [text, ...((fields as unknown[]) ?? []), ...((elements as unknown[]) ?? [])].filter(isJsonObject)
     return objects.map((object) => object.text as string)

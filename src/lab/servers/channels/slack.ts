@@ -1,6 +1,6 @@
 import type { ChannelEmulator, ChannelReply, ChannelRequest } from './channel-server.ts'
 import { type BucketOptions, RateLimitBucket } from './rate-limit-bucket.ts'
-import { blockTexts, findSlackError } from './slack-validation.ts'
+import { extractBlockTexts, findSlackError } from './slack-validation.ts'
 
 /** A message as it appears to a Slack user. */
 export type SlackMessage = {
@@ -97,7 +97,7 @@ function parseMessage({ method, headers, text }: ChannelRequest): Record<string,
 
 /** Renders a message. Text between `<` and `>` is treated as a link or a mention, even if there is no other markup. */
 function renderMessage({ text = '', blocks, thread_ts: thread }: Message): SlackMessage {
-  const texts = blocks === undefined ? [text.slice(0, MAX_TEXT_LENGTH)] : blockTexts(blocks)
+  const texts = blocks === undefined ? [text.slice(0, MAX_TEXT_LENGTH)] : extractBlockTexts(blocks)
   const sequences = [text, ...texts].flatMap((markup) =>
     [...markup.matchAll(/<([^<>]+)>/g)].map(([, inner]) => inner ?? ''),
   )

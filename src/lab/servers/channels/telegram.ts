@@ -127,7 +127,7 @@ export class TelegramEmulator implements ChannelEmulator {
       id: this.#lastId,
       chat,
       ...(thread === undefined ? {} : { thread: Number(thread) }),
-      ...renderedFields(parsed),
+      ...toMessageFields(parsed),
       silent: parameters.disable_notification === true || parameters.disable_notification === 'true',
       edits: 0,
     }
@@ -144,7 +144,7 @@ export class TelegramEmulator implements ChannelEmulator {
     if (editError !== undefined) return errorReply(400, `Bad Request: ${editError}`)
     const parsed = parseMessageText(parameters)
     if (!parsed.ok) return errorReply(400, parsed.description)
-    const edited = { ...found, ...renderedFields(parsed), edits: found.edits + 1 }
+    const edited = { ...found, ...toMessageFields(parsed), edits: found.edits + 1 }
     if (JSON.stringify({ ...edited, edits: 0 }) === JSON.stringify({ ...found, edits: 0 })) {
       const detail =
         'specified new message content and reply markup are exactly the same as a current content and reply markup of the message'
@@ -191,7 +191,7 @@ function badRequest(reason: string): ParsedMarkup {
   return { ok: false, description: `Bad Request: ${reason}` }
 }
 
-function renderedFields({ text, bold, links }: Extract<ParsedMarkup, { ok: true }>) {
+function toMessageFields({ text, bold, links }: Extract<ParsedMarkup, { ok: true }>) {
   return { text, bold, links, called: text.match(/(?<![\w@])@[A-Za-z]\w{3,31}/g) ?? [] }
 }
 

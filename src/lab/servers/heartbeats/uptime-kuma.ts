@@ -11,7 +11,7 @@ const GRACE_PERIOD_MS = 1_000
  * holds the times of the successful pushes. A monitor goes down if no push arrives within its interval plus one second
  * (`bufferTime` in server/model/monitor.js of Uptime Kuma 2.5.3).
  */
-export function wouldMonitorGoDown(pushesMs: readonly number[], intervalMs: number, untilMs: number): boolean {
+export function hasMissedPushDeadline(pushesMs: readonly number[], intervalMs: number, untilMs: number): boolean {
   return pushesMs.some((atMs, index) => (pushesMs[index + 1] ?? untilMs) - atMs > intervalMs + GRACE_PERIOD_MS)
 }
 

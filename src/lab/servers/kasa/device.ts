@@ -97,7 +97,7 @@ export class Device {
     const { dialect } = this.model
     const { kind, ...summary } = dialect.summarize(this.strip, request)
     const fault = this.#nextFault(kind)
-    if (fault?.kind === 'held-command' && (await isCancelledByReset(client, fault.delayMs))) {
+    if (fault?.kind === 'held-command' && (await watchForConnectionReset(client, fault.delayMs))) {
       this.cancelledCommandCount += 1
       return { kind: 'silence' }
     }
@@ -148,7 +148,7 @@ export class Device {
  * Waits for `ms` and reports whether the client reset its connection in the meantime. A reset cancels a delayed
  * command, because the client's TCP stack stops retransmitting it.
  */
-async function isCancelledByReset(client: Socket, ms: number): Promise<boolean> {
+async function watchForConnectionReset(client: Socket, ms: number): Promise<boolean> {
   let reset = false
   const onError = (error: NodeJS.ErrnoException) => {
     reset ||= error.code === 'ECONNRESET'

@@ -4,10 +4,10 @@ import {
   cleanUp,
   connectTestKlapClient,
   createTestXorClient,
+  getRequestOutcome,
   isOutletOn,
   RELAY_OK_REPLY,
   relayRequest,
-  requestOutcome,
   SYSINFO_REQUEST,
   startTestLab,
   violationCodes,
@@ -30,7 +30,7 @@ describe('injected faults', () => {
     lab.strip('strip').scheduleFault(mishap)
     const client = await connectTestKlapClient(lab)
     await client.query(SYSINFO_REQUEST)
-    expect(await requestOutcome(client.send(relayRequest(0, 0), {}, timeoutFor(outcome)))).toBe(outcome)
+    expect(await getRequestOutcome(client.send(relayRequest(0, 0), {}, timeoutFor(outcome)))).toBe(outcome)
     expect(isOutletOn(lab, 0)).toBe(on)
     const again = await connectTestKlapClient(lab)
     expect(await again.query(relayRequest(1, 0))).toEqual(RELAY_OK_REPLY)
@@ -43,7 +43,7 @@ describe('injected faults', () => {
     lab.strip('strip').scheduleFault({ kind: 'late-command', count: 1, delayMs: 300_000 })
     lab.strip('strip').scheduleFault({ kind: 'repeat-command', count: 1, delayMs: 300_000 })
     const client = await connectTestKlapClient(lab)
-    expect(await requestOutcome(client.send(relayRequest(0, 0)))).toBe('ECONNRESET')
+    expect(await getRequestOutcome(client.send(relayRequest(0, 0)))).toBe('ECONNRESET')
     expect(isOutletOn(lab, 0)).toBe(true)
     nowMs += 300_000
     expect(lab.state().hosts[0]!.hasPower).toBe(false)
@@ -70,7 +70,7 @@ describe('injected faults', () => {
     lab.strip('strip').scheduleFault({ kind: 'garbage-answer', count: 1, garbage })
     const client = await connectTestKlapClient(lab)
     const sent = client.send(relayRequest(0, 0), {}, timeoutFor(outcome))
-    const result = await requestOutcome(sent)
+    const result = await getRequestOutcome(sent)
     if (garbage === 'not-http') expect(result).toMatch(/^HPE_/)
     else expect(result).toBe(outcome)
     expect(isOutletOn(lab, 0)).toBe(false)
@@ -91,7 +91,7 @@ describe('injected faults', () => {
     const klap = await connectTestKlapClient(lab)
     expect((await klap.query(SYSINFO_REQUEST)).system.get_sysinfo.child_num).toBe(6)
     // The duplicate response is still buffered in the connection, where a client that reuses it would read it.
-    await expect.poll(() => requestOutcome(klap.send(SYSINFO_REQUEST))).toMatch(/answered|HPE_|ECONNRESET|EPIPE/)
+    await expect.poll(() => getRequestOutcome(klap.send(SYSINFO_REQUEST))).toMatch(/answered|HPE_|ECONNRESET|EPIPE/)
   })
 
   test('fragmented, closing and slow responses are valid, and a slow command applies after the client gives up', async () => {
@@ -101,7 +101,7 @@ describe('injected faults', () => {
     const client = await connectTestKlapClient(lab)
     expect((await client.query(SYSINFO_REQUEST)).system.get_sysinfo.child_num).toBe(6)
     strip.set({ fragmentsResponses: false, closesConnections: false, responseDelayMs: 250 })
-    expect(await requestOutcome(client.send(relayRequest(0, 0), {}, 60))).toBe('TIMEOUT')
+    expect(await getRequestOutcome(client.send(relayRequest(0, 0), {}, 60))).toBe('TIMEOUT')
     expect(isOutletOn(lab, 0)).toBe(true)
     expect(await lab.waitUntil((state) => !state.hosts[0]!.hasPower, 3000)).toBe(true)
     strip.set({ responseDelayMs: 0, ackWithoutApplying: true })
@@ -117,7 +117,7 @@ describe('injected faults', () => {
     const two = await connectTestKlapClient(lab)
     lab.strip('strip').set({ responseDelayMs: 200 })
     const slow = one.query(SYSINFO_REQUEST)
-    await expect.poll(() => requestOutcome(two.send(SYSINFO_REQUEST))).toBe('ECONNRESET')
+    await expect.poll(() => getRequestOutcome(two.send(SYSINFO_REQUEST))).toBe('ECONNRESET')
     expect((await slow).system.get_sysinfo.child_num).toBe(6)
     expect(violationCodes(lab)).toContain('concurrent-query')
   })

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { FREE_PORTS, reserveSubnet } from '../../testing/network.ts'
+import { EPHEMERAL_PORTS, reserveSubnet } from '../../testing/network.ts'
 import { findOutlet, homeLab } from '../../world/index.ts'
 import { LAB_CREDENTIALS, type Lab, type LabOptions, startLab } from '../index.ts'
 import { type KlapLogin, TestKlapClient, TestXorClient } from './test-client.ts'
@@ -14,9 +14,9 @@ export const DEVICE_ID = homeLab().strips[0]?.deviceId ?? ''
 export const RELAY_OK_REPLY = { system: { set_relay_state: { err_code: 0 } } }
 const NETWORK = await reserveSubnet()
 
-export const outletContext = (outlet: number) => ({ context: { child_ids: [`${DEVICE_ID}0${outlet}`] } })
+export const buildChildContext = (outlet: number) => ({ context: { child_ids: [`${DEVICE_ID}0${outlet}`] } })
 export const relayRequest = (outlet: number, state: 0 | 1) => ({
-  ...outletContext(outlet),
+  ...buildChildContext(outlet),
   system: { set_relay_state: { state } },
 })
 
@@ -28,7 +28,7 @@ export async function cleanUp(): Promise<void> {
 }
 
 export async function startTestLab(options: Partial<LabOptions> = {}): Promise<Lab> {
-  const lab = await startLab({ spec: homeLab(), network: NETWORK, ports: FREE_PORTS, ...options })
+  const lab = await startLab({ spec: homeLab(), network: NETWORK, ports: EPHEMERAL_PORTS, ...options })
   cleanupTasks.push(() => lab.stop())
   return lab
 }
@@ -63,7 +63,7 @@ export const violationCodes = (lab: Lab) =>
     .map((violation) => violation.code)
 
 /** Resolves to `answered` if the request succeeds, and to the error code otherwise. */
-export const requestOutcome = (promise: Promise<unknown>) =>
+export const getRequestOutcome = (promise: Promise<unknown>) =>
   promise.then(
     () => 'answered',
     (error: { code?: string }) => error.code,

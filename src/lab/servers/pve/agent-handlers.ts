@@ -80,11 +80,11 @@ function simulateScript(world: World, guest: Guest, script: string) {
     system.feeder ??= 'systemd'
     return { exitcode: 0, text: '' }
   }
-  if (script.includes('/modprobe.d/')) return { exitcode: 0, text: watchdogInspectionOutput(guest) }
+  if (script.includes('/modprobe.d/')) return { exitcode: 0, text: simulateWatchdogInspection(guest) }
   return { exitcode: 127, text: 'sh: not found\n' }
 }
 
-function watchdogInspectionOutput(guest: Guest): string {
+function simulateWatchdogInspection(guest: Guest): string {
   const { module, feeder } = getGuestSystem(guest)
   if (module === 'missing') return 'kernel 6.1.0-50-cloud-amd64\nmodule missing\n'
   const lines = ['kernel 6.1.0-50-amd64', `module ${hasWatchdogDriver(guest) ? 'loaded' : 'available'}`]

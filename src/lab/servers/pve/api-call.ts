@@ -25,7 +25,7 @@ export type ApiCall = {
 export type RouteHandler = (call: ApiCall) => unknown
 
 /** A handler result with additional top-level fields next to `data`. */
-export class ResultWithFields {
+export class ResultWithExtraFields {
   readonly data: unknown
   readonly fields: Readonly<Record<string, unknown>>
 
@@ -38,7 +38,7 @@ export class ResultWithFields {
 /**
  * A handler result with a callback that runs after the response is sent. This lets a node respond before it shuts down.
  */
-export class ResultWithEffect {
+export class ResultWithCallback {
   readonly data: unknown
   readonly run: () => void
 

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { FREE_PORTS, reserveSubnet } from '../../testing/network.ts'
+import { EPHEMERAL_PORTS, reserveSubnet } from '../../testing/network.ts'
 import { homeLabWithCluster } from '../../world/index.ts'
 import { type Lab, startLab } from '../index.ts'
 import { requestNodeApi } from './test-client.ts'
@@ -8,7 +8,7 @@ const NETWORK = await reserveSubnet()
 
 let lab: Lab
 beforeEach(async () => {
-  lab = await startLab({ spec: homeLabWithCluster(), network: NETWORK, ports: FREE_PORTS })
+  lab = await startLab({ spec: homeLabWithCluster(), network: NETWORK, ports: EPHEMERAL_PORTS })
 })
 afterEach(() => lab.stop())
 

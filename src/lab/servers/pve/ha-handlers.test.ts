@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from 'vitest'
-import { FREE_PORTS, reserveSubnet } from '../../testing/network.ts'
+import { EPHEMERAL_PORTS, reserveSubnet } from '../../testing/network.ts'
 import { type ClusterSpec, homeLabWithCluster } from '../../world/index.ts'
 import { type Lab, startLab } from '../index.ts'
 import { requestNodeApi } from './test-client.ts'
@@ -15,7 +15,7 @@ async function start(over: Partial<ClusterSpec> = {}): Promise<Lab> {
   lab = await startLab({
     spec: { ...spec, clusters: [{ ...spec.clusters![0]!, ...over }] },
     network: NETWORK,
-    ports: FREE_PORTS,
+    ports: EPHEMERAL_PORTS,
     timeScale: 100,
   })
   return lab

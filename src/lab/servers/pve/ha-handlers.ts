@@ -12,7 +12,7 @@ import { noQuorumError, PveHttpError } from './http-error.ts'
 const STALE_AFTER_SECONDS = 30
 /** A timestamp that is more than this far in the future is reported as time drift. */
 const MAX_DRIFT_SECONDS = 2
-const SERVICE_LIMITS = { max_restart: 1, max_relocate: 1 }
+const HA_RETRY_LIMITS = { max_restart: 1, max_relocate: 1 }
 
 export const getCurrentHaStatus: RouteHandler = (call) => {
   const { world, cluster, node, wallClock } = call
@@ -28,7 +28,7 @@ export const getCurrentHaStatus: RouteHandler = (call) => {
   if (haView.master !== undefined) {
     const { armed, mode } = cluster.ha
     const disarmSuffix = armed === 'armed' ? '' : ` - ${armed}, resource mode: ${mode}`
-    const status = `${haView.master} (${timestampStatus(call, haView.masterTimestampMs)}, ${wallClock.formatCtime(haView.masterTimestampMs)})${disarmSuffix}`
+    const status = `${haView.master} (${classifyTimestampAge(call, haView.masterTimestampMs)}, ${wallClock.formatCtime(haView.masterTimestampMs)})${disarmSuffix}`
     items.push({
       id: 'master',
       type: 'master',
@@ -73,7 +73,7 @@ function serviceStatusEntry(call: ApiCall, { sid, node, state, requestedState }:
     ...(crmState === 'ignored' ? {} : { crm_state: crmState }),
     request_state: requestedState,
     status: `${sid} (${node}, ${displayedState})`,
-    ...SERVICE_LIMITS,
+    ...HA_RETRY_LIMITS,
     ...(isVersion9(call) ? { failback: 1 } : {}),
   }
 }
@@ -85,7 +85,7 @@ function serviceStatusEntry(call: ApiCall, { sid, node, state, requestedState }:
 function lrmStatusEntry(call: ApiCall, name: string, lrm: LrmView | undefined) {
   const { wallClock } = call
   const stampMs = lrm?.timestampMs ?? 0
-  const freshness = timestampStatus(call, stampMs)
+  const freshness = classifyTimestampAge(call, stampMs)
   const state = lrm?.state ?? 'unknown'
   const mode = reportedLrmMode(call, lrm?.mode)
   const isPersistentMode = mode === 'maintenance' || mode === 'disarm'
@@ -118,7 +118,7 @@ function hasActiveServices({ cluster }: ApiCall, name: string): boolean {
   return cluster.ha.services.some(({ node, state }) => node === name && !inactiveStates.includes(state))
 }
 
-function timestampStatus(
+function classifyTimestampAge(
   { world, wallClock }: ApiCall,
   stampMs: number,
 ): 'active' | 'old timestamp - dead?' | 'detected time drift!' {

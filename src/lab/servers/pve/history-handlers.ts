@@ -48,7 +48,7 @@ function generateRrdPoints(
   })
 }
 
-function consolidatedLoad(call: ApiCall, name: string, atS: number): number {
+function simulateRrdLoad(call: ApiCall, name: string, atS: number): number {
   const load = simulateLoad(name, atS)
   return call.parameters.cf === 'MAX' ? Math.min(1, load * 1.2) : load
 }
@@ -62,7 +62,7 @@ function pressureMetrics(call: ApiCall): Record<string, number> {
 export const getNodeRrdData: RouteHandler = (call) => {
   const { node } = call
   return generateRrdPoints(call, node.boots[0]?.startMs ?? node.bootedMs, (atS) => {
-    const cpu = consolidatedLoad(call, node.name, atS)
+    const cpu = simulateRrdLoad(call, node.name, atS)
     const normalUsedBytes = node.memoryBytes * (0.3 + 0.3 * simulateLoad(`${node.name}/memory`, atS))
     const memused = node.health.memoryFull === true ? memoryUsedBytes(node) : normalUsedBytes
     return {
@@ -88,7 +88,7 @@ export const guestRrdDataHandler = (type: 'qemu' | 'lxc'): RouteHandler => {
   return (call) => {
     const { guest } = requireLocalGuest(call, type)
     return generateRrdPoints(call, guest.sinceMs, (atS) => ({
-      cpu: consolidatedLoad(call, guest.id, atS) / 2,
+      cpu: simulateRrdLoad(call, guest.id, atS) / 2,
       maxcpu: guest.cores,
       mem: guest.memoryBytes * (0.4 + 0.2 * simulateLoad(`${guest.id}/memory`, atS)),
       maxmem: guest.memoryBytes,

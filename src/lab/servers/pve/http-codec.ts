@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { gzipSync } from 'node:zlib'
-import { ResultWithFields } from './api-call.ts'
+import { ResultWithExtraFields } from './api-call.ts'
 import type { PveFaults } from './faults.ts'
 import { PveHttpError } from './http-error.ts'
 import type { ApiParameters } from './parameters.ts'
@@ -49,7 +49,7 @@ export type Reply = {
 }
 
 export function toSuccessReply(data: unknown, isJournal: boolean): Reply {
-  const body = data instanceof ResultWithFields ? { ...data.fields, data: data.data } : { data }
+  const body = data instanceof ResultWithExtraFields ? { ...data.fields, data: data.data } : { data }
   const type = isJournal ? 'application/json' : 'application/json;charset=UTF-8'
   return { status: 200, reasonPhrase: 'OK', body: JSON.stringify(body), type }
 }

@@ -1,6 +1,6 @@
 import { fnvHash } from '../../world/cluster/journal.ts'
 import type { Boot, JournalEntry } from '../../world/cluster/types.ts'
-import { type ApiCall, ResultWithFields, type RouteHandler } from './api-call.ts'
+import { type ApiCall, ResultWithExtraFields, type RouteHandler } from './api-call.ts'
 import { PveHttpError } from './http-error.ts'
 
 type JournalLine = { readonly entry: JournalEntry; readonly boot: Boot }
@@ -39,8 +39,8 @@ export const getJournal: RouteHandler = (call) => {
 }
 
 /** Adds a `success` field to the response, as Proxmox does when it streams the output of another program. */
-function journalResult(lines: readonly string[]): ResultWithFields {
-  return new ResultWithFields(lines, { success: 1 })
+function journalResult(lines: readonly string[]): ResultWithExtraFields {
+  return new ResultWithExtraFields(lines, { success: 1 })
 }
 
 function allJournalLines({ node, world, faults }: ApiCall): JournalLine[] {

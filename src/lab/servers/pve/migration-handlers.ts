@@ -33,7 +33,15 @@ export const migrationCheckHandler = (type: 'qemu' | 'lxc'): RouteHandler => {
       allowed_nodes: allowedNodes,
       not_allowed_nodes: { ...Object.fromEntries(allowedNodes.map((name) => [name, {}])), ...blockedNodes },
       local_disks: hasLocalDisk(call, guest)
-        ? [{ volid: diskVolumeId(guest), cdrom: 0, is_unused: 0, size: 8 * 1024 ** 3, ...snapshotReferences(guest) }]
+        ? [
+            {
+              volid: diskVolumeId(guest),
+              cdrom: 0,
+              is_unused: 0,
+              size: 8 * 1024 ** 3,
+              ...buildSnapshotReferenceField(guest),
+            },
+          ]
         : [],
       local_resources: guest.passthrough ? ['hostpci0'] : [],
       'mapped-resources': [],
@@ -56,7 +64,7 @@ export const migrateGuest = (type: 'qemu' | 'lxc'): RouteHandler => {
     const target = cluster.nodes.find(({ name }) => name === parameters.target)
     if (target === undefined) throw new PveHttpError(500, `no such cluster node '${parameters.target}'`)
     const { guest } = requireLocalGuest(call, type)
-    const requestError = migrationRequestError(call, guest)
+    const requestError = validateMigrationRequest(call, guest)
     if (requestError !== undefined) throw new PveHttpError(500, requestError)
     const taskFields = { node: node.name, id: `${guest.vmid}`, user: caller.user }
     const service = cluster.ha.services.find((candidate) => candidate.guest === guest.id)
@@ -64,7 +72,7 @@ export const migrateGuest = (type: 'qemu' | 'lxc'): RouteHandler => {
       service.requestedTarget = target.name
       return formatUpid(call, addTask(world, cluster, { ...taskFields, type: 'hamigrate', forMs: 0 }))
     }
-    const finalStatus = immediateTaskError(call, guest)
+    const finalStatus = findMigrationStartError(call, guest)
     const forMs = finalStatus === undefined ? MIGRATION_DURATION_MS : 0
     const task = addTask(world, cluster, {
       ...taskFields,
@@ -77,7 +85,7 @@ export const migrateGuest = (type: 'qemu' | 'lxc'): RouteHandler => {
   }
 }
 
-function migrationRequestError(
+function validateMigrationRequest(
   { cluster, parameters: { online, restart, target } }: ApiCall,
   guest: Guest,
 ): string | undefined {
@@ -93,7 +101,7 @@ function migrationRequestError(
   return `Cannot live-migrate replicated VM to node '${target}' - not a replication target. Use 'force' to override.`
 }
 
-function immediateTaskError(call: ApiCall, guest: Guest): string | undefined {
+function findMigrationStartError(call: ApiCall, guest: Guest): string | undefined {
   if (guest.lock !== undefined) return guestLockedMessage(guest)
   if (!guest.running) return undefined
   const { online, 'with-local-disks': withDisks } = call.parameters
@@ -101,7 +109,7 @@ function immediateTaskError(call: ApiCall, guest: Guest): string | undefined {
   return hasLocalDisk(call, guest) && withDisks !== '1' ? 'migration aborted' : undefined
 }
 
-function snapshotReferences({ snapshots }: Guest): object {
+function buildSnapshotReferenceField({ snapshots }: Guest): object {
   if (snapshots.length === 0) return {}
   return { referenced_in_snapshot: Object.fromEntries(snapshots.map(({ name }) => [name, 1])) }
 }

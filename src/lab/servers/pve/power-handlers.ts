@@ -3,7 +3,7 @@ import { findGuestStartError, GUEST_START_MS, guestLockedMessage, isHaManaged } 
 import { addTask } from '../../world/cluster/tasks.ts'
 import type { Task } from '../../world/cluster/types.ts'
 import { applyLabAction } from '../../world/index.ts'
-import { type ApiCall, ResultWithEffect, type RouteHandler } from './api-call.ts'
+import { type ApiCall, ResultWithCallback, type RouteHandler } from './api-call.ts'
 import { hasPrivilege } from './auth.ts'
 import { requireLocalGuest } from './guest-handlers.ts'
 import { noQuorumError, PveHttpError } from './http-error.ts'
@@ -22,7 +22,7 @@ export function startTask(call: ApiCall, type: string, id: string, forMs: number
  */
 export const rebootOrShutDownNode: RouteHandler = ({ world, node, parameters }) => {
   const kind = parameters.command === 'reboot' ? 'reboot' : 'shutdown'
-  return new ResultWithEffect(null, () => applyLabAction(world, { kind, host: node.name }))
+  return new ResultWithCallback(null, () => applyLabAction(world, { kind, host: node.name }))
 }
 
 /**
@@ -105,7 +105,7 @@ export const wakeOnLan: RouteHandler = ({ world, cluster, node, parameters }) =>
   const address = cluster.nodes.find((candidate) => candidate.name === name)?.wakeAddress
   if (address === undefined) throw new PveHttpError(500, `No wake on LAN MAC address defined for '${name}'!`)
   const host = world.hosts.find((candidate) => candidate.name === name)
-  return new ResultWithEffect(address, () => {
+  return new ResultWithCallback(address, () => {
     if (host?.state === 'standby') applyLabAction(world, { kind: 'press-power-button', host: name })
   })
 }

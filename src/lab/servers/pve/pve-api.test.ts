@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from 'vitest'
-import { FREE_PORTS, reserveSubnet } from '../../testing/network.ts'
+import { EPHEMERAL_PORTS, reserveSubnet } from '../../testing/network.ts'
 import { type ClusterSpec, homeLabWithCluster } from '../../world/index.ts'
 import { LAB_API_USER, type Lab, type LabOptions, type PveOptions, startLab } from '../index.ts'
 import { requestNodeApi } from './test-client.ts'
@@ -23,7 +23,7 @@ async function start(
   const lab = await startLab({
     spec: { ...spec, clusters },
     network: NETWORK,
-    ports: FREE_PORTS,
+    ports: EPHEMERAL_PORTS,
     proxmox: { delays: NO_DELAYS, ...proxmox },
     ...options,
   })

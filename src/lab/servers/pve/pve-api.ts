@@ -4,7 +4,7 @@ import { canReceiveMessages } from '../../world/cluster/membership.ts'
 import { scheduleClusterSteps } from '../../world/cluster/schedule.ts'
 import { type ClusterNode, findNode, type World } from '../../world/index.ts'
 import { AccessControl } from './access-control.ts'
-import { type ApiCall, ResultWithEffect } from './api-call.ts'
+import { type ApiCall, ResultWithCallback } from './api-call.ts'
 import { checkPermission, PveAuthenticator } from './auth.ts'
 import { NO_PVE_FAULTS, type PveFaults } from './faults.ts'
 import { type Reply, readParameters, sendMalformed, sendReply, toErrorReply, toSuccessReply } from './http-codec.ts'
@@ -171,7 +171,7 @@ export class PveApi {
       const result = route.handler({ ...call, certificates: this.#certificates.get(node.name) })
       if (isWrite) this.#applyWrites()
       const isJournal = route.path.endsWith('/journal')
-      if (!(result instanceof ResultWithEffect)) return { reply: toSuccessReply(result, isJournal), isJournal }
+      if (!(result instanceof ResultWithCallback)) return { reply: toSuccessReply(result, isJournal), isJournal }
       return { reply: toSuccessReply(result.data, false), isJournal, run: () => this.#runDeferredEffect(result) }
     } catch (error) {
       if (!(error instanceof PveHttpError)) throw error
@@ -180,7 +180,7 @@ export class PveApi {
     }
   }
 
-  #runDeferredEffect(result: ResultWithEffect): void {
+  #runDeferredEffect(result: ResultWithCallback): void {
     if (this.#stopController.signal.aborted) return
     this.#environment.catchUp()
     result.run()

@@ -1,5 +1,5 @@
 import {
-  isStillListedAsAvailable,
+  hasStaleAvailableStatus,
   isStorageActive,
   isStorageEnabled,
   storageUsedBytes,
@@ -16,7 +16,7 @@ export const listResources: RouteHandler = (call) => {
   const includesType = (kind: string) => type === undefined || type === kind
   return [
     ...(includesType('vm') ? guestResources(call) : []),
-    ...(includesType('node') ? call.cluster.nodes.map(({ name }) => visibleNodeRow(call, name)) : []),
+    ...(includesType('node') ? call.cluster.nodes.map(({ name }) => buildNodeRowForCaller(call, name)) : []),
     ...(includesType('storage') ? storageResources(call) : []),
     ...(includesType('sdn') ? networkResources(call) : []),
   ]
@@ -32,7 +32,7 @@ function guestResources(call: ApiCall): object[] {
   )
 }
 
-function visibleNodeRow(call: ApiCall, name: string): object {
+function buildNodeRowForCaller(call: ApiCall, name: string): object {
   const row = buildNodeRow(call, name)
   if (hasPrivilege(call.caller, `/nodes/${name}`, 'Sys.Audit')) return row
   const { type, id, node, status } = row
@@ -48,7 +48,7 @@ function storageResources(call: ApiCall): object[] {
     const nodes = cluster.nodes.filter(({ name }) => isStorageEnabled(storage, name))
     return nodes.map((node) => {
       const isMember = members.includes(node.name)
-      const active = isStorageActive(world, storage, node) || isStillListedAsAvailable(world, storage, node)
+      const active = isStorageActive(world, storage, node) || hasStaleAvailableStatus(world, storage, node)
       const row = {
         type: 'storage',
         id: `storage/${node.name}/${storage.name}`,

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { FREE_PORTS, reserveSubnet } from '../../testing/network.ts'
+import { EPHEMERAL_PORTS, reserveSubnet } from '../../testing/network.ts'
 import { homeLabWithCluster } from '../../world/index.ts'
 import { type Lab, startLab } from '../index.ts'
 import { requestNodeApi } from './test-client.ts'
@@ -17,7 +17,7 @@ beforeAll(async () => {
   lab = await startLab({
     spec: { ...spec, clusters: [{ ...cluster!, nodes, guests, backupJobs: [] }] },
     network: await reserveSubnet(),
-    ports: FREE_PORTS,
+    ports: EPHEMERAL_PORTS,
   })
 })
 afterAll(() => lab.stop())

@@ -1,5 +1,5 @@
 import type { Task } from '../../world/cluster/types.ts'
-import { type ApiCall, ResultWithFields, type RouteHandler } from './api-call.ts'
+import { type ApiCall, ResultWithExtraFields, type RouteHandler } from './api-call.ts'
 import { hasPrivilege } from './auth.ts'
 import { runBackupJobs } from './backup-jobs.ts'
 import { PveHttpError } from './http-error.ts'
@@ -7,7 +7,7 @@ import { PveHttpError } from './http-error.ts'
 /** Returns a task's UPID, such as `UPID:pve3:000000A5:0004C75B:6B0094B1:qmstart:103:root@pam:`. */
 export function formatUpid({ wallClock }: ApiCall, task: Task): string {
   const start = wallClock.toUnixSeconds(task.startMs)
-  const parts = [taskPid(task), taskProcessStart(task), start].map((part) =>
+  const parts = [taskPid(task), taskProcessStartTime(task), start].map((part) =>
     part.toString(16).toUpperCase().padStart(8, '0'),
   )
   return `UPID:${task.node}:${parts.join(':')}:${task.type}:${task.id}:${task.user}:`
@@ -17,7 +17,7 @@ function taskPid(task: Task): number {
   return 0xa0 + task.serial
 }
 
-function taskProcessStart(task: Task): number {
+function taskProcessStartTime(task: Task): number {
   return 300_000 + task.serial
 }
 
@@ -71,7 +71,7 @@ function buildTaskRow(call: ApiCall, task: Task, untilMs = Number.POSITIVE_INFIN
     ...(tokenid === undefined ? {} : { tokenid }),
     starttime: wallClock.toUnixSeconds(task.startMs),
     pid: taskPid(task),
-    pstart: taskProcessStart(task),
+    pstart: taskProcessStartTime(task),
   }
   if (task.endMs === undefined || task.endMs > untilMs) return row
   return { ...row, endtime: wallClock.toUnixSeconds(task.endMs), status: task.status }
@@ -96,7 +96,7 @@ export const listNodeTasks: RouteHandler = (call) => {
     return statusfilter === undefined || statusfilter.split(/[,; ]+/).includes(taskStatusCategory(task))
   })
   const page = rows.slice(start, start + limit).map((task) => buildTaskRow(call, task))
-  return new ResultWithFields(page, { total: rows.length })
+  return new ResultWithExtraFields(page, { total: rows.length })
 }
 
 function taskStatusCategory({ status }: Task): string {

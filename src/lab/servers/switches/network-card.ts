@@ -6,7 +6,7 @@ import { applyLabAction, findHost, type World } from '../../world/index.ts'
  * Emulates Wake-on-LAN for a host's network card. A magic packet for the card's MAC address starts the host if the host
  * is in standby.
  */
-export async function openNetworkCard(world: World, host: string, mac: string, address: string): Promise<Socket> {
+export async function listenForWakeOnLan(world: World, host: string, mac: string, address: string): Promise<Socket> {
   const magicPacket = Buffer.from('ff'.repeat(6) + mac.replaceAll(':', '').repeat(16), 'hex')
   const socket = createSocket('udp4').bind(0, address)
   socket.on('message', (datagram) => {

@@ -1,6 +1,6 @@
 import { connect, type Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
-import { FREE_PORTS, reserveSubnet } from '../../testing/network.ts'
+import { EPHEMERAL_PORTS, reserveSubnet } from '../../testing/network.ts'
 import { homeLabWithUps } from '../../world/index.ts'
 import { LAB_UPSD_USER, type Lab, startLab } from '../index.ts'
 
@@ -59,7 +59,7 @@ class Client {
 }
 
 async function begin(): Promise<Client> {
-  lab = await startLab({ spec: homeLabWithUps(), network: NETWORK, ports: FREE_PORTS })
+  lab = await startLab({ spec: homeLabWithUps(), network: NETWORK, ports: EPHEMERAL_PORTS })
   return client()
 }
 

@@ -58,7 +58,7 @@ function setPartitioned(cluster: Cluster, node: Node, cut: boolean): LabActionRe
   // Cut or restore the links to the other nodes and to the QDevice. The empty string represents the QDevice.
   for (const other of ['', ...cluster.nodes.map(({ name }) => name)]) {
     if (other === node.name) continue
-    for (const link of [`${other}>${node.name}`, `${node.name}>${other}`]) setLinkCut(cluster, link, cut)
+    for (const link of [`${other}>${node.name}`, `${node.name}>${other}`]) setLinkDisconnected(cluster, link, cut)
   }
   return actionSucceeded(
     `${node.name} is ${cut ? 'cut off from' : 'reconnected to'} the other nodes of ${cluster.name}`,
@@ -69,11 +69,11 @@ function setOneWayPartition(cluster: Cluster, node: Node, from: string, cut: boo
   if (!cluster.nodes.some(({ name }) => name === from && name !== node.name)) {
     return actionRefused('no-such-host', `${from} is not another node of ${cluster.name}`)
   }
-  setLinkCut(cluster, `${from}>${node.name}`, cut)
+  setLinkDisconnected(cluster, `${from}>${node.name}`, cut)
   return actionSucceeded(`${node.name} ${cut ? 'no longer receives' : 'receives'} messages from ${from}`)
 }
 
-function setLinkCut(cluster: Cluster, link: string, cut: boolean): void {
+function setLinkDisconnected(cluster: Cluster, link: string, cut: boolean): void {
   if (cut) cluster.cutLinks.add(link)
   else cluster.cutLinks.delete(link)
 }

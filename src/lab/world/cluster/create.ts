@@ -4,7 +4,7 @@ import { logBoot } from './boot-log.ts'
 import { beginBoot } from './journal.ts'
 import { canReceiveMessages, getOrCreatePeer } from './membership.ts'
 import { createNodeHealth } from './node-health.ts'
-import { neededVotes, presentVotes } from './quorum.ts'
+import { countPresentVotes, quorumThreshold } from './quorum.ts'
 import type { ClusterSpec, GuestSpec, NodeSpec } from './spec.ts'
 import type { Cluster, Guest, Node, Service } from './types.ts'
 
@@ -101,7 +101,7 @@ function initialiseMembership(cluster: Cluster, bootTimeMs: number): void {
     }
   }
   for (const node of cluster.nodes) {
-    node.quorate = node.running && presentVotes(cluster, node) >= neededVotes(cluster)
+    node.quorate = node.running && countPresentVotes(cluster, node) >= quorumThreshold(cluster)
     const hasStartedServices = cluster.ha.services.some(
       (service) => service.node === node.name && service.state === 'started',
     )

@@ -15,7 +15,7 @@ export const GUEST_START_MS = 5_000
 export function stepGuests(world: World, cluster: Cluster): void {
   for (const node of cluster.nodes) startOnbootGuests(world, cluster, node)
   for (const guest of cluster.guests) {
-    startIfHaRequests(world, cluster, guest)
+    startHaGuestIfRequested(world, cluster, guest)
     if (guest.startsAtMs === undefined) continue
     if (world.nowMs < guest.startsAtMs) scheduleStepAt(world, cluster, guest.startsAtMs)
     else completeGuestStart(world, cluster, guest)
@@ -64,7 +64,7 @@ export function isHaManaged(cluster: Cluster, guest: Guest): boolean {
   return cluster.ha.services.some((service) => service.guest === guest.id && service.requestedState !== 'ignored')
 }
 
-function startIfHaRequests(world: World, cluster: Cluster, guest: Guest): void {
+function startHaGuestIfRequested(world: World, cluster: Cluster, guest: Guest): void {
   const service = cluster.ha.services.find((candidate) => candidate.guest === guest.id)
   if (service?.state !== 'started' || service.requestedState !== 'started') return
   if (guest.running || guest.startsAtMs !== undefined) return

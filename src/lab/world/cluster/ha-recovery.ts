@@ -109,19 +109,19 @@ export function findMissingResourceError(cluster: Cluster, node: Node, guest: Gu
   if (guest.passthrough && (guest.deviceNode ?? node.name) !== node.name) {
     return guest.type === 'qemu' ? `no PCI device found for '0000:01:00'` : `directory '/srv/media' does not exist`
   }
-  if (!hasMapping(cluster, node, guest)) return `PCI device mapping not found for '${guest.mapping}'`
+  if (!hasRequiredDeviceMapping(cluster, node, guest)) return `PCI device mapping not found for '${guest.mapping}'`
   if (guest.type === 'qemu' && guest.memoryBytes > node.memoryBytes) return 'QEMU exited with code 1'
   return node.bridges.includes(guest.bridge) ? undefined : `bridge '${guest.bridge}' does not exist`
 }
 
-function hasMapping({ mappings }: Cluster, node: Node, { mapping }: Guest): boolean {
+function hasRequiredDeviceMapping({ mappings }: Cluster, node: Node, { mapping }: Guest): boolean {
   return mapping === undefined || mappings[mapping]?.includes(node.name) === true
 }
 
 /** Reports whether a stopped guest can be migrated. Its disk must be on the same node as its configuration. */
 function canRelocate(cluster: Cluster, guest: Guest, source: Node, target: Node): boolean {
   const storage = cluster.storages.find(({ name }) => name === guest.storage)
-  if (guest.diskNode !== undefined || !hasMapping(cluster, target, guest)) return false
+  if (guest.diskNode !== undefined || !hasRequiredDeviceMapping(cluster, target, guest)) return false
   if (guest.passthrough && guest.type === 'lxc') return false
   const isUsable = ({ name }: Node) =>
     storage === undefined ||

@@ -7,7 +7,7 @@ const MAX_BOOTS = 6
  * A power cut loses the journal lines that are newer than this, unless they were synced to disk. The value is based on
  * observed losses.
  */
-const UNSYNCED_WINDOW_MS = 30_000
+const WRITEBACK_DELAY_MS = 30_000
 
 const DAEMON_PIDS: Readonly<Record<string, number>> = {
   systemd: 1,
@@ -68,7 +68,7 @@ export function endBoot(world: World, node: Node, abrupt: boolean): void {
   if (boot === undefined || boot.endMs !== undefined) return
   boot.endMs = world.nowMs
   if (!abrupt) return
-  const persistedUntilMs = Math.max(boot.syncedMs, world.nowMs - UNSYNCED_WINDOW_MS)
+  const persistedUntilMs = Math.max(boot.syncedMs, world.nowMs - WRITEBACK_DELAY_MS)
   while ((boot.lines.at(-1)?.atMs ?? 0) > persistedUntilMs) boot.lines.pop()
 }
 

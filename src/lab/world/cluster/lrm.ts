@@ -21,7 +21,7 @@ export const MUX_CLIENT_TIMEOUT_MS = 60_000
 export const MUX_EXIT_DELAY_MS = 61_000
 export const WATCHDOG_RESET_DELAY_MS = 71_000
 /** The watchdog device resets the machine this long after watchdog-mux stops feeding it. */
-export const RESET_AFTER_MUX_STOP_MS = 10_000
+export const DEVICE_WATCHDOG_TIMEOUT_MS = 10_000
 
 /** Simulates each node's local resource manager (LRM) and its watchdog, which may reset the node. */
 export function stepLrms(world: World, cluster: Cluster): void {
@@ -140,7 +140,7 @@ function stepWatchdog(world: World, cluster: Cluster, node: Node): void {
   const isKernelRunning = host.state === 'up' || host.state === 'wedged' || host.state === 'shutting-down'
   if (lrm.watchdogUnfedSinceMs === undefined || !isKernelRunning) return
   const delaysMs = node.watchdogMuxStopped
-    ? [RESET_AFTER_MUX_STOP_MS]
+    ? [DEVICE_WATCHDOG_TIMEOUT_MS]
     : [MUX_WARNING_DELAY_MS, MUX_CLIENT_TIMEOUT_MS, MUX_EXIT_DELAY_MS, WATCHDOG_RESET_DELAY_MS]
   for (;;) {
     const delayMs = delaysMs[lrm.fenceCountdownStep]

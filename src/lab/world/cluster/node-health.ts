@@ -97,7 +97,7 @@ export function actOnNodeHealth(world: World, cluster: Cluster, node: Node, acti
     case 'link-up':
       if (cluster.nodes.length < 2) return actionRefused('not-possible-now', `${name} has no other node to link to`)
       health.nextFlapMs = action.kind === 'link-flap' ? world.nowMs + LINK_FLAP_INTERVAL_MS : undefined
-      setSecondLink(world, cluster, node, action.kind === 'link-up')
+      setSecondaryLinkState(world, cluster, node, action.kind === 'link-up')
       return actionSucceeded(
         `corosync link 1 of ${name} is ${action.kind.slice('link-'.length).replace('flap', 'flapping')}`,
       )
@@ -179,7 +179,7 @@ function actOnPool(
 }
 
 /** Sets the state of a node's second corosync link. The nodes at both ends of the link log the change. */
-function setSecondLink(world: World, cluster: Cluster, node: Node, isUp: boolean): void {
+function setSecondaryLinkState(world: World, cluster: Cluster, node: Node, isUp: boolean): void {
   if (node.health.secondLinkUp === isUp) return
   node.health.secondLinkUp = isUp
   const formatLine = ({ id }: Node) =>
@@ -197,7 +197,7 @@ export function stepNodeHealth(world: World, cluster: Cluster): void {
     const { health } = node
     if (!node.running) continue
     if (health.nextFlapMs !== undefined && health.nextFlapMs <= world.nowMs) {
-      setSecondLink(world, cluster, node, !health.secondLinkUp)
+      setSecondaryLinkState(world, cluster, node, !health.secondLinkUp)
       health.nextFlapMs = world.nowMs + LINK_FLAP_INTERVAL_MS
     }
     if (health.nextSmartdMs !== undefined && health.nextSmartdMs <= world.nowMs) {

@@ -17,7 +17,7 @@ export function expectedVotes(cluster: Cluster): number {
   return cluster.nodes.reduce((sum, { votes }) => sum + votes, 0) + qdeviceVotes(cluster)
 }
 
-export function neededVotes(cluster: Cluster): number {
+export function quorumThreshold(cluster: Cluster): number {
   return Math.floor(expectedVotes(cluster) / 2) + 1
 }
 
@@ -25,7 +25,7 @@ export function neededVotes(cluster: Cluster): number {
  * Returns the total quorum votes in the node's partition. The QDevice's votes are included if it has chosen that
  * partition.
  */
-export function presentVotes(cluster: Cluster, node: Node): number {
+export function countPresentVotes(cluster: Cluster, node: Node): number {
   const votes = listVisibleMembers(cluster, node).reduce((sum, member) => sum + member.votes, 0)
   return votes + (hasQdeviceVote(cluster, node) ? qdeviceVotes(cluster) : 0)
 }
@@ -53,9 +53,9 @@ function hasQdeviceVote(cluster: Cluster, node: Node): boolean {
  * changes to the cluster file system.
  */
 export function updateQuorum(world: World, cluster: Cluster): void {
-  const requiredVotes = neededVotes(cluster)
+  const requiredVotes = quorumThreshold(cluster)
   for (const node of cluster.nodes) {
-    const quorate = node.running && presentVotes(cluster, node) >= requiredVotes
+    const quorate = node.running && countPresentVotes(cluster, node) >= requiredVotes
     if (quorate === node.quorate) continue
     if (!quorate) loseQuorum(world, cluster, node)
     node.quorate = quorate

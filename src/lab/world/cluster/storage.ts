@@ -21,7 +21,7 @@ export function isStorageEnabled({ disabled, nodes }: Storage, node: string): bo
 const STORAGE_STATUS_TTL_MS = 300_000
 
 /** Reports whether `/cluster/resources` still lists the storage as available although it is no longer mounted. */
-export function isStillListedAsAvailable(world: World, storage: Storage, node: Node): boolean {
+export function hasStaleAvailableStatus(world: World, storage: Storage, node: Node): boolean {
   const sinceMs = storage.unmountedOn?.[node.name]
   return sinceMs !== undefined && world.nowMs - sinceMs < STORAGE_STATUS_TTL_MS
 }

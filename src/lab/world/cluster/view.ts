@@ -1,6 +1,6 @@
 import type { World } from '../types.ts'
 import { listVisibleMembers } from './membership.ts'
-import { neededVotes, presentVotes } from './quorum.ts'
+import { countPresentVotes, quorumThreshold } from './quorum.ts'
 import { getLrmStatuses, masterTimestampMs } from './snapshot.ts'
 import type { Cluster, Guest, LrmView, Node, NodeState, ServiceView } from './types.ts'
 
@@ -43,8 +43,8 @@ export function buildNodeView(world: World, cluster: Cluster, node: Node): NodeV
   return {
     members: listVisibleMembers(cluster, node).map(({ name }) => name),
     quorate: node.quorate,
-    presentVotes: presentVotes(cluster, node),
-    neededVotes: neededVotes(cluster),
+    presentVotes: countPresentVotes(cluster, node),
+    neededVotes: quorumThreshold(cluster),
     guests: cluster.guests.map((guest) => buildGuestView(world, node, guest)),
     ha: buildHaView(world, cluster, node),
   }

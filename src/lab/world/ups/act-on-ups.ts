@@ -2,7 +2,7 @@ import { actionRefused, actionSucceeded, type LabActionResult, type UpsAction, t
 import type { Ups } from '../machines.ts'
 import type { World } from '../types.ts'
 import { hasMainsPower, scheduleBatteryEmpty, updateCharge } from './battery.ts'
-import { emptyBattery, propagatePower } from './supply.ts'
+import { depleteBattery, propagatePower } from './supply.ts'
 
 const FAULTS_BY_ACTION = {
   'ups-silent': { fault: 'silent', words: 'upsd is not responding for' },
@@ -89,6 +89,6 @@ function runInstantCommand(world: World, ups: Ups, name: UpsCommand): LabActionR
 function turnLoadOff(world: World, ups: Ups): void {
   updateCharge(world, ups)
   const savedChargeWattMs = ups.chargeWattMs
-  emptyBattery(world, ups)
+  depleteBattery(world, ups)
   ups.chargeWattMs = savedChargeWattMs
 }

@@ -23,7 +23,7 @@ export function propagatePower(world: World, by: PowerChangeCause): void {
 }
 
 /** Empties the battery. Everything plugged into the UPS loses power until mains power returns. */
-export function emptyBattery(world: World, ups: Ups): void {
+export function depleteBattery(world: World, ups: Ups): void {
   updateCharge(world, ups)
   ups.chargeWattMs = 0
   ups.output = false

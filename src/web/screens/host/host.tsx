@@ -1,7 +1,7 @@
 import type { EventsResponse } from '../../../api/events.ts'
 import type { HostRow, Overview } from '../../../api/page.ts'
 import type { HostReport } from '../../../api/status.ts'
-import { describeFailedRounds, describeHostPower, PROBE_RESULT_LABELS } from '../../../api/text/explain.ts'
+import { describeFailedProbeRounds, describeHostPower, PROBE_RESULT_LABELS } from '../../../api/text/explain.ts'
 import {
   DEFAULT_REASON,
   describeOperationStep,
@@ -17,7 +17,12 @@ import { HostState } from '../../overview/hosts.tsx'
 import { Card } from '../../parts/card.tsx'
 import { FetchedContent, useFetch } from '../../parts/fetch.tsx'
 import { Graphs } from '../../parts/graphs.tsx'
-import { DaysBar, describeDowntime, formatAvailability, RoundsBar } from '../../parts/history-bar.tsx'
+import {
+  DailyAvailabilityBar,
+  describeDowntime,
+  formatAvailability,
+  ProbeHistoryBar,
+} from '../../parts/history-bar.tsx'
 import { InlineText, joinWithDots, SentenceList } from '../../parts/text.tsx'
 import { Badge, Note } from '../../parts/tone.tsx'
 import { EventList } from '../events.tsx'
@@ -64,7 +69,7 @@ function HostDetailsView({ host, overview }: { host: HostRow; overview: Overview
         </div>
         <div class="stack">
           <Card title="Last 30 days" aside={<b>{formatAvailability(availability.ratio)}</b>}>
-            <DaysBar {...availability} />
+            <DailyAvailabilityBar {...availability} />
             <p class="dim">
               {describeDowntime(availability.downMs)}. Maintenance and other planned work are not counted as downtime.
             </p>
@@ -101,7 +106,7 @@ function HostStateCard({ host, report }: { host: HostRow; report: HostReport }) 
           <b>Next:</b> <InlineText text={withCountdown(next)} />
         </Note>
       )}
-      <RoundsBar answers={host.answers} />
+      <ProbeHistoryBar answers={host.answers} />
       <ul class="tight sentences" aria-label="Probes">
         {report.host.probes.map(({ name, says, detail }) => (
           <li key={name} class="row">
@@ -113,7 +118,7 @@ function HostStateCard({ host, report }: { host: HostRow; report: HostReport }) 
       </ul>
       <SentenceList
         sentences={[
-          ...describeFailedRounds(report.host).map(capitalizeProse),
+          ...describeFailedProbeRounds(report.host).map(capitalizeCliLine),
           ...describePowerRequests(report.requests),
         ]}
       />
@@ -152,7 +157,7 @@ function HostPowerCard({ report }: { report: HostReport }) {
           />
         </Note>
       ))}
-      <SentenceList sentences={describeHostPower(withoutTimers, ' · ').map(capitalizeProse)} />
+      <SentenceList sentences={describeHostPower(withoutTimers, ' · ').map(capitalizeCliLine)} />
       {!watchedOnly && (
         <div class="row">
           {(['on', 'off', 'cycle'] as const).map((goal) => (
@@ -167,6 +172,6 @@ function HostPowerCard({ report }: { report: HostReport }) {
 /**
  * Capitalizes a line of CLI output, which starts in lower case. A line that starts with an outlet name is not changed.
  */
-function capitalizeProse(line: string): string {
+function capitalizeCliLine(line: string): string {
   return line.includes(' · ') ? line : line.charAt(0).toUpperCase() + line.slice(1)
 }

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { NodeWatchdogProgressResponse, NodeWatchdogStatusResponse } from '../../../api/audit.ts'
+import type { ArmingProgressResponse, NodeWatchdogStatusResponse } from '../../../api/audit.ts'
 import type { NodeSummary } from '../../../api/page.ts'
 import { describeDisarmRequest, describeNodeWatchdog } from '../../../api/text/node-watchdog.ts'
 import { ActionButton } from '../../actions/button.tsx'
@@ -24,7 +24,7 @@ const FENCING_STATES = {
 
 export function NodeWatchdog({ cluster, node, fencing }: NodeProps & Pick<NodeSummary, 'fencing'>) {
   const [tone, explanation] = FENCING_STATES[fencing]
-  const progress = useFetch<NodeWatchdogProgressResponse>(
+  const progress = useFetch<ArmingProgressResponse>(
     encodedPath`/api/v1/nodes/${node}/watchdog/work?cluster=${cluster}`,
     {
       refreshIntervalMs: 2_000,

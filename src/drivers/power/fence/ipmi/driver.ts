@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { networkAddress, port, secret } from '../../../../config/values.ts'
 import type { PowerDriver } from '../../../../ports/power-device.ts'
-import { slowestCommandMs, timingSchemaFields } from '../../timing.ts'
+import { maxCommandDurationMs, timingSchemaFields } from '../../timing.ts'
 
 /**
  * Paths must not contain spaces or quotes, because the fence agent uses those to split its command line into arguments.
@@ -43,7 +43,7 @@ export const ipmiDriver = {
   schema,
   getAddressing: () => ({ outlet: 'none' }),
   endpoint: ({ address, port }) => `${address}:${port}`,
-  slowestCommandMs,
+  slowestCommandMs: maxCommandDurationMs,
   create: async (name, settings) => (await import('./device.ts')).createIpmiDevice(name, settings),
   setup: async () => (await import('./setup.ts')).setup,
 } satisfies PowerDriver<IpmiSettings>

@@ -1,4 +1,9 @@
-import type { DeviceOutcome, DeviceSetup, DiscoveryNetwork, FoundDevice } from '../../../../ports/power-device.ts'
+import type {
+  DeviceOutcome,
+  DeviceSetup,
+  DiscoveredPowerDevice,
+  DiscoveryNetwork,
+} from '../../../../ports/power-device.ts'
 import { searchByUdp } from '../../udp-search.ts'
 import { failed } from '../../verified-device.ts'
 
@@ -37,14 +42,14 @@ export const setup: DeviceSetup = {
 export function pingBmcs(
   { bindAddress, broadcastAddress, waitMs }: Pick<DiscoveryNetwork, 'bindAddress' | 'broadcastAddress' | 'waitMs'>,
   port = 623,
-): Promise<DeviceOutcome<readonly FoundDevice[]>> {
+): Promise<DeviceOutcome<readonly DiscoveredPowerDevice[]>> {
   return searchByUdp({
     targetDescription: 'BMCs',
     bindAddress,
     address: broadcastAddress,
     waitMs,
     queries: [{ port, datagram: PING }],
-    read(datagram, { address }): FoundDevice[] {
+    read(datagram, { address }): DiscoveredPowerDevice[] {
       if (!datagram.subarray(3, 9).equals(PONG)) return []
       if ((datagram[SUPPORTED_ENTITIES_OFFSET] ?? 0) & IPMI_SUPPORTED_FLAG)
         return [{ address, model: 'BMC', protocol: 'IPMI' }]

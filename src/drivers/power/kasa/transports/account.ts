@@ -1,4 +1,4 @@
-import { type Secret, SecretMissing } from '../../../../config/secret.ts'
+import { MissingSecretError, type Secret } from '../../../../config/secret.ts'
 
 export type KasaCredentials = { readonly username: string; readonly password: string }
 
@@ -38,7 +38,7 @@ export class KasaAccount {
     try {
       return { username: typeof username === 'string' ? username : username.reveal(), password: password.reveal() }
     } catch (error) {
-      if (error instanceof SecretMissing) return `the configured credentials could not be loaded: ${error.message}`
+      if (error instanceof MissingSecretError) return `the configured credentials could not be loaded: ${error.message}`
       throw error
     }
   }

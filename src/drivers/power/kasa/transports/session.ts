@@ -22,7 +22,7 @@ const SESSION_DROP_CAUSES: readonly FailureCause[] = ['session-lost', 'garbage',
  * If the device drops this many sessions in a row, its firmware is assumed to allow only one request per session. A
  * single drop proves nothing, because TP-Link's phone app can also cause one.
  */
-const SINGLE_USE_SESSION_DROPS = 2
+const SESSION_DROP_THRESHOLD = 2
 
 export type StepResult<T> = { readonly ok: true; readonly value: T } | ExchangeFailure
 
@@ -108,7 +108,7 @@ export class SessionTransport implements Transport {
   /** Opens a session for the next request if needed, because a slow device takes seconds to complete a handshake. */
   async prepareSession(signal: AbortSignal): Promise<void> {
     const current = this.#getValidSession()
-    if (current === undefined || (current.wasUsed && this.#consecutiveDrops >= SINGLE_USE_SESSION_DROPS))
+    if (current === undefined || (current.wasUsed && this.#consecutiveDrops >= SESSION_DROP_THRESHOLD))
       await this.#open(signal)
   }
 

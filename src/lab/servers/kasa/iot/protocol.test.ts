@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, test } from 'vitest'
 import {
+  buildChildContext,
   cleanUp,
   connectTestKlapClient,
   DEVICE_ID,
   isOutletOn,
-  outletContext,
   RELAY_OK_REPLY,
   relayRequest,
   SYSINFO_REQUEST,
@@ -19,7 +19,7 @@ describe('the HS300 dialect', () => {
     const lab = await startTestLab()
     const client = await connectTestKlapClient(lab)
     const meter = async (outlet: number) =>
-      (await client.query({ ...outletContext(outlet), emeter: { get_realtime: {} } })).emeter.get_realtime
+      (await client.query({ ...buildChildContext(outlet), emeter: { get_realtime: {} } })).emeter.get_realtime
     expect(await meter(0)).toMatchObject({ power_mw: 60_000, voltage_mv: 120_000, current_ma: 500, slot_id: 0 })
     expect(await client.query(relayRequest(0, 0))).toEqual(RELAY_OK_REPLY)
     expect(lab.state().hosts[0]).toMatchObject({ state: 'off', hasPower: false })
@@ -30,7 +30,7 @@ describe('the HS300 dialect', () => {
     lab.strip('strip').set({ meter: 'floats' })
     expect(await meter(1)).toMatchObject({ power: 60, voltage: 120, current: 0.5, err_code: 0 })
     lab.strip('strip').set({ meter: 'none' })
-    expect(await client.query({ ...outletContext(0), emeter: { get_realtime: {} } })).toEqual({
+    expect(await client.query({ ...buildChildContext(0), emeter: { get_realtime: {} } })).toEqual({
       emeter: { err_code: -1, err_msg: 'module not support' },
     })
     expect(
@@ -84,7 +84,8 @@ describe('the HS300 dialect', () => {
   test('the HS300 has one countdown rule per outlet, which fires in lab time, unless it has no timers', async () => {
     const lab = await startTestLab({ timeScale: 1000 })
     const client = await connectTestKlapClient(lab)
-    const count = (method: string, given = {}) => client.query({ ...outletContext(0), count_down: { [method]: given } })
+    const count = (method: string, given = {}) =>
+      client.query({ ...buildChildContext(0), count_down: { [method]: given } })
     const rule = { enable: 1, delay: 660, act: 1, name: 'restore' }
     expect((await count('add_rule', rule)).count_down.add_rule).toMatchObject({ err_code: 0 })
     expect((await count('add_rule', rule)).count_down.add_rule).toEqual({ err_code: -10, err_msg: 'table is full' })

@@ -7,10 +7,10 @@ import {
   createTestKlapClient,
   createTestXorClient,
   DEVICE_ID,
+  getRequestOutcome,
   isOutletOn,
   RELAY_OK_REPLY,
   relayRequest,
-  requestOutcome,
   SYSINFO_REQUEST,
   startTestLab,
   violationCodes,
@@ -27,7 +27,7 @@ describe('transports', () => {
     expect((await client.query(SYSINFO_REQUEST)).system.get_sysinfo.deviceId).toBe(DEVICE_ID)
     expect(await client.query(relayRequest(2, 0))).toEqual(RELAY_OK_REPLY)
     expect(isOutletOn(lab, 2)).toBe(false)
-    expect(await requestOutcome(createTestKlapClient(lab).handshake())).toBe('ECONNREFUSED')
+    expect(await getRequestOutcome(createTestKlapClient(lab).handshake())).toBe('ECONNREFUSED')
     expect(violationCodes(lab)).toEqual([])
   })
 
@@ -36,7 +36,7 @@ describe('transports', () => {
     const strip = lab.strip('strip')
     const { klap, legacy } = strip.ports
     await strip.setTransport('legacy-xor')
-    expect(await requestOutcome(createTestKlapClient(lab).handshake())).toBe('ECONNREFUSED')
+    expect(await getRequestOutcome(createTestKlapClient(lab).handshake())).toBe('ECONNREFUSED')
     expect((await createTestXorClient(lab).query(SYSINFO_REQUEST)).system.get_sysinfo.child_num).toBe(6)
     await lab.applyAction({ kind: 'strip-reboot', strip: 'strip', outlets: 'last' })
     expect(await lab.waitUntil((state) => state.strips[0]!.reachable, 5000)).toBe(true)
@@ -91,8 +91,8 @@ describe('transports', () => {
     const lab = await startTestLab()
     const client = await connectTestKlapClient(lab)
     await lab.applyAction({ kind: 'strip-offline', strip: 'strip' })
-    expect(await requestOutcome(client.send(relayRequest(0, 0), {}, 300))).toBe('TIMEOUT')
-    expect(await requestOutcome(post(`${client.baseUrl}/app/handshake1`, Buffer.alloc(16), {}, false, 300))).toBe(
+    expect(await getRequestOutcome(client.send(relayRequest(0, 0), {}, 300))).toBe('TIMEOUT')
+    expect(await getRequestOutcome(post(`${client.baseUrl}/app/handshake1`, Buffer.alloc(16), {}, false, 300))).toBe(
       'TIMEOUT',
     )
     expect(isOutletOn(lab, 0)).toBe(true)

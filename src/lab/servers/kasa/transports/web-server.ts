@@ -24,7 +24,7 @@ export const jsonResponse = (value: object): PlainResponse => ({
   body: Buffer.from(JSON.stringify(value)),
 })
 
-type WebContext = {
+type WebServerContext = {
   readonly device: Device
   /** Reports whether the device is currently reachable on the simulated network. */
   readonly isReachable: () => boolean
@@ -33,7 +33,7 @@ type WebContext = {
 }
 
 /** Creates the device's HTTP server. It does not listen; pass connections to it with `emit('connection', socket)`. */
-export function createWebServer(context: WebContext): Server {
+export function createWebServer(context: WebServerContext): Server {
   const server = createServer({ requestTimeout: 0, headersTimeout: 0 })
   server.keepAliveTimeout = 0
   server.on('clientError', (_error, socket) => socket.destroy())
@@ -50,7 +50,11 @@ export function createWebServer(context: WebContext): Server {
   return server
 }
 
-async function serveRequest(context: WebContext, request: IncomingMessage, response: ServerResponse): Promise<void> {
+async function serveRequest(
+  context: WebServerContext,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
   const { device } = context
   if (!context.isReachable()) return
   const release = device.tryLock()
@@ -75,7 +79,7 @@ async function serveRequest(context: WebContext, request: IncomingMessage, respo
 }
 
 async function dispatchRequest(
-  context: WebContext,
+  context: WebServerContext,
   request: IncomingMessage,
   response: ServerResponse,
   body: Buffer,
