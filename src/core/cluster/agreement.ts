@@ -36,9 +36,12 @@ export type ViewComparison = {
    */
   readonly splitBrain?: string
   /**
-   * Explains why the cluster state from `trustedNode` may be wrong. It is set if two nodes with quorum list different
-   * members. It is also set if a node without quorum sees a member that the nodes with quorum do not see. A report from
-   * a node without quorum can thus block an action, but never permit one.
+   * Explains why the cluster state from `trustedNode` may be wrong. It is set in two cases:
+   *
+   * - Two nodes with quorum list different members.
+   * - A node without quorum sees a member that a node with quorum does not see.
+   *
+   * A node without quorum is trusted only to block a watchdog action, never to allow one.
    */
   readonly uncertaintyReason?: string
 }

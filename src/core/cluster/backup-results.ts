@@ -2,7 +2,7 @@ import type { GuestBackup } from './model-types.ts'
 import { isTaskSuccessful } from './tasks.ts'
 import type { BackupJob, BackupRun, BackupSettings, GuestResource, Task } from './types.ts'
 
-/** Returns the end time of each guest's last successful backup in the tasks, by VMID. */
+/** Searches `tasks` for each guest's last successful backup and returns the end times by VMID. */
 export function lastGoodBackups(tasks: readonly Task[]): ReadonlyMap<number, number> {
   const found = new Map<number, number>()
   for (const [vmid, { ok, endS }] of finishedBackupRuns(tasks).flatMap(listGuestBackupResults)) {
@@ -34,8 +34,9 @@ export function listGuestBackupResults(run: BackupRun): readonly (readonly [numb
 }
 
 /**
- * Returns the storage that a backup run wrote to. If the storage is unavailable, the run fails before it logs its
- * command (pve-manager, PVE/VZDump.pm, new), so the name is then taken from the error message.
+ * Returns the storage that a backup run wrote to, based on the command in its log. If the storage is unavailable, the
+ * run fails before it logs the command (`new` in pve-manager, PVE/VZDump.pm). In that case, the storage name is taken
+ * from the error message.
  */
 export function findBackupRunStorage({ log, status = '' }: BackupRun): string | undefined {
   return (
@@ -92,9 +93,11 @@ export function isBackupExpected({ template, tags, vmid }: GuestResource, backup
 }
 
 /**
- * Reports whether a job includes a guest, as get_included_guests in pve-manager's PVE/VZDump.pm does. A guest's pool is
- * visible only with access to that pool (PVE/API2/Cluster.pm), so a guest with no visible pool may be in any pool. A
- * job that backs up a pool does not include nested pools (PVE/API2Tools.pm, get_resource_pool_guest_members).
+ * Reports whether a backup job includes a guest. The logic follows `get_included_guests` in pve-manager, PVE/VZDump.pm.
+ *
+ * A guest with no reported pool matches every pool, because Proxmox hides pools that the API token cannot access
+ * (PVE/API2/Cluster.pm). A job that backs up a pool does not include nested pools (`get_resource_pool_guest_members` in
+ * PVE/API2Tools.pm).
  */
 export function jobCoversGuest({ vmids, exclude = [], pool, node }: BackupJob, guest: GuestResource): boolean {
   if (node !== undefined && node !== guest.node) return false

@@ -181,7 +181,7 @@ const inconclusiveVerdict = (reason: string): BootStartVerdict => ({ kind: 'unsu
 
 /** The information that the watchdog has collected about a node's guests since the node last booted. */
 export type NodeBoot = {
-  /** The sequence number of this boot among the observed boots of the node. */
+  /** A counter that increases each time the watchdog sees a new boot of the node. */
   readonly number: number
   readonly bootId?: string
   /** The uptime that the node last reported, and the time of that reading. */
@@ -198,10 +198,14 @@ export type NodeBoot = {
   readonly settledGuests: readonly string[]
   /** The boot time in seconds, on the node's own clock. */
   readonly bootedAtS: number
-  /** The guests that have been on the node since the boot was first observed, and were never seen with `onboot` off. */
+  /**
+   * The guests that are assumed to have been due to start at boot. They have been on the node since the watchdog first
+   * saw this boot, and were never seen with `onboot` disabled.
+   */
   readonly onbootGuestIds: readonly string[]
   /**
-   * The guests that have run or been started or stopped since the boot, or were expected to run on their previous node.
+   * The guests that have been in use since the boot: seen running, started or stopped. Also includes guests that came
+   * from another node where they were expected to run.
    */
   readonly usedGuestIds: readonly string[]
 }

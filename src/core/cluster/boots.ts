@@ -6,8 +6,8 @@ import { isRunning } from './tasks.ts'
 export type BootsByNode = Readonly<Record<string, NodeBoot>>
 
 /**
- * The watchdog must first poll a node within this many seconds of its boot to trust its own record of guest starts.
- * After a longer gap, a guest may have been started and stopped unnoticed.
+ * The highest uptime at which the watchdog's first poll of a node still covers the current boot. If the node has been
+ * up longer, a guest may have been started and stopped before polling began.
  */
 const MAX_UPTIME_AT_FIRST_POLL_S = 1_800
 /**
@@ -15,7 +15,10 @@ const MAX_UPTIME_AT_FIRST_POLL_S = 1_800
  * because either the node has no guests to start or the watchdog missed the task.
  */
 const STARTALL_TIMEOUT_S = 300
-/** The tolerated drift between uptime and elapsed time. Uptime is in whole seconds, and requests take time. */
+/**
+ * The tolerance when comparing a node's uptime with other clocks. It is needed because uptime is reported in whole
+ * seconds and requests add latency.
+ */
 const UPTIME_TOLERANCE_S = 60
 
 /**
@@ -73,7 +76,7 @@ export function isFirstStartPending({ id }: GuestModel, { onbootGuestIds, usedGu
 
 /**
  * Removes guests from `onbootGuestIds` if they were not due to start at boot, for example because they were created
- * later. This must be saved in the boot record, because Proxmox soon drops the relevant tasks from its task list.
+ * later. The result is saved in the boot record because it depends on tasks that Proxmox soon drops from its task list.
  */
 function excludeGuestsAddedSinceBoot(boot: NodeBoot, name: string, { guests, tasks }: ClusterModel): NodeBoot {
   const isNew = (guest: GuestModel) =>

@@ -58,8 +58,8 @@ type ReadingTimes = Pick<TimedReading<unknown>, 'at' | 'since'>
 
 /**
  * Reports whether two nodes' readings of `factKey` can be compared. Nodes are polled at different times, so their
- * readings may differ just because the value changed between the polls. Both values must therefore have been stable
- * since at least `MAX_REPORTING_LAG_MS` before the earlier poll.
+ * readings may differ just because the value changed between the polls. The result is true if each node's last change
+ * was at least `MAX_REPORTING_LAG_MS` before the earlier poll.
  */
 export function areReadingsConcurrent(a: ReadingTimes, b: ReadingTimes, factKey: string): boolean {
   const earlierReadAt = elapsedMs(a.at, b.at) < 0 ? b.at : a.at

@@ -5,10 +5,7 @@ import { isRunning } from './tasks.ts'
 export type CleanStop = {
   readonly kind: 'rebooting' | 'shut-down'
   readonly at: Instant
-  /**
-   * True if it is unknown whether this is a reboot or a shutdown, because corosync logs the same leave message for
-   * both.
-   */
+  /** True if `kind` is a guess. corosync logs the same message when a node leaves for a reboot and for a shutdown. */
   readonly isGuess?: true
 }
 /**
@@ -20,8 +17,8 @@ export type CleanStopIndicators = Readonly<
 >
 
 /**
- * How long a host that was shut down on purpose may stay off before an alert fires, in case the user forgot to turn it
- * back on.
+ * How long a host may stay off after an intentional shutdown. After that, an alert fires, because the user may have
+ * forgotten to turn the host back on.
  */
 export const CLEAN_SHUTDOWN_GRACE_MS = 3_600_000
 
@@ -63,15 +60,15 @@ export function updateCleanStopIndicators(before: CleanStopIndicators, model: Cl
   return after
 }
 
-/** Returns the intentional shutdowns and reboots of those nodes that have actually gone down. */
+/** Returns the entries of `indicators` whose node is already down. Nodes that are still shutting down are omitted. */
 export function completedCleanStops(indicators: CleanStopIndicators): Readonly<Record<string, CleanStop>> {
   const downNodes = Object.entries(indicators).filter(([, indicator]) => indicator.isDown)
   return Object.fromEntries(downNodes.map(([node, { kind, at }]) => [node, { kind, at }]))
 }
 
 /**
- * Merges the intentional shutdowns and reboots found in the cluster state with those found in the nodes' journals. An
- * entry from a journal takes precedence unless it has `isGuess` set.
+ * Merges the intentional shutdowns and reboots from two sources: the cluster state and the nodes' journals. If a node
+ * appears in both, the journal entry is used unless it has `isGuess` set.
  */
 export function mergeCleanStops<S extends CleanStop = CleanStop>(
   indicators: Readonly<Record<string, S>>,
@@ -84,8 +81,9 @@ export function mergeCleanStops<S extends CleanStop = CleanStop>(
 }
 
 /**
- * Returns whether a node appears to be rebooting or shutting down. A `stopall` task can be part of a reboot or a
- * shutdown, or a user may have started it manually. It is treated as a reboot, which has the shorter grace period.
+ * Returns `rebooting` or `shut-down` if the node appears to be going down on purpose. A running `stopall` task is
+ * ambiguous: it can be part of a reboot or a shutdown, or a user may have started it. The task is treated as a reboot,
+ * because reboots have the shorter grace period.
  */
 function detectCleanStopKind(
   { name, isPresent, stopping }: NodeModel,

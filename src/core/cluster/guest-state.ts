@@ -2,8 +2,8 @@ import type { ClusterModel, GuestModel } from './model-types.ts'
 import type { ReplicationStatus } from './types.ts'
 
 /**
- * Matches a `;`-separated list of guest tags if it contains a tag that silences the guest's alerts. The metrics export
- * tags in the same format, so Prometheus rules can use the same pattern.
+ * Matches a `;`-separated tag list that contains `no-alert` or `maintenance`. Either tag silences a guest's alerts.
+ * Metrics use the same list format, so Prometheus rules can reuse this pattern.
  */
 export const SILENCING_TAGS_PATTERN = /^(?:.*;)?(?:no-alert|maintenance)(?:;.*)?$/
 

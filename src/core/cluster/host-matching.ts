@@ -131,8 +131,8 @@ export function findUnmatchedHosts(
 }
 
 /**
- * Returns a message that explains the mismatch if the host may be a Proxmox node but is not matched to any node.
- * Otherwise returns undefined.
+ * Returns a message that explains why the host does not match any Proxmox node. Returns undefined if the host matches a
+ * node or is not expected to be one.
  */
 export function getUnmatchedReason(state: State, host: string): string | undefined {
   for (const { unmatched } of Object.values(getClusterFeeds(state).peers)) {

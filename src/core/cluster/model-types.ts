@@ -35,7 +35,7 @@ export type ClusterModel = {
    * values.
    */
   readonly trusted: boolean
-  /** How many votes the cluster can lose and still have quorum, based on the status from a node with quorum. */
+  /** How many votes the cluster can lose and still have quorum. Only reports from nodes with quorum are used. */
   readonly margin?: QuorumMargin
   /**
    * The number of quorum votes per node. Undefined if no node reports them, in which case each node is assumed to have
@@ -52,7 +52,7 @@ export type ClusterModel = {
   /** All known tasks, newest first. Running tasks have no end time. */
   readonly tasks: readonly Task[]
   readonly ceph?: TrustedReading<CephStatus>
-  /** The age and freshness of the newest reading of each kind of cluster-wide data. */
+  /** For each kind of cluster-wide data, the age of the newest reading and whether that reading is fresh. */
   readonly sections: Readonly<Partial<Record<Section, SectionState>>>
   /** The API endpoints that have not responded successfully yet, with their errors. */
   readonly unreachedEndpoints: Readonly<Record<string, ReadError>>

@@ -80,14 +80,14 @@ function isNodePresent(name: string, { views, viewComparison }: TrustedViewConte
   if (ownView?.status === undefined) return undefined
   const standing = viewComparison.views[name]?.viewQuality
   if (ownView.errors.status === undefined && (standing === 'fresh' || standing === 'no-quorum')) return true
-  // The node does not respond. Unless it is standalone, its presence is unknown, because it may still be connected to
-  // other nodes that the watchdog cannot reach.
+  // The node does not respond. A standalone node is treated as absent. For a cluster member, the result is unknown,
+  // because it may still be connected to peers that the watchdog cannot reach.
   return ownView.status.value.members.length === 1 ? false : undefined
 }
 
 /**
- * Reports whether a node is in HA maintenance mode. If the list of maintenance requests is unavailable, the maintenance
- * is assumed to have been requested by an operator.
+ * Reports whether a node is in HA maintenance mode. If HA reports maintenance but the list of maintenance requests is
+ * unavailable, the function assumes that an operator requested it.
  */
 function isInHaMaintenance(name: string, ha: HaStatus | undefined, isPresent: boolean | undefined): boolean {
   if (ha === undefined) return false

@@ -6,7 +6,7 @@ import type { ClusterModel } from './model-types.ts'
 import { computeExpectedVotes } from './quorum-margin.ts'
 import type { ClusterViews, NodeView } from './types.ts'
 
-/** If a node had been offline this long when quorum was lost, it is assumed to still be offline. */
+/** A node is assumed to still be offline if it went offline at least this long before the cluster lost quorum. */
 const ASSUME_OFFLINE_AFTER_MS = 600_000
 
 /**
@@ -103,8 +103,8 @@ function hasNoQdevice(view: NodeView | undefined): boolean {
 }
 
 /**
- * Reports whether node `name` went offline at least `ASSUME_OFFLINE_AFTER_MS` before quorum was lost. Both times are
- * taken from the given view.
+ * Reports whether node `name` went offline at least `ASSUME_OFFLINE_AFTER_MS` before quorum was lost, according to the
+ * given view.
  */
 function wasOfflineBeforeQuorumLoss({ status }: NodeView, name: string): boolean {
   const quorumLostAt = status?.since?.quorum

@@ -78,7 +78,7 @@ export function buildPeerViewFromModel(
     viewsDisagree: uncertaintyReason,
     haBusy: busy,
     fencedNodes: toHosts(fenced),
-    // Only online nodes are listed, because an offline node does not contribute a vote to the quorum.
+    // The hosts that the cluster needs to keep quorum. Offline hosts are never listed, because they do not vote.
     costsQuorum: hostsMatching(({ costsQuorum }) => costsQuorum === true),
     storageTrouble: findBlockingStorageProblem(model),
     tasks: byHost(describeCriticalTasksByNode(model)),
@@ -99,9 +99,7 @@ function computeBootTimes(nodes: readonly NodeModel[]): NonNullable<ClusterPeerS
   return Object.fromEntries(entries)
 }
 
-/**
- * Returns `stops` without the nodes that are online. Such a node has either not gone down yet or has already come back.
- */
+/** Returns `stops` without the online nodes. An online node has either not gone down yet or has already come back. */
 function excludePresentNodes(stops: Readonly<Record<string, CleanStop>>, nodes: readonly NodeModel[]) {
   const presentNodes = new Set(nodes.filter(({ isPresent }) => isPresent === true).map(({ name }) => name))
   return Object.fromEntries(Object.entries(stops).filter(([node]) => !presentNodes.has(node)))

@@ -2,8 +2,7 @@
 export type RequiredPrivilege = {
   readonly path: string
   /**
-   * Any one of these privileges is sufficient. The role that is generated for the watchdog grants the first one in the
-   * list.
+   * Any one of these privileges is sufficient. The watchdog's generated role grants the first privilege in the list.
    */
   readonly anyOf: readonly string[]
   /**
@@ -28,8 +27,8 @@ const STORAGE_AUDIT: RequiredPrivilege = { path: '/storage', anyOf: ['Datastore.
 export type PollDuration = { readonly polls: number } | { readonly minutes: number }
 
 /**
- * The polling loops, called lanes. Each lane requests its kinds of data (sections) one at a time. Lanes run in
- * parallel, so that slow requests do not delay quick ones.
+ * The polling loops, called lanes. Each lane polls several kinds of data, one after another. Lanes run in parallel, so
+ * that slow requests do not delay quick ones.
  */
 export const POLL_LANES = ['quick', 'steady', 'slow'] as const
 export type PollLane = (typeof POLL_LANES)[number]
@@ -46,7 +45,10 @@ type SectionDeclaration = {
   readonly interval: PollDuration
   /** The age at which a value becomes stale. */
   readonly maxAge: PollDuration
-  /** Marks a cluster-wide section that is expensive to read. It is polled on only one node, preferably with quorum. */
+  /**
+   * Marks cluster-wide data that is expensive to read. It is polled on only one node, preferably a node that has
+   * quorum.
+   */
   readonly isPolledOnOneNode?: true
   /** Delays the first poll by up to a minute, to avoid a burst of requests at startup. */
   readonly staggered?: true

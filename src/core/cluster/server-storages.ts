@@ -1,8 +1,8 @@
 import type { BackupServerStorage } from './types.ts'
 
 /**
- * The settings that are used to find a Backup Server's storages. If `storages` is set, it lists them by name. Otherwise
- * they are matched by the server's host name or pinned fingerprint.
+ * The settings that identify the Proxmox storages on a Backup Server. If `storages` is set, storages are matched by
+ * name. Otherwise they are matched by the server's host name or pinned fingerprint.
  */
 export type BackupServerIdentity = {
   readonly host: string

@@ -2,8 +2,8 @@ import { getNodeReading, newestTrustedReading, type TrustedViewContext } from '.
 import type { Task } from './types.ts'
 
 /**
- * Returns all known tasks, newest first. Other nodes may still list an offline node's tasks as running. Those tasks are
- * omitted unless their own node reported them recently.
+ * Returns all known tasks, newest first. Running tasks of an offline node are omitted, because other nodes may keep
+ * listing them after the node has gone down. They are included if the node itself reported them recently.
  */
 export function mergeTaskLists(context: TrustedViewContext, isOnline: (node: string) => boolean): readonly Task[] {
   const byId = new Map<string, Task>()

@@ -2,7 +2,7 @@ import type { QDevice } from '../state/features/update-observation.ts'
 import type { Instant } from '../time.ts'
 import type { Section } from './sections.ts'
 
-/** A value and the time, on the watchdog's clock, at which the response arrived. */
+/** A polled value and the time at which the response arrived, on the watchdog's clock. */
 export type TimedReading<T> = {
   readonly at: Instant
   readonly value: T
@@ -224,7 +224,7 @@ export type TaskLog = {
   readonly guests: Readonly<Record<string, { readonly ok: boolean; readonly why?: string }>>
   readonly command?: BackupCommand
   /**
-   * The guests on this node that the backup job should have backed up but never got to. Undefined if the job has no
+   * The guests on this node that the backup job includes but did not attempt to back up. Undefined if the job has no
    * explicit guest list or the log is incomplete.
    */
   readonly unreached?: readonly string[]
@@ -239,10 +239,7 @@ export type BackupCommand = Pick<BackupJob, 'vmids' | 'exclude' | 'pool' | 'stor
   readonly isScheduled: boolean
 }
 
-/**
- * A finished backup task. Its log has either been parsed already or will never be read, in which case `log` is
- * undefined.
- */
+/** A finished backup task. `log` holds the parsed task log, or is undefined if the log will not be read. */
 export type BackupRun = Task & { readonly endS: number; readonly log?: TaskLog }
 
 export type BackupJob = {

@@ -19,8 +19,8 @@ export type ComparableView = {
 }
 
 /**
- * Describes how the nodes' views of the cluster differ. `uncertaintyReason` is set if a node with quorum may be wrong
- * about which nodes are members. It describes the first such disagreement.
+ * Describes how the nodes' views of the cluster differ. `uncertaintyReason` describes the first disagreement that
+ * suggests a node with quorum has the wrong member list.
  */
 export function findViewDifferences(views: readonly ComparableView[]): {
   differences: readonly ViewDifference[]
@@ -42,8 +42,8 @@ function findMembershipDifferences(views: readonly ComparableView[], name: strin
     reportsNodeOnline(view, name),
   )
   if (viewsWithNode.length === 0 || viewsWithoutNode.length === 0) return []
-  // A node without quorum always lists itself as a member, and often lists no other node. Neither fact is a reason to
-  // distrust the nodes that have quorum.
+  // Ignore what a node without quorum reports about itself. Such a node always lists itself as a member, and often no
+  // other node. That is no reason to distrust the nodes that have quorum.
   const credibleViews = viewsWithNode.filter((view) => view.quorate || view.node !== name)
   return [
     {
@@ -85,8 +85,8 @@ function findConfigDifferences(views: readonly ComparableView[]): ClassifiedDiff
 }
 
 /**
- * Splits conflicting views into two lists: the views that satisfy `predicate`, and the rest. Two views do not conflict
- * if one node was polled before the value changed and the other afterwards.
+ * Finds the views that disagree with another view about `predicate`. Returns them in two lists: those that satisfy
+ * `predicate` and those that do not. A disagreement is ignored if the value may have changed between the two polls.
  */
 function partitionConflictingViews(
   views: readonly ComparableView[],

@@ -1,7 +1,7 @@
 import type { Event } from '../state/types.ts'
 
 /**
- * How long scheduled jobs may still be skipped after a node responds again. Proxmox starts its job scheduler only after
+ * After a node comes back, Proxmox may still skip scheduled jobs for this long. It starts the job scheduler only after
  * it has started the guests.
  */
 const SCHEDULER_START_DELAY_MS = 600_000

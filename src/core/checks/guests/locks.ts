@@ -13,7 +13,8 @@ const stuckLock: CheckAlert = {
   firstStep: 'Check the guest’s last task to see what left the lock behind.',
   forMs: 30 * MINUTE,
   keepFiringMs: 0,
-  // The exporter has no data on tasks, so this rule waits long enough for even a slow backup to finish.
+  // The Prometheus exporter does not report tasks. This rule therefore waits long enough for even a slow backup to
+  // finish and release its lock.
   exporterRule: {
     expr: 'pve_lock_state{state!="suspended"} == 1',
     forMs: 3 * HOUR,
@@ -27,8 +28,8 @@ const stuckLock: CheckAlert = {
       .map((guest) => ({
         subject: guest.id,
         sentence: `${formatGuestName(guest)} on ${guest.node} is locked (${guest.lock}), but no task is running on it. If nothing else is using it, run ${guest.type === 'lxc' ? 'pct' : 'qm'} unlock ${guest.vmid}.`,
-        // A new task, such as the nightly backup, does not remove a stale lock. Suppress the finding while a task runs,
-        // because dropping the finding would resolve the alert.
+        // Suppress the finding while a task runs, instead of dropping it, so that an open alert does not resolve. The
+        // lock may still be stale, because a new task (such as the nightly backup) does not remove it.
         suppressedBy: guest.task && `A ${guest.task.type} task is running on it.`,
       })),
   isKnown: (context) => isGuestListFresh(context) && context.model.sections.tasks?.fresh === true,

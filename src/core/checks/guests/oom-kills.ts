@@ -24,8 +24,8 @@ type OomKill = {
 const MAX_KILLS = 50
 const STOP_TASKS = new Set(['vzstop', 'vzshutdown', 'vzreboot'])
 /**
- * An OOM kill triggers an alert only if it was seen within this time. Once the alert has fired, the guest's state
- * determines when it resolves.
+ * The maximum age of an OOM kill that can trigger an alert. Once the alert has fired, it resolves based on the guest's
+ * state, not on the age of the kill.
  */
 const RECENT_KILL_WINDOW_MS = 5 * MINUTE
 /**
@@ -35,8 +35,8 @@ const RECENT_KILL_WINDOW_MS = 5 * MINUTE
 const RECOVERED_AFTER_S = 600
 
 /**
- * Matches the control group of the killed process (Linux, mm/oom_kill.c). `oom_memcg` is not used because it names the
- * group that reached its limit.
+ * Matches the killed process's cgroup in the kernel's OOM message (Linux, mm/oom_kill.c). The pattern uses the
+ * `task_memcg` field, because `oom_memcg` names the cgroup that reached its memory limit instead.
  */
 const VICTIM_CGROUP_PATTERN = /task_memcg=\/(?:qemu\.slice\/(\d+)\.scope|lxc\/(\d+)([^,]*))/
 

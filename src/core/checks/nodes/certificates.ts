@@ -4,8 +4,8 @@ import { buildMetricSamples, createFreshnessPredicate, nodeResolutionMessage } f
 import type { Threshold } from '../frame/thresholds.ts'
 
 /**
- * A daily Proxmox job renews the built-in certificates when less than 14 days are left. The default is lower, so that
- * the job can run before the alert fires.
+ * A daily Proxmox job renews the built-in certificates 14 days before they expire. The default threshold is below 14
+ * days, so that the job can renew a certificate before the alert fires.
  */
 const CERTIFICATE_EXPIRY_THRESHOLD: Threshold = {
   key: 'certificateDaysLeft',

@@ -8,7 +8,7 @@ import type { Threshold } from '../frame/thresholds.ts'
 import { keepFiringUntil, quietPeriodStart } from './persistent-faults.ts'
 import { plannedAbsenceReason } from './planned-downtime.ts'
 
-// The API does not report the state of corosync's links, so this check tracks it from the journal of each node.
+// The API does not report the state of corosync's links, so this check reads the link states from each node's journal.
 
 const LINK_FLAPS_THRESHOLD: Threshold = {
   key: 'linkFlaps',
@@ -37,14 +37,14 @@ type LinkStates = { readonly links: readonly Link[]; readonly configured?: reado
 const MAX_LINKS = 256
 const MAX_FLAPS = 100
 /**
- * The longest outage of all links to a peer that is still counted as a flap. A longer outage may be a reboot of the
- * peer.
+ * If all links to a peer go down, the outage is counted as a flap only if it ends within this time. A longer outage may
+ * mean that the peer rebooted.
  */
 const MAX_FLAP_MS = 30_000
 
 /**
- * Match the link state messages of kronosnet (libknet/threads_heartbeat.c). The "Resetting MTU" message also indicates
- * a working link, because kronosnet logs it for every link that comes up (links.c).
+ * These patterns match kronosnet's link state messages (libknet/threads_heartbeat.c). The "Resetting MTU" message is
+ * treated as "link up", because kronosnet logs it whenever a link comes up (links.c).
  */
 const LINK_CHANGE = /host: (?<peer>\d+) link: (?<link>\d+) is (?<state>up|down)/
 const LINK_JOINED = /Resetting MTU for link (?<link>\d+) because host (?<peer>\d+) joined/
@@ -56,8 +56,8 @@ const linkStatesReading: JournalReading<LinkStates> = {
     if (identifier !== 'corosync') return before
     const configured = /Configured link number (\d+)/.exec(message)?.[1]
     if (configured !== undefined) {
-      // corosync lists its links in ascending order at each start and reload. Any stored link number that is equal or
-      // higher must be from the previous listing, so drop it.
+      // corosync logs its link numbers in ascending order at each start and reload. Drop stored numbers that are equal
+      // to or higher than the new one, because they are left over from an earlier start or reload.
       return { ...before, configured: [...(before.configured ?? []).filter((entry) => entry < configured), configured] }
     }
     const lostPeerId = Number(/host: (\d+) has no active links/.exec(message)?.[1])
@@ -80,8 +80,9 @@ function applyLinkChange(links: readonly Link[], change: Omit<Link, 'isPeerLost'
   const others = links.flatMap((entry) => {
     if (entry === last) return []
     if (entry.peerId !== peerId || !entry.isPeerLost) return [entry]
-    // This is another link to a peer that was marked as lost. If a link just came up, the peer is reachable again. If a
-    // link just went down, the watchdog missed the peer reconnecting, so drop this outdated entry.
+    // `entry` is a different link to the same peer, and the peer is marked as lost. If the changed link came up, the
+    // peer is reachable again. If it went down, the peer must have reconnected unnoticed, so `entry` is outdated and is
+    // dropped.
     return isUp ? [{ ...entry, isPeerLost: false }] : []
   })
   return [...others, { ...change, isPeerLost: false, flaps }].slice(-MAX_LINKS)

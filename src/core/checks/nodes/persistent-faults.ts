@@ -6,8 +6,9 @@ import { findNodeByName } from '../frame/subjects.ts'
 type FiringAlert = { readonly subject: string; readonly since: Instant; readonly sentence?: string }
 
 /**
- * Builds an `isKnown` function for a fault that may be logged in the journal only once. The watchdog loses its journal
- * data when it restarts, so a firing alert stays open until `hasEnded` confirms that the fault is gone.
+ * Builds an `isKnown` function that keeps a firing alert open until `hasEnded` confirms that the fault is gone. Use it
+ * for faults that may be logged only once. The watchdog forgets journal messages when it restarts, which would
+ * otherwise resolve the alert.
  */
 export function keepFiringUntil(
   name: CheckAlertName,

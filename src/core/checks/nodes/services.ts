@@ -28,8 +28,8 @@ const IMPACT_BY_SERVICE: ReadonlyMap<string, string> = new Map([
 /** Matches the states of a systemd unit that is not installed or was disabled on purpose. */
 const DISABLED_UNIT_STATE = /^(?:not-found|masked|disabled)/
 /**
- * How long services may take to start after a boot. The alert is suppressed if the service list was read during this
- * time.
+ * How long services may take to start after a boot. The alert is suppressed if the node's uptime was below this value
+ * when its service list was read.
  */
 const STARTUP_GRACE_MS = 3 * MINUTE
 

@@ -61,13 +61,13 @@ const SMARTD_MESSAGES = [
 const TEMPERATURE_WARNING = /^Critical Warning \(0x02\)|^(?!Critical).*temperature/i
 const MAX_REPORTS = 128
 /**
- * How long a smartd report stays valid for a disk that Proxmox does not list. The watchdog cannot detect the
- * replacement of such a disk, so the report expires unless smartd repeats it.
+ * How long a smartd report stays valid if its disk is not in the Proxmox disk list. The watchdog cannot detect when
+ * such a disk is replaced, so the report expires unless smartd repeats it.
  */
 const UNLISTED_DISK_REPORT_TTL_MS = 7 * DAY
 /**
- * A disk that is missing from the disk list is treated as removed only if the list is this much newer than the smartd
- * report. The margin ensures that the list was requested after smartd logged the report.
+ * The disk list must be this much newer than a smartd report to prove that the disk was removed. The margin ensures
+ * that the list was requested after smartd logged the report.
  */
 const DISK_LIST_MARGIN_MS = 2 * MINUTE
 

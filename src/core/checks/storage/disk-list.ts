@@ -69,7 +69,7 @@ export const disksReading: Reading<DiskList> = {
   // previous value without sending a request.
   intervalMs: 5 * MINUTE,
   isSlow: true,
-  // The value is stored so that the disks are not listed again every time the watchdog starts.
+  // Persist the disk list, so that the watchdog does not list the disks again every time it starts.
   isStored: true,
   requiredPrivileges: [{ path: '/', anyOf: ['Sys.Audit'], below: false }],
   *read(context) {
@@ -106,8 +106,8 @@ export const diskChangesReading: JournalReading<Instant> = {
 }
 
 /**
- * If the node booted or a disk was added or removed since the disks were last listed, returns the time of that event.
- * Either event can change the device names.
+ * Returns the time of a boot or a disk change (addition or removal) that happened after the disks were last listed.
+ * Such an event invalidates the list, because it can change device names. Returns undefined if there was none.
  */
 function findDiskListInvalidationTime({
   clusters,

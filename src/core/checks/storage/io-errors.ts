@@ -71,7 +71,8 @@ function listDiskErrors(context: ClusterContext): (LastDiskError & { readonly no
 function haveErrorsEnded(context: ClusterContext, node: string, disk: string, at: Instant, sentence?: string): boolean {
   if (elapsedMs(quietPeriodStart(context, at), context.now) > context.threshold(IO_ERROR_QUIET_PERIOD, { node }))
     return true
-  // A disk that Proxmox does not list, such as an iSCSI disk, is reconnected at boot and often gets a new name.
+  // Treat the errors as ended after a reboot if Proxmox does not list the disk. Such a disk (iSCSI, for example) is
+  // reconnected at boot and often gets a new name.
   if (findDisk(context, node, disk) === undefined && hasBootedSince(context, node, at)) return true
   return isDiskReplaced(context, node, disk, at, sentence)
 }

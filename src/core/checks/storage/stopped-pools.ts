@@ -19,8 +19,8 @@ type PoolMode = { readonly pool: string; readonly mode: string; readonly at: Ins
 
 const MAX_POOLS = 32
 /**
- * After a ZFS pool is suspended, its polled state is ignored unless it was read at least this much later. An earlier
- * response may still show the pool's state from before the suspension.
+ * How long to ignore a ZFS pool's polled state after the pool is suspended. A response that arrives sooner may still
+ * show the state from before the suspension.
  */
 const MIN_READING_DELAY_AFTER_SUSPEND_MS = 2 * MINUTE
 

@@ -28,8 +28,7 @@ function computeUsedRatio({ active, usedBytes, totalBytes }: StorageModel): numb
 }
 
 /**
- * Returns the storages without duplicates. For a shared storage, it prefers the entry of a node on which the storage is
- * active.
+ * Returns the storages without duplicates. A shared storage has one entry per node, and an active entry is preferred.
  */
 function distinctStorages({ model }: ClusterContext): readonly StorageModel[] {
   const storages = new Map<string, StorageModel>()

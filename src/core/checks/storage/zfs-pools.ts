@@ -12,8 +12,8 @@ type PoolMember = {
   readonly state: string
   readonly isDisk: boolean
   /**
-   * The sum of the read, write and checksum errors. Proxmox drops the suffix from counts such as `1.2K`, so a
-   * fractional value means a large count.
+   * The sum of the read, write and checksum errors. A fractional value indicates a large count, because Proxmox drops
+   * the suffix: `1.2K` becomes 1.2.
    */
   readonly errors: number
 }
