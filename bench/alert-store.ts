@@ -19,8 +19,8 @@ const QUEUED_DELIVERIES = 100_000
 const MAX_START_MS = 1_000
 const DISPATCH_ITERATIONS = 500
 /**
- * Finding and postponing the next delivery may be this many times slower with 100,000 queued deliveries than with
- * 2,000.
+ * Limits how much a long queue may slow down dispatching. The benchmark finds and postpones the next delivery, and
+ * compares a queue of 100,000 deliveries with a queue of 2,000.
  */
 const MAX_DISPATCH_SLOWDOWN = 3
 const CHANNELS = ['discord', 'ntfy', 'email'] as const

@@ -17,8 +17,8 @@ const ROOT = fileURLToPath(new URL('..', import.meta.url))
 const NODE_FLAGS = ['--memory-saver-mode', '--no-maglev', '--min-semi-space-size=3', '--max-semi-space-size=3']
 const WARM_UP_MINUTES = 2
 /**
- * The minimum polls per node per minute. The normal rate is about four. Below the minimum, the machine is too slow for
- * a fair comparison and the result is skipped.
+ * The minimum number of polls per node per minute. The normal rate is about four. A rate below the minimum means that
+ * the machine is too slow for a fair comparison, so the result is skipped.
  */
 const MIN_POLLS_PER_MINUTE = 3.6
 

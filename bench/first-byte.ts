@@ -11,9 +11,10 @@ const LIMIT_MS = 250
 const HUNG_HOST = 'pve2'
 
 /**
- * Measures the time from the probe result that marks a host as down until the first byte reaches the power strip. This
- * includes committing the decision to disk, queueing the power operation, connecting and sending the request. The
- * benchmark uses real sockets and an in-process emulator of the power strip.
+ * Measures how quickly the watchdog starts a power cycle. Timing starts when a probe result marks the host as down, and
+ * stops when the power strip receives the first byte. In between, the watchdog commits the decision to disk, queues the
+ * power operation, connects and sends the request. The benchmark uses real sockets and an in-process emulator of the
+ * power strip.
  */
 export async function benchTimeToFirstByte(): Promise<readonly BenchRow[]> {
   const durations: number[] = []

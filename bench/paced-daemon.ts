@@ -1,6 +1,10 @@
-// This program runs the daemon from a given source tree on an accelerated clock, and prints its API calls and CPU time
-// per minute. The arguments are the source tree, the configuration file, the speed factor of the clock, and the lengths
-// of the warm-up and the measurement in simulated minutes.
+// This program runs the daemon on an accelerated clock, and prints its API calls and CPU time per minute. It takes
+// these arguments:
+// 1. The source tree to run the daemon from.
+// 2. The configuration file.
+// 3. The speed factor of the clock.
+// 4. The warm-up time, in simulated minutes.
+// 5. The measurement time, in simulated minutes.
 import { readFileSync } from 'node:fs'
 
 const [root = '', file = '', ...numericArgs] = process.argv.slice(2)

@@ -25,8 +25,8 @@ const BENCHMARK_NAME = `CPU of the daemon, ${HOSTS.toLocaleString('en')} hosts a
 
 /**
  * Measures the daemon's CPU use while many browsers have the status page open. The measurement is taken soon after
- * startup, which is the worst case: each probe round then changes the history of every host, so the daemon sends the
- * data of every host to every browser.
+ * startup, which is the worst case. At that point, each probe round changes every host's probe history, so the daemon
+ * must resend all hosts to every browser.
  */
 export const benchOpenPages: BenchModule = async () => {
   const fping = peer('fping')

@@ -100,8 +100,8 @@ async function openOnSlowPhone(browser: Browser): Promise<Page> {
 }
 
 /**
- * Measures how long the given part of the page takes to appear when the browser cache is empty. Timing runs from
- * navigation until the first frame with that part is complete.
+ * Measures how long the given part of the page takes to appear when the browser cache is empty. Timing starts at
+ * navigation and stops once the browser has rendered that part.
  */
 async function measureRenderTime(
   browser: Browser,
@@ -145,7 +145,7 @@ async function measureAlertLatency(browser: Browser, site: PageSite): Promise<Be
   await tab.goto(`${site.url}#/alerts`)
   const times: number[] = []
   for (let run = 0; run < ALERT_COUNT; run += 1) {
-    // Each alert is fired at a different point in the server's update interval.
+    // Vary the delay, so that the alerts fire at different times between two of the server's page updates.
     await sleep(1_000 + (run * 500) / ALERT_COUNT)
     const [title, startMs] = [`Change ${run}`, performance.now()]
     await site.fire({ title })

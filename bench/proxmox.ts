@@ -17,14 +17,14 @@ const CLOCK_SPEEDUP = 60
 const WARM_UP_POLLS = 40
 const POLLS = 40
 /**
- * The clock speedup for measuring the age of the cluster data. It is lower than `CLOCK_SPEEDUP`, because a brief stall
- * of the machine would otherwise look like a missed poll.
+ * The clock speedup for the benchmark that measures how stale the cluster data gets while a node is dead. It is lower
+ * than `CLOCK_SPEEDUP`, because a brief stall of the machine would otherwise look like a missed poll.
  */
 const DEAD_NODE_CLOCK_SPEEDUP = 10
 const POLLS_WITH_DEAD_NODE = 4
 const MAX_CALLS_PER_POLL = 45
 const MAX_KB_PER_POLL = 250
-/** The maximum CPU time per poll, which is 2 % of a core. */
+/** The maximum CPU time per poll. It corresponds to an average load of 2% of one core. */
 const MAX_CPU_MS = 0.02 * POLL_MS
 const MAX_DATA_AGE_IN_POLLS = 2
 /** The maximum heap growth. Only the `proxmox-memory` benchmark runs enough polls to reveal a small leak. */

@@ -13,7 +13,10 @@ export type BenchRow = {
   readonly ok: boolean
 }
 
-/** A benchmark that cannot run on this machine, with the reason. It is printed but does not count as a failure. */
+/**
+ * A benchmark that was skipped because it cannot run on this machine. `skipped` holds the reason. A skipped benchmark
+ * is listed in the results but is not a failure.
+ */
 export type BenchSkip = { readonly name: string; readonly skipped: string }
 
 export type BenchModule = () => Promise<readonly (BenchRow | BenchSkip)[]>

@@ -18,7 +18,9 @@ const DATA_DIRECTORIES = {
   'src/clients/ssh/updates/host-scripts': 'host-scripts',
 }
 
-/** Finds the entry points, such as workers, that the code starts with `new URL('./NAME.ts', import.meta.url)`. */
+/**
+ * Finds additional entry points, such as workers, by searching the sources for `new URL('./NAME.ts', import.meta.url)`.
+ */
 function findEntryPoints(): Readonly<Record<string, string>> {
   const sources = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' })
   const found = sources

@@ -1,5 +1,5 @@
-// `npm run generate` writes the files that derive from the configuration schema, the program and the dashboard
-// definitions.
+// `npm run generate` rewrites the generated files. They are built from the configuration schema, the source code and
+// the dashboard definitions.
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'

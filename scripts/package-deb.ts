@@ -51,8 +51,11 @@ function packageVersion(date: Date): string {
 }
 
 /**
- * Returns the date for the package: `SOURCE_DATE_EPOCH`, the date of the last commit, or else the modification time of
- * package.json. Using the current time would make the package irreproducible.
+ * Returns the date for the package. The current time would make the build irreproducible, so the date comes from the
+ * first of these sources that is available:
+ * 1. `SOURCE_DATE_EPOCH`.
+ * 2. The date of the last commit.
+ * 3. The modification time of package.json.
  */
 function sourceDate(): Date {
   const seconds = process.env.SOURCE_DATE_EPOCH || git('log', '-1', '--format=%ct')

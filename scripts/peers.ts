@@ -10,10 +10,12 @@ const INSTALL_TIMEOUT_MS = 1_200_000
 
 /**
  * Finds or downloads the third-party programs that tests use, such as fping, a BMC simulator, fence agents and
- * promtool. Installed programs are preferred unless `PEERS_UNPACK=1` is set. The others are unpacked into
- * `.cache/peers/`. The file `.cache/peers/peers.json` then maps each program to its absolute path, or to null if it is
- * unavailable. Tests that need an unavailable program are skipped, with the explanation from the file's `reasons`
- * field.
+ * promtool. Installed programs are preferred unless `PEERS_UNPACK=1` is set. Downloaded programs are unpacked into
+ * `.cache/peers/`.
+ *
+ * The results are written to `.cache/peers/peers.json`. It maps each program to its absolute path, or to null if the
+ * program is unavailable. Tests that need an unavailable program are skipped, and the file's `reasons` field explains
+ * why.
  */
 export async function installThirdPartyPrograms(report: (line: string) => void): Promise<void> {
   mkdirSync(CACHE_DIR, { recursive: true })

@@ -5,7 +5,7 @@ import { generateClusterRules } from './cluster-rules.ts'
 const RULE_FILES = ['rules', 'rules-proxmox', 'rules-power'].map((name) => `deploy/prometheus/${name}.yml`)
 
 /**
- * Returns the text of a rule file. The text of a generated file is built in memory, because the copy on disk may be
+ * Returns the text of a rule file. Generated rule files are regenerated in memory, because the copy on disk may be
  * stale.
  */
 export function readRuleFile(path: string): string {

@@ -18,8 +18,8 @@ const forwardedSignals = ['SIGINT', 'SIGTERM'] as const
 let receivedSignal: (typeof forwardedSignals)[number] | undefined
 
 /**
- * These checks run in parallel before the quick suite, and count as one test each. tsc is single-threaded because more
- * threads would double its CPU time.
+ * These checks run in parallel before the quick suite. The summary reports each check as one test. tsc runs
+ * single-threaded because more threads would double its CPU time.
  */
 const STATIC_CHECKS: Readonly<Record<string, readonly [string, ...string[]]>> = {
   'type check': ['tsc', '--singleThreaded'],

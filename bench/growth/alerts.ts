@@ -17,7 +17,10 @@ const ALERT_SCALE = { itemName: 'alerts', typicalCount: 500 }
 const ALERTS_PER_POST = 10
 const FIRST_PORT = 18_800
 
-/** Measures accepting alerts while their channel is down, and restarting with those alerts queued. */
+/**
+ * Measures how two costs grow with the number of alerts: accepting alerts while the notification channel is down, and
+ * restarting the daemon with those alerts queued.
+ */
 export const benchAlertScaling: BenchModule = async () => {
   const sink = await ChannelServer.open(new WebhookEmulator())
   sink.mode = 'reset'

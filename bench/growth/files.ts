@@ -12,7 +12,10 @@ import { sampleBreadcrumb } from '../../src/store/samples.ts'
 import type { BenchModule } from '../row.ts'
 import { measureGrowth, type PreparedRun } from './measure.ts'
 
-/** Measures how the cost grows with the number and size of files. */
+/**
+ * Measures how startup scales with the number of breadcrumb files, and how `why --journal` scales with the number of
+ * journal lines.
+ */
 export const benchFileScaling: BenchModule = async () => [
   await measureGrowth({
     name: 'start, until the first ON is under way',

@@ -17,8 +17,8 @@ import { LargeSite, LargeSiteDaemon, largeSiteYaml, parseConfigOrThrow } from '.
 
 const HOST_SCALE = { itemName: 'hosts', typicalCount: 500 }
 /**
- * The number of failed probe rounds to simulate. It is enough to mark each host as down and to evaluate its safety
- * guards a few times.
+ * The number of failed probe rounds to simulate. This is enough for the watchdog to mark each host as down and then
+ * evaluate the host's safety guards a few times.
  */
 const FAILED_ROUNDS = 5
 const RENDER_OPTIONS = { paint: createPainter(false), columns: 100 }

@@ -8,8 +8,8 @@ const SCALE_FACTOR = 10
 /** The time to spend on measuring one benchmark, including its setup. */
 const BUDGET_MS = 1_500
 /**
- * A benchmark must be measured at least this many times before it can fail. Noise alone can push a single result over
- * the limit.
+ * A benchmark is reported as failed only after at least this many measurements, because noise can push a single result
+ * over the limit.
  */
 const MIN_ATTEMPTS_BEFORE_FAILING = 5
 /**
@@ -22,10 +22,10 @@ const REPEATS = 4
 /** A benchmark that can run at different sizes. `prepare` sets up one run and returns the work to measure. */
 export type ScalingBenchmark = {
   readonly name: string
-  /** The plural name of the items that the size refers to, such as `hosts`. */
+  /** The plural noun for what the benchmark's size counts, such as `hosts`. */
   readonly itemName: string
   readonly typicalCount: number
-  /** `index` distinguishes the runs that are prepared together. */
+  /** Sets up one run of the given size. Runs are prepared in batches, and `index` is the position in the batch. */
   readonly prepare: (size: number, index: number) => PreparedRun | Promise<PreparedRun>
 }
 
@@ -33,9 +33,10 @@ export type PreparedRun = { readonly run: () => unknown; readonly close?: () => 
 
 /**
  * Measures how much more CPU time this thread needs when the input grows from `typicalCount` to ten times that size.
- * One large run is paired with ten typical runs, each with its own data, so both sides allocate the same amount of
- * memory. Only consecutive runs are comparable, because a shared machine's speed can vary by a third within seconds.
- * The result is the pair with the median ratio.
+ *
+ * Each comparison times one large run and ten typical runs. Every run has its own data, so the ten typical runs
+ * together allocate as much memory as the large one. They are timed back to back, because a shared machine's speed can
+ * vary by a third within seconds. The comparison is repeated, and the median ratio is reported.
  */
 export async function measureGrowth({ name, itemName, typicalCount, prepare }: ScalingBenchmark): Promise<BenchRow> {
   // The first run is a warm-up, so that JIT compilation is not measured.

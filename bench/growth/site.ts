@@ -68,8 +68,8 @@ const NO_OP_JOURNAL: Journal = { load: () => EMPTY_SNAPSHOT, commit: () => ({ ok
 const timestampAt = (monoMs: number): Instant => ({ wallMs: 1_700_000_000_000 + monoMs, bootId: 'boot', monoMs })
 
 /**
- * Runs the daemon's probe rounds without a network. Each probe returns immediately, and the reference target always
- * responds.
+ * Runs the daemon's probe rounds without a network. Each probe returns immediately. The reference target, which the
+ * daemon probes to check its own connectivity, always responds.
  */
 class ZeroLatencyProber {
   readonly #rounds: RoundProber

@@ -68,8 +68,8 @@ const findingsPanel = timelinePanel('Findings', FULL_WIDTH, {
 })
 
 /**
- * Builds the dashboard sections for the health checks. The first section shows the findings of all checks. The others
- * have one panel per metric, skipping metrics that already appear in `existingPanelsJson`.
+ * Builds the dashboard sections for the health checks. The first section shows the findings of all checks. The
+ * remaining sections have one panel per metric. Metrics that already appear in `existingPanelsJson` are skipped.
  */
 export function buildCheckSections(
   existingPanelsJson: string,

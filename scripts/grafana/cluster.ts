@@ -6,9 +6,9 @@ const CLUSTER_SELECTOR = '{cluster="$cluster"}'
 const NODE_SELECTOR = '{cluster="$cluster",node=~"$node"}'
 
 /**
- * Returns a selector for a node or guest metric from the `/pve` endpoint. It prefers series from the scrape target that
- * is named after the cluster, because two clusters may have nodes with the same name. It falls back to any target, for
- * setups that scrape each node separately.
+ * Returns a selector for a node or guest metric from the `/pve` endpoint. Two clusters may have nodes with the same
+ * name, so the selector prefers the scrape target named after the cluster. Some setups scrape each node separately, so
+ * it falls back to any target.
  */
 const pveMetric = (metric: string, matchers: string) =>
   `(pve_${metric}{instance="$cluster",${matchers}} or on (id) pve_${metric}{${matchers}})`

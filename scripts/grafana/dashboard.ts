@@ -2,8 +2,8 @@ import { DATA_SOURCE, linkWithDefaults, type SizedPanel } from './panels.ts'
 import type { Dashboard, Panel, Variable } from './schema.ts'
 
 /**
- * The dashboard schema version of Grafana 10.3. Later Grafana releases migrate it on load, whereas 10.3 cannot load a
- * newer schema.
+ * The dashboard schema version that Grafana 10.3 uses. Later Grafana releases migrate older dashboards on load, but
+ * 10.3 cannot load a newer schema.
  */
 const SCHEMA_VERSION = 39
 const GRID_COLUMNS = 24
@@ -90,8 +90,8 @@ const DATA_SOURCE_VARIABLE: Variable = {
 }
 
 /**
- * The dashboard variable that holds the location of the runbook. It uses the same path as `runbook_url` in the alert
- * rules, so that one search and replace updates both.
+ * The dashboard variable that holds the location of the runbook. The alert rules use the same path in `runbook_url`, so
+ * a single search-and-replace can change both.
  */
 const RUNBOOK_VARIABLE: Variable = {
   name: 'runbook',

@@ -19,7 +19,10 @@ const formatRoffItem = (term: string, text: string) => `.TP\n.B ${escapeRoff(ter
 const formatOptionItems = (options: readonly Option[]) =>
   options.map(({ flags, description }) => formatRoffItem(flags, `${description}.`))
 
-/** Generates the proxmox-watchdog(1) man page from the commands. The details of each command are in its `--help`. */
+/**
+ * Generates the proxmox-watchdog(1) man page from the CLI's command definitions. The page leaves the details of each
+ * command to `--help`.
+ */
 export function renderManPage(program: Command, version: string, date: Date): string {
   const commands = program.commands.map((command) => {
     const argumentNames = command.registeredArguments.map((argument) =>

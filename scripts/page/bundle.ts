@@ -1,5 +1,5 @@
-// This file bundles the web UI from src/web. When run as a script, it prints the bundled files as JSON, for a watchdog
-// that runs from a git checkout.
+// This file bundles the web UI from src/web. When run as a script, it prints the bundled files as JSON. The daemon uses
+// that output when it runs from a Git checkout.
 import { hash } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'

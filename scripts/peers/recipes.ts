@@ -12,8 +12,8 @@ export type Recipe = {
   /** Packages to unpack without their dependencies. Use this if the program does not need most of the dependencies. */
   readonly packagesWithoutDeps?: readonly string[]
   /**
-   * If set, only the packages and dependencies whose names start with this prefix are used. A prefix is needed because
-   * the full name of a kernel package changes with each update.
+   * A package name prefix. If set, packages and dependencies without this prefix are ignored. An exact name would not
+   * work for kernel packages, whose names change with each update.
    */
   readonly only?: string
   /** Glob patterns of large files that no test needs. They are deleted after unpacking. */
@@ -180,8 +180,8 @@ export const RECIPES: readonly Recipe[] = [
     alwaysUnpacked: true,
     check: { args: ['--help'], expectedOutput: /BusyBox v/ },
   },
-  // This recipe provides boot loaders and related tools. Tests overlay them on the root file system of the `apt-get`
-  // recipe, which supplies their remaining libraries.
+  // This recipe provides boot loaders and related tools. Tests overlay these files on the root file system of the
+  // `apt-get` recipe, which supplies the libraries that are not unpacked here.
   {
     name: 'grub-editenv',
     packages: [['libdevmapper1.02.1']],

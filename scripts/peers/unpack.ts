@@ -76,8 +76,8 @@ export async function unpackRecipe(
 }
 
 /**
- * Downloads the recipe's packages. It tries the system's apt package lists first. If they are missing or stale, it
- * fetches its own copy.
+ * Downloads the recipe's packages. It tries the system's apt package lists first. If those are missing or stale, it
+ * downloads fresh lists into a private directory.
  */
 async function fetchDebs(recipe: Recipe, apt: Apt, targetDir: string): Promise<{ reason: string } | null> {
   let reason = 'apt has no package lists'

@@ -14,7 +14,10 @@ export type Suite = (typeof SUITES)[number]
  */
 export const SUITE_VARIABLE = 'TEST_SUITE'
 
-/** `npm test` runs these files, except the slow ones below and those that need a third-party program. */
+/**
+ * The test files that `npm test` runs. Files that match `SLOW_TEST_PATTERNS` or need a third-party program are
+ * excluded.
+ */
 const QUICK_TEST_PATTERNS = [
   'src/**',
   'test/*',
@@ -43,8 +46,8 @@ const SLOW_TEST_PATTERNS = [
 ]
 
 /**
- * This file belongs to two test suites. The `system` suite tests the drivers that need a third-party program, and the
- * `quick` suite tests the rest.
+ * The contract tests for power device drivers, which run in two suites. The `system` suite tests the drivers that need
+ * a third-party program, and the `quick` suite tests the rest.
  */
 export const CONTRACT_TEST_FILE = 'test/power-devices/contract.test.ts'
 

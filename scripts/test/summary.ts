@@ -7,7 +7,10 @@ export type TestRunSummary = {
   readonly skipped: readonly TestWithReason[]
 }
 
-/** The environment variable that tells the reporter, which runs in another process, where to write the summary. */
+/**
+ * The environment variable that holds the path of the summary file. The reporter runs in another process and writes the
+ * summary to that file.
+ */
 export const SUMMARY_FILE_VARIABLE = 'TEST_SUMMARY_FILE'
 
 /** Returns the summary of `npm test`, which lists the skipped and failed tests and ends with a line of counts. */

@@ -103,9 +103,11 @@ export class OpenId {
 }
 
 /**
- * Authenticates the client at the token endpoint. RFC 6749, section 2.3.1 requires form-encoding the client ID and
- * secret for HTTP Basic authentication. Some providers do not decode them, though. Unlike openid-client, this class
- * leaves dashes, dots and underscores unencoded, so typical credentials work either way.
+ * Authenticates the client at the token endpoint.
+ *
+ * For HTTP Basic authentication, the client ID and secret must be form-encoded (RFC 6749, section 2.3.1), but some
+ * providers do not decode them. Unlike openid-client, this class leaves dashes, dots and underscores unencoded. Typical
+ * credentials therefore work whether or not the provider decodes them.
  */
 class ClientAuthenticator {
   readonly #secret: string

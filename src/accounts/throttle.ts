@@ -14,9 +14,9 @@ export const FAILURE_RETENTION_MS = 15 * 60_000
 export const PAUSE_AFTER_FAILURE_MS = 500
 
 /**
- * Rate-limits password logins. Passwords are checked one at a time, because scrypt shares Node's four worker threads
- * with the DNS lookups of probes. Failures are counted per client address rather than per account, so that an attacker
- * cannot lock a user out.
+ * Rate-limits password logins. Passwords are checked one at a time, because scrypt runs on Node's four worker threads,
+ * which the probes also need for DNS lookups. Failures are counted per client address rather than per account, so that
+ * an attacker cannot lock a user out.
  */
 export class LoginThrottle {
   readonly #clock: Clock
@@ -42,8 +42,8 @@ export class LoginThrottle {
     this.#failuresByAddress.delete(source)
     this.#failuresByAddress.set(source, record)
     if (!(await this.#checkSerially(check))) return failure('unauthorized', 'Incorrect username or password.')
-    // A successful login does not clear earlier failures. Otherwise a viewer could reset the count between guesses at
-    // an operator's password.
+    // Undo only the increment above, and keep the earlier failures. Otherwise a user with a viewer account could log in
+    // to reset the count while guessing an operator's password.
     record.failures -= 1
     return { ok: true }
   }

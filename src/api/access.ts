@@ -11,8 +11,8 @@ export type HttpAccessRule = {
    */
   readonly requiredAccess: 'viewer' | 'operator' | 'socket'
   /**
-   * The text for the audit event, such as `a configuration reload`. If set, the server records who made the request.
-   * Routes need this if their body has no `by` field to identify the caller.
+   * Describes the request in the audit event, such as `a configuration reload`. If set, the server records who made the
+   * request. Set it for routes whose request body has no `by` field to identify the caller.
    */
   readonly auditDescription?: string
 }

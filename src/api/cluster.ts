@@ -287,7 +287,7 @@ export const historySchema = z.object({
 })
 export type History = z.infer<typeof historySchema>
 
-/** The API routes for Proxmox clusters. Except for the history, they respond with the results of the last poll. */
+/** The API routes for Proxmox clusters. All routes except `history` return data from the last poll. */
 export const CLUSTER_ROUTES = {
   clusters: {
     method: 'GET',

@@ -39,8 +39,8 @@ export const LEGACY_FIELD_NAMES: Readonly<Record<string, LegacyFieldNames>> = {
 
 /**
  * Returns a copy of `value` in which each renamed field appears under both its current and its former name. `source` is
- * a key of `LEGACY_FIELD_NAMES`. This keeps scripts that use the former names working, and lets the CLI parse responses
- * from a daemon that still runs an older version.
+ * a key of `LEGACY_FIELD_NAMES`. The aliases keep existing scripts working. They also let the CLI parse responses from
+ * an older daemon.
  */
 export function withLegacyFieldAliases<Value>(source: string, value: Value): Value {
   return Object.entries(LEGACY_FIELD_NAMES[source] ?? {}).reduce(

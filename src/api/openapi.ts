@@ -294,8 +294,8 @@ function buildResponseSchemas(responses: readonly z.ZodType[]) {
     components: Object.fromEntries(
       Object.keys(COMPONENT_SCHEMAS).map((name) => [name, withoutSchemaId(schemas[name] as Schema)]),
     ),
-    // Unwrap the array that was added above. The array makes zod emit a `$ref` even if the whole response is a
-    // component schema.
+    // Each response schema was wrapped in an array above, so return the item schema. The wrapper makes zod emit a
+    // `$ref` even if the whole response is a component schema.
     ofAnswer: (response: z.ZodType) => schemas[responses.indexOf(response)]?.items as Schema,
   }
 }

@@ -77,7 +77,10 @@ export type OverviewSections = {
   readonly mode: {
     readonly state: 'armed' | 'paused' | 'dry-run'
     readonly sentence: string
-    /** True if the user has paused all hosts or dry-run mode is forced. Resuming all hosts clears both. */
+    /**
+     * True if the "resume all hosts" action has something to undo: the user has paused all hosts, or dry-run mode is
+     * forced.
+     */
     readonly resumable: boolean
   }
   readonly watchdog: {
@@ -90,7 +93,10 @@ export type OverviewSections = {
     /** The names of the notification channels through which a test alert can be sent. */
     readonly channels: readonly string[]
   }
-  /** The running power failure plan, or null. `next` describes the stage that is due first. */
+  /**
+   * The status of the power failure plan, or null if the plan is not running. `next` describes the next stage that is
+   * due.
+   */
   readonly powerFailure: { readonly next?: CountdownMessage } | null
   /**
    * The UPS status, or null if no UPS is configured. `plan` describes each stage of the power failure plan in one
@@ -182,9 +188,7 @@ export type HostRow = Pick<Host, 'address' | 'cluster' | 'verdict' | 'watchedOnl
    */
   readonly state: string
   readonly tone: Tone
-  /**
-   * If the host is up, the time at which its uptime began. Otherwise, the time at which it entered its current state.
-   */
+  /** The start of the host's uptime if the host is up. Otherwise, the time when the host entered its current state. */
   readonly since?: ServerTimeMs
   /**
    * The results of the most recent probe rounds (at most `PROBE_HISTORY_LENGTH`), oldest first. Each round is encoded
@@ -218,8 +222,8 @@ export type NodeSummary = {
   /** The number of running guests. */
   readonly guests?: number
   /**
-   * The state of the node's own watchdog, which HA uses for fencing. `idle` means that HA has not been disarmed but is
-   * not using the watchdog on this node.
+   * The state of the node's own watchdog timer, which HA uses for fencing. `idle` means that HA is not currently using
+   * the timer on this node, although fencing has not been disarmed.
    */
   readonly fencing: 'armed' | 'idle' | 'disarmed' | 'unknown'
 }
@@ -256,8 +260,8 @@ export type ClusterRow = Pick<Cluster, 'trusted'> & {
    */
   readonly quorum: StatusMessage
   /**
-   * The name of a host that is a single point of failure. If it fails, HA cannot restart one of its guests on another
-   * node.
+   * The name of a host that is a single point of failure. If this host fails, at least one of its HA guests cannot be
+   * restarted on another node.
    */
   readonly weakHost?: string
   readonly qdevice?: StatusMessage
@@ -343,7 +347,10 @@ export type AlertRow = Pick<Alert, 'id' | 'severity' | 'name' | 'summary'> & {
   readonly matchers: readonly string[]
 }
 
-/** The number and length of matchers are limited, so that a silence request built from them passes validation. */
+/**
+ * The maximum number of matchers per silence. This limit and the length limits in `VALID_MATCHER` ensure that the
+ * page's silence requests pass validation.
+ */
 const MAX_MATCHERS = 32
 const VALID_MATCHER = /^[\w.-]{1,200}="\P{Cc}{0,400}"$/u
 
@@ -423,8 +430,8 @@ export type PowerPlan = {
   readonly title: string
   readonly risks: readonly StatusMessage[]
   /**
-   * The expected steps. `afterMs` is relative to now. `supposed` is true for an external event that the forecast
-   * assumes, such as an empty battery, and false for an action of the power failure plan.
+   * The expected steps. `afterMs` is relative to now. `supposed` is true if the step is an assumed external event, such
+   * as the battery running out. It is false if the step is an action of the power failure plan.
    */
   readonly timeline: readonly { readonly afterMs: number; readonly sentence: string; readonly supposed: boolean }[]
   readonly hosts: readonly {
