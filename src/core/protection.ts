@@ -58,7 +58,8 @@ export function listProtectionGaps(state: State, installation: ProtectionFacts):
   // The watchdog never power-cycles the host that it runs on, so that host needs no outlet.
   const otherHosts = hosts.filter(({ runsHere }) => !runsHere)
   const switchableHosts = otherHosts.filter(({ levels }) => levels.length > 0)
-  // If some hosts have an outlet, the others are assumed to have none on purpose.
+  // Report a gap only if no host has an outlet. If at least one does, assume that the other hosts were deliberately
+  // configured without one.
   if (otherHosts.length > 0 && switchableHosts.length === 0) {
     add('no-power-device', 'No host has a power device, so a hung host is reported but not restarted.', setup('power'))
   }

@@ -25,9 +25,12 @@ import {
 export type Failover = {
   readonly guest: GuestModel
   /**
-   * `fails` means that the guest ends up in HA's `error` state on another node. `no-node` means that HA finds no
-   * eligible node, so the guest stays down until its original node is back. `unread` means that the prediction lacks
-   * data.
+   * The predicted result of the recovery:
+   * - `restarts`: the guest starts on another node.
+   * - `uncertain`: the guest may fail to start.
+   * - `unread`: data that the prediction needs is missing.
+   * - `fails`: the guest ends up in HA's `error` state on another node.
+   * - `no-node`: HA finds no eligible node, so the guest stays down until its original node is back.
    */
   readonly outcome: 'restarts' | 'uncertain' | 'unread' | 'fails' | 'no-node'
   /** The node on which the guest starts, if HA's choice can be predicted. */
@@ -145,8 +148,8 @@ class HaRecoverySimulation {
   }
 
   /**
-   * Marks a failover as uncertain if an affinity rule ties the guest to a partner that may fail to start. If HA
-   * relocates the partner, it moves this guest too, possibly to a node where this guest cannot start.
+   * Marks a failover as uncertain if the guest must run on the same node as another guest that may fail to start. HA
+   * would then relocate both guests, possibly to a node where this guest cannot start.
    */
   applyAffinityRisk(failover: Failover, failovers: readonly Failover[]): Failover {
     const { guest, outcome } = failover
@@ -228,7 +231,7 @@ class HaRecoverySimulation {
   }
 
   /**
-   * Reserves the guest's memory on its new node. Returns an obstacle if the start is still in doubt, for example
+   * Reserves the guest's memory on its new node. Returns an obstacle if the guest might not run there, for example
    * because the node is short of memory.
    */
   #reserveMemoryAndFindRisk(

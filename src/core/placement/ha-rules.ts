@@ -23,10 +23,10 @@ export type HaConfiguration = { readonly resources?: unknown; readonly rules?: u
 
 /**
  * Returns the constraints of each HA resource by service ID. This mirrors the HA manager (PVE/HA/Rules.pm and
- * PVE/HA/Rules/*.pm, pve-ha-manager 5.2.0). Rules that are disabled or have errors are ignored.
- *
- * Positive affinity rules join resources into groups, transitively. All members of a group share their node affinity
- * and their negative affinities.
+ * PVE/HA/Rules/*.pm, pve-ha-manager 5.2.0):
+ * - Rules that are disabled or have errors are ignored.
+ * - Positive affinity is transitive. If A must run with B, and B with C, then all three form a group.
+ * - All members of a group share their node affinity and their negative affinities.
  */
 export function compileHaRules({ resources, rules, groups }: HaConfiguration): ReadonlyMap<string, HaConstraints> {
   const activeRules = (asRows(rules) ?? []).filter(({ disable, errors }) => !asBoolean(disable) && errors === undefined)

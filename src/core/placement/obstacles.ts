@@ -10,8 +10,10 @@ import { describeStorageShortage, type PlacementNode } from './fit.ts'
  */
 export type Obstacle = {
   /**
-   * `fails` means that the start is certain to fail. `doubt` means that the result depends on something that the API
-   * does not expose. `unread` means that the necessary data has not been read.
+   * The effect of the obstacle:
+   * - `fails`: the guest is certain to fail to start.
+   * - `doubt`: the guest may fail to start, depending on information that the API does not expose.
+   * - `unread`: the effect is unknown, because the necessary data has not been fetched.
    */
   readonly kind: 'fails' | 'doubt' | 'unread'
   /** A clause that describes the obstacle. */
@@ -32,8 +34,8 @@ export const missingDataObstacle = (reason: string): Obstacle => ({ kind: 'unrea
 const REPLICABLE_STORAGE_TYPES = ['zfspool', 'btrfs']
 
 /**
- * Lists the obstacles that do not depend on the node that HA chooses. `lostStorages` holds an obstacle for each storage
- * that fails together with the guest's node.
+ * Lists the obstacles that apply on every target node. `lostStorages` holds an obstacle for each storage that fails
+ * together with the guest's current node.
  */
 export function listCommonObstacles(
   site: FailoverContext,

@@ -57,8 +57,8 @@ export function arbitrateTarget(draft: Draft, target: string): void {
 }
 
 /**
- * Converts or aborts a running power operation if another request now has priority or its own request has ended. The
- * host is never left with only some of its outlets switched.
+ * Updates a running power operation if its request has ended or another request now has priority. The operation may be
+ * converted to a different kind or aborted. The host is never left with only some of its outlets switched.
  */
 function adaptOperationToWinningRequest(
   draft: Draft,
@@ -149,8 +149,8 @@ export function findHostPolicy(state: State, target: string): HostPolicy | undef
 }
 
 /**
- * Returns the host policy that the safety guards use for a target. A target that is an outlet is represented as a host
- * without probes.
+ * Returns the host policy that the safety guards use for a target. If the target is an outlet, returns a placeholder
+ * host policy without probes.
  */
 export function resolveTargetPolicy(state: State, target: string): HostPolicy | undefined {
   if (!target.startsWith(OUTLET_PREFIX)) return findHostPolicy(state, target)
@@ -190,8 +190,8 @@ function beginOperation(draft: Draft, request: PowerRequest): void {
 }
 
 /**
- * Returns the outlets that a power-on request has to turn on. These are the target's outlets that were turned off on
- * request or manually.
+ * Returns the outlets that a power-on request has to turn on. These are the target's outlets that were turned off by a
+ * power-off request or by hand.
  */
 function listPoweredOffOutlets(state: State, target: string, host: HostPolicy | undefined): DeviceRef[] {
   const hostOutletKeys = new Set(host?.levels.flat().map(outletKey))
@@ -253,8 +253,8 @@ export function createOperation(
 }
 
 /**
- * Reports whether the host appears dead. Such a host is probed once more before an operator's power cycle, in case it
- * has just come back.
+ * Reports whether the host appears dead. If an operator requests a power cycle, a dead host is probed again first, in
+ * case it has just come back.
  */
 function appearsDead(draft: Draft, target: string): boolean {
   const liveHost = draft.state.liveHosts[target]

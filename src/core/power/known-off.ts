@@ -6,8 +6,8 @@ import type { State } from '../state/types.ts'
 import { createIntentionallyOffPredicate } from './outlets.ts'
 
 /**
- * Returns a predicate for hosts that are known to be off: turned off on request, switched off manually, or shut down
- * cleanly.
+ * Returns a function that reports whether a host is known to be off. This covers hosts that were turned off by a
+ * power-off request, switched off by hand, or shut down cleanly.
  */
 export function createPoweredOffPredicate(state: State): (host: HostPolicy) => boolean {
   const isOffOnPurpose = createIntentionallyOffPredicate(state)

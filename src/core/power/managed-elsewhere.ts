@@ -7,8 +7,8 @@ import { OUTLET_PREFIX } from './arbiter.ts'
 import { createIntentionallyOffPredicate } from './outlets.ts'
 
 /**
- * Reports whether the host is controlled by maintenance, an update, a power-off request or the power failure plan,
- * rather than by automatic recovery.
+ * Reports whether automatic recovery should leave the host alone because another feature controls it. That feature can
+ * be maintenance, an update, a power-off request or the power failure plan.
  */
 export function isManagedElsewhere(state: State, host: HostPolicy): boolean {
   const managedTargets = targetsManagedElsewhere(state.requests)

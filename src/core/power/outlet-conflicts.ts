@@ -92,8 +92,8 @@ function describeOutletRange(outlets: readonly string[]): string {
 }
 
 /**
- * Emits an event for each outlet conflict. If `baseline` is given, checks only that device and reports only new
- * conflicts. `baseline.pin` is the device's previous record, which is used for the comparison.
+ * Emits an event for each outlet conflict. If `baseline` is given, only `baseline.device` is checked. Conflicts that
+ * already existed in the device's previous record (`baseline.pin`) are then skipped.
  */
 export function reportOutletConflicts(
   draft: Draft,

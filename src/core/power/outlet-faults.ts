@@ -17,7 +17,8 @@ const FAULT_MESSAGES: Readonly<Record<OutletFaultKind, readonly [effect: string,
 }
 
 /**
- * Returns the faults in an outlet reading: those that the driver reports, plus one if the outlet's state is `unknown`.
+ * Returns the faults that the driver reports in an outlet reading. Adds an `outlet-unreadable` fault if the outlet's
+ * state is `unknown`.
  */
 export function listOutletFaults(
   ref: DeviceRef,

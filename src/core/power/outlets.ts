@@ -48,14 +48,14 @@ export function getLiveDeviceState(draft: Draft, device: string): LiveDeviceStat
   )
 }
 
-/** Reports whether the watchdog has turned a host off on request. */
+/** Reports whether the watchdog has turned the host off because of a power-off request. */
 export function isKeptOffOnRequest(state: State, host: HostPolicy): boolean {
   return isHostOffOnRequest(getIntentionallyOffTargets(state.outlets), host)
 }
 
 const alwaysFalse = () => false
 
-/** Returns a predicate for hosts that are off on request or were shut down by the power failure plan. */
+/** Returns a function that reports whether a host is off because of a power-off request or the power failure plan. */
 export function createIntentionallyOffPredicate(state: State): (host: HostPolicy) => boolean {
   const off = getIntentionallyOffTargets(state.outlets)
   const shutDownHosts = hostsShutDownByPlan(state)
@@ -63,12 +63,15 @@ export function createIntentionallyOffPredicate(state: State): (host: HostPolicy
   return (host) => shutDownHosts?.has(host.name) === true || isHostOffOnRequest(off, host)
 }
 
-/** Returns the outlets that the watchdog keeps off on request. */
+/** Returns the outlets that the watchdog keeps off because of a power-off request. */
 export const listIntentionallyOffOutlets = memoizeByCollection((outlets: State['outlets']): readonly OutletRecord[] => {
   return Object.values(outlets).filter(({ offOnPurpose }) => offOnPurpose !== undefined)
 })
 
-/** Returns the targets and keys of the outlets that are off on request, or undefined if there are none. */
+/**
+ * Returns the outlets that are off because of a power-off request, as a set of outlet keys and a set of request
+ * targets. Returns undefined if there are no such outlets.
+ */
 const getIntentionallyOffTargets = memoizeByCollection((outlets: State['outlets']) => {
   const off = listIntentionallyOffOutlets(outlets)
   if (off.length === 0) return undefined
@@ -128,8 +131,8 @@ export function observeDevice(
 }
 
 /**
- * Returns readings for just the outlets in the latest poll. Other outlets are dropped, because the device may have been
- * replaced by one with fewer outlets.
+ * Returns a reading for each outlet in the latest poll. Stored readings of other outlets are dropped, because the
+ * device may have been replaced by a model with fewer outlets.
  */
 function keepPolledOutlets(
   polledReadings: Readonly<Record<string, TimedOutletReading>>,
@@ -358,14 +361,17 @@ function detectWrongOutletMapping(
 }
 
 /**
- * Reports whether a power meter may still show a value from before the host started. It is safe to wait for a newer
- * value. If the configured outlet is wrong, it draws no power, so switching it would affect no other machine.
+ * Reports whether a power meter may still show a value from before the host started.
+ *
+ * Waiting for a newer value is safe even if the wrong outlet is configured. That outlet draws no power, so switching it
+ * would not affect another machine.
  */
 function isMeterPossiblyStale({ state, now }: Draft, { name }: HostPolicy): boolean {
   const { bootGraceUntil, backAt, outage } = getHostRecord(state, name)
   const liveHost = state.liveHosts[name]
   if (bootGraceUntil !== undefined || liveHost?.verdict === 'down') return true
-  // The first probe result after the watchdog starts does not mean that the host itself has just started.
+  // A host's status also changes on the first probes after the watchdog starts. Ignore that change, because it does not
+  // mean that the host has just booted.
   const hasReturned =
     liveHost !== undefined &&
     elapsedMs(getRoundState(state).startedAt, liveHost.verdictSince) > 2 * state.policy.intervalMs

@@ -88,8 +88,9 @@ export function expireRequests(draft: Draft): void {
 }
 
 /**
- * Reports whether a request from before the last reboot must have expired, because this process has run longer than the
- * request's duration. This check works even if the wall clock was set back.
+ * Reports whether a request has expired, if it was made before the watchdog's machine last rebooted. It has expired if
+ * this process has been running for longer than the request's duration. This check works even if the wall clock was set
+ * back.
  */
 function hasUptimeExceededRequestDuration(draft: Draft, request: PowerRequest, end: Instant): boolean {
   if (end.bootId === draft.now.bootId) return false

@@ -41,8 +41,10 @@ export function toProblemAlert(incident: Incident, site: ProblemContext | undefi
 }
 
 /**
- * Returns the alerts whose condition is currently true, oldest first. Pending alerts have no incident, and neither do
- * the leader's alerts on a follower. Both are therefore read from the state.
+ * Returns the alerts whose condition is currently true, oldest first.
+ *
+ * Alerts are read from the state as well as from `firing`, because some alerts have no incident. This applies to
+ * pending alerts and, on a follower instance, to alerts that the leader raised.
  */
 export function listCurrentAlerts(site: ProblemContext, firing: readonly Incident[]): readonly ProblemAlert[] {
   const context = new AlertContext(new Draft(site.state, site.now), site.state, false)

@@ -18,8 +18,8 @@ import type { AlertRole, Cause, ProblemAlert, ProblemContext } from './types.ts'
 import { findUpdateCause } from './update.ts'
 
 /**
- * How much earlier than its cause an alert may start and still be attributed to that cause. The margin is needed
- * because detecting the cause takes time.
+ * An alert can be attributed to a cause even if the alert started up to this much earlier. The margin is needed because
+ * detecting the cause takes time.
  */
 const MAX_ALERT_LEAD_TIME_MS = 10 * 60_000
 
@@ -69,8 +69,8 @@ export function listCauses(site: ProblemContext, alerts: readonly ProblemAlert[]
 }
 
 /**
- * Updates a cause's title or detail to cover several alerts that all report it. An example is a storage that is
- * inactive on two nodes.
+ * Updates a cause's title or detail when several alerts report the same cause. For example, a storage that is inactive
+ * on two nodes has one alert per node.
  */
 function combineAlertsIntoCause(cause: Cause, alerts: readonly ProblemAlert[]): Cause {
   const together = findCorrelationRule(alerts[0]?.name)?.together
@@ -116,8 +116,9 @@ function determineRole(
   if (rule === undefined || isReportedCause) return cause.isGroup ? 'worse' : 'cause'
   if (cause.expects?.includes(name ?? '') === true) return 'effect'
   if (state.alerts[`${rule.repeats}/${labels.host}`]?.state === 'firing') return 'effect'
-  // Escalate an alert that the operator would not expect. During planned work, that is a critical alert that is not
-  // marked as `expected`. Otherwise, it is an alert that is more severe than its cause.
+  // Escalate an alert that the operator would not expect:
+  // - During planned work, escalate a critical alert unless its rule is marked as `expected`.
+  // - During a failure, escalate an alert that is more severe than its cause.
   const isUnexpected = cause.planned
     ? severity === 'critical' && rule.expected !== true
     : severityRank(severity) > severityRank(cause.severity)
@@ -183,7 +184,10 @@ function buildCauseMatcher(site: ProblemContext, selector: CauseSelector, labels
   }
 }
 
-/** Reports whether an alert and a cause refer to the same cluster, node, guest or storage, as selected by `same`. */
+/**
+ * Reports whether an alert and a cause have the same subject. `same` selects what to compare: the cluster, node, guest
+ * or storage.
+ */
 function sharesSubject(
   site: ProblemContext,
   same: Exclude<CauseSelector, string>['same'],
@@ -250,7 +254,9 @@ function findReportedCause(site: ProblemContext, alert: ProblemAlert): Cause | u
   }
 }
 
-/** Describes a host that its cluster reports as offline, but that the probes do not consider down. */
+/**
+ * Describes a host that is offline according to its cluster, although the watchdog's probes have not declared it down.
+ */
 function describeUnconfirmedFailure(site: ProblemContext, host: string): Partial<Cause> {
   const liveHost = site.state.liveHosts[host]
   if (liveHost === undefined) return {}

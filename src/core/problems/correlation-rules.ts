@@ -21,7 +21,7 @@ export type CorrelationRule = {
   readonly role: Exclude<AlertRole, 'cause'>
   /** The causes that explain the alert, in order of preference. */
   readonly by: readonly CauseSelector[]
-  /** The kind of problem that the alert starts if no existing cause explains the alert. */
+  /** The kind of problem to open for this alert if no existing cause explains it. */
   readonly opens?: Extract<ProblemKind, 'host' | 'storm' | 'storage' | 'power' | 'unknown'>
   /**
    * Set if the alert is normal during planned work even though it is critical. Any other critical alert caused by
@@ -34,8 +34,8 @@ export type CorrelationRule = {
    */
   readonly showsHostAlive?: true
   /**
-   * A key for deduplicating notifications, such as `urgent`. If several alerts in a problem have the same milestone,
-   * only the first triggers a notification. The problem's cause can reach the same milestone too.
+   * A key for deduplicating notifications, such as `urgent`. If several alerts in a problem have the same key, only the
+   * first triggers a notification. Keys in `Cause.milestones` are deduplicated together with these keys.
    */
   readonly milestone?: string
   /** The name of an equivalent alert. While that alert fires for the same host, this one triggers no notification. */

@@ -30,7 +30,9 @@ export function withShortGuestNames(text: string): string {
   return text.replace(/ \((?:qemu|lxc)\/(\d+)\)/g, ' ($1)')
 }
 
-/** Removes the cluster name from a text. This is used for sites that have only one cluster. */
+/**
+ * Removes the phrase `in cluster NAME` for the given cluster. The phrase is redundant if the site has only one cluster.
+ */
 export function stripClusterName(text: string, cluster: string): string {
   return text.replace(/ in cluster ([\w.-]*\w)/g, (match, name) => (name === cluster ? '' : match))
 }

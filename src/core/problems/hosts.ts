@@ -24,8 +24,8 @@ type CauseDetails = Omit<Cause, 'id' | 'kind'>
 const PLANNED_WORK = { planned: true, severity: 'info' } as const
 
 /**
- * Returns a `Cause` for each host failure and for planned work on a host or outlet. Skips `excludedHosts`, which the
- * power failure plan or an update controls.
+ * Returns a `Cause` for each host failure and for planned work on a host or outlet. Hosts in `excludedHosts` are
+ * skipped, because the power failure plan or an update controls them.
  */
 export function listHostCauses(site: ProblemContext, excludedHosts: ReadonlySet<string>): readonly Cause[] {
   const { state } = site
@@ -60,8 +60,8 @@ function describeHostState(
   const requestedState = describeMaintenance(host, requests) ?? describePowerOffRequest(host.name, requests)
   if (requestedState !== undefined) return requestedState
   const hasFailed = liveHost?.verdict === 'down' || liveHost?.verdict === 'wedged'
-  // A failure that is already alerting stays a failure. It is not reclassified as planned work if an operator then
-  // power-cycles or reboots the host.
+  // While an alert reports that the host is down or hung, keep treating the problem as a failure. Do not reclassify it
+  // as planned work if an operator power-cycles or reboots the host.
   const isReported = ['ProxmoxHostDown', 'ProxmoxHostWedged'].some((name) => {
     const record = state.alerts[`${name}/${host.name}`]
     return record?.state === 'firing' && record.overSince === undefined

@@ -77,8 +77,8 @@ export function toProblem(cause: Cause, allMembers: readonly ProblemMember[], no
     ...filterAlertsByRole(firing, 'cause'),
     ...filterAlertsByRole(firing, 'step'),
   ]
-  // The problem is acknowledged if `leadAlert` is. Unacknowledged urgent alerts are chosen first, so a problem that
-  // gets worse has to be acknowledged again.
+  // The problem takes its acknowledgement from `leadAlert`. Prefer an unacknowledged urgent alert, so that the operator
+  // has to acknowledge the problem again if it gets worse.
   const leadAlert =
     urgentAlerts.findLast(
       ({ acknowledgedBy, id, status }) => !acknowledgedBy && id !== undefined && status === 'firing',

@@ -139,8 +139,8 @@ function isCauseHidden({ record, members }: NotificationContext): boolean {
 }
 
 /**
- * Returns a key for each significant change in the problem, such as a new urgent alert. A new message is posted if the
- * channel has not been notified of one of these keys.
+ * Returns a key for each significant change in the problem, such as a new urgent alert. Any key that is new to the
+ * channel triggers a new message.
  */
 function listSignificantChangeKeys(context: NotificationContext): readonly string[] {
   const { record, members } = context
@@ -206,8 +206,8 @@ function buildProblemText(context: NotificationContext): ProblemText {
       ? `• ${formatCount(inhibitedCount, 'more alert is', 'more alerts are')} inhibited by this problem`
       : '',
   ]
-  // Cap the severity at that of the alerts routed to this channel. Otherwise a channel for warnings could be paged
-  // because the root cause is critical.
+  // Limit the message's severity to the highest severity among this channel's alerts. Otherwise a critical root cause
+  // could page a channel that receives only warnings.
   const maxSeverity = highestSeverity(members.map(({ alert }) => alert.severity))
   const isCapped = members.length > 0 && severityRank(maxSeverity) < severityRank(problem.severity)
   return {

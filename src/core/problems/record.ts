@@ -12,7 +12,7 @@ export type ProblemRecord = {
   readonly members: readonly { readonly id: number; readonly role: AlertRole; readonly left?: true }[]
   /** The guests that were on the failed host. */
   readonly guests: readonly string[]
-  /** The number of times that the problem has changed from planned work into a failure. */
+  /** The number of times that planned work has turned into a failure during this problem. */
   readonly failures?: number
   /**
    * The time at which the cause disappeared. The problem may stay open a while longer, so that its other alerts can

@@ -51,9 +51,11 @@ export function buildResolutionSummary(
 }
 
 /**
- * Returns the description of the alert that best explains how the problem ended. The first choice is the final report
- * of a power failure, update or recovery test. Next is the last `cause` or `step` alert that is no longer firing, and
- * then the last resolved alert.
+ * Returns the description of the alert that best explains how the problem ended. In order of preference:
+ * 1. The final report of a power failure, update or recovery test.
+ * 2. The last `cause` alert that is no longer firing.
+ * 3. The last `step` alert that is no longer firing.
+ * 4. The last resolved alert.
  */
 function finalDescription(members: readonly ProblemMember[]): string {
   const report = members.findLast(
@@ -81,8 +83,8 @@ function hasEndedCleanly(
   if (isCauseFiring(members)) return false
   if (kind === 'update')
     return !members.some(({ alert }) => RUN_REPORT_ALERTS.includes(alert.name) && alert.severity !== 'info')
-  // A power failure can close the problem of a failed host, because the power failure plan now manages that host. This
-  // does not mean that the host has recovered.
+  // During a power failure, a failed host's problem can be closed because the power failure plan takes over the host.
+  // The host has not necessarily recovered in that case.
   if (kind === 'host') return planned || activePowerOutage(state) === undefined
   if (kind !== 'power') return true
   return Object.values(state.powerOutages).every(

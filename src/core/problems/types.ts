@@ -66,7 +66,10 @@ export type Consequence = { readonly sentence: string; readonly severity: AlertS
 /** The next expected event and its time. `what` selects the wording, such as `back` in "back in about 12 min". */
 export type ExpectedEvent = { readonly what: 'back' | 'ends' | 'done' | 'starting' | 'restart'; readonly atMs: number }
 
-/** The fields shared by `Cause` and `Problem`. `title` and `doing` have no full stop. Times are wall-clock times. */
+/**
+ * The fields shared by `Cause` and `Problem`. The texts in `title` and `doing` do not end with a period. All timestamps
+ * use the wall clock.
+ */
 type ProblemBase = {
   /** An ID such as `host/pve3` that does not change while the problem lasts. */
   readonly id: string

@@ -13,7 +13,7 @@ const findActiveRun = memoizeByCollection((runs: State['updateRuns']) =>
   Object.values(runs).find(({ ended }) => ended === undefined),
 )
 
-/** Returns the first host that has not finished updating. The update may change only this host. */
+/** Returns the first host that has not finished updating. The update must not change any other host. */
 export function currentHost(run: UpdateRun): HostUpdate | undefined {
   return run.hosts.find(({ step }) => step !== 'finished')
 }

@@ -2,8 +2,8 @@ import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 
 /**
- * Returns a host's power draw for display. It reads the first set of outlets that is reachable and metered. Fallback
- * outlets measure the same load, so adding them would count it twice.
+ * Returns a host's power draw for display. The value comes from the first set of outlets (primary or fallback) that is
+ * reachable and metered. The sets are not added up, because they all measure the same load.
  */
 export function hostWatts({ liveDevices }: State, { levels }: HostPolicy): number | undefined {
   for (const level of levels) {

@@ -11,7 +11,10 @@ import { findUpsHostPolicy } from './supply.ts'
  */
 export type PowerRestoration = { readonly at: Instant; readonly description: string }
 
-/** Returns the times at which a host may have regained power after a blackout that the watchdog did not observe. */
+/**
+ * Returns the events that suggest that power was restored to a host. The watchdog may not have observed the blackout
+ * itself.
+ */
 export function listPossiblePowerRestorations(state: State, host: HostPolicy): readonly PowerRestoration[] {
   const { rebootedAt } = getMeta(state)
   const restorations =

@@ -22,8 +22,11 @@ function areOutletsProven(state: State, { name }: HostPolicy, outlets: readonly 
 }
 
 /**
- * Returns the newest valid proof, which is a record that a power cycle recovered the host. A proof becomes invalid when
- * the host is moved to other outlets, its outlet mapping is marked as suspect, or its power device is replaced.
+ * Returns the host's newest valid recovery proof. A proof records that a power cycle recovered the host. It becomes
+ * invalid if:
+ * - the host is moved to other outlets,
+ * - the host's outlet mapping is marked as suspect, or
+ * - the power device is replaced.
  */
 export function findLatestRecoveryProof(state: State, host: HostPolicy): RecoveryProof | undefined {
   const { proofs, mappingVerifiedAt } = state.hosts[host.name] ?? {}

@@ -12,9 +12,9 @@ import { elapsedMs, type Instant } from '../time.ts'
 export const UNRESPONSIVE_UPS_RECOVERY_DELAY_MS = 10 * 60_000
 
 /**
- * These constants estimate when the battery of an unresponsive UPS is empty. The estimate is twice the last reported
- * runtime plus `BATTERY_RUNTIME_MARGIN_MS`, and at least `MIN_ASSUMED_BATTERY_RUNTIME_MS`. If the UPS reported no
- * runtime, the estimate is `DEFAULT_ASSUMED_BATTERY_RUNTIME_MS`.
+ * These constants are used to estimate how long the battery of an unresponsive UPS can last. The estimate is twice the
+ * last reported runtime plus `BATTERY_RUNTIME_MARGIN_MS`, and at least `MIN_ASSUMED_BATTERY_RUNTIME_MS`. If the UPS
+ * reported no runtime, the estimate is `DEFAULT_ASSUMED_BATTERY_RUNTIME_MS`.
  */
 const MIN_ASSUMED_BATTERY_RUNTIME_MS = 30 * 60_000
 const DEFAULT_ASSUMED_BATTERY_RUNTIME_MS = 2 * 3_600_000

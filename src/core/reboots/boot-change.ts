@@ -13,8 +13,10 @@ const UPTIME_TOLERANCE_S = 10
 const MAX_UPTIME_LAG_S = 60
 
 /**
- * Reports whether a node has rebooted since the previous poll, `elapsedMs` ago. It compares boot IDs if both are known.
- * Otherwise it checks whether the uptime decreased, or started over between the two polls.
+ * Reports whether a node has rebooted since the previous poll, `elapsedMs` ago. Boot IDs are compared if both are
+ * known. Otherwise a reboot is assumed if:
+ * - the uptime has decreased, or
+ * - the uptime puts the boot between the two polls, and has grown much less than the elapsed time.
  */
 export function hasRebootedSince(previous: BootObservation, current: BootObservation, elapsedMs: number): boolean {
   if (previous.bootId !== undefined && current.bootId !== undefined) return previous.bootId !== current.bootId

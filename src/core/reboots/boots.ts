@@ -15,7 +15,7 @@ const POSSIBLE_BOOT_START = /Linux version |^\S*\[ *\d+\.\d{3,9}[\] ]|kernel: \[
  * order.
  */
 const REORDER_TOLERANCE_S = 10
-/** At boot, rsyslog may log program messages before the first kernel message. They are at most this much older. */
+/** At boot, rsyslog may log messages from programs up to this long before the first kernel message. */
 const MAX_KERNEL_BANNER_DELAY_MS = 2_000
 /** The minimum time between the last log line of one boot and the first log line of the next. */
 const BOOT_GAP_MS = 3_000
@@ -58,8 +58,8 @@ class BootBoundaryDetector {
 const isKernelBanner = ({ identifier, message }: JournalLine) => identifier === KERNEL && KERNEL_BANNER.test(message)
 
 /**
- * Removes and returns the trailing lines of `boot` that belong to the next boot. These are lines that programs logged
- * just before `firstKernelLine`, the first kernel message of that boot.
+ * Removes and returns the trailing lines of `boot` that belong to the next boot. Programs may log such lines just
+ * before the next boot's first kernel message (`firstKernelLine`).
  */
 function extractNextBootLines(boot: string[], firstKernelLine: string): string[] {
   const bootStart = parseJournalLine(firstKernelLine)

@@ -62,8 +62,9 @@ export function classifyReboot(rawEvidence: RebootEvidence): RebootVerdict {
 }
 
 /**
- * Appends the diagnosis of a hung network card as the last candidate cause. If the hang is probable, `host-stall` is
- * removed from the candidates, because tasks that wait for a hung network card also show up as blocked.
+ * Appends the diagnosis of a hung network card as the last candidate cause. Also removes the `host-stall` candidate,
+ * unless the hang's confidence is only `possible`. Tasks that wait for a hung card are logged as blocked, which looks
+ * like a stalled host.
  */
 function addNicHangDiagnosis(findings: readonly RebootDiagnosis[], hang: RebootDiagnosis | undefined) {
   if (hang === undefined) return findings
@@ -88,8 +89,9 @@ function listCandidateDiagnoses(evidence: RebootEvidence, tail: BootLogTail | un
 }
 
 /**
- * Raises the confidence of a diagnosis to `certain` if two sources agree. The journal must show why the node's watchdog
- * was not fed, and the kernel's last messages must confirm that it fired.
+ * Raises the confidence of a watchdog reset to `certain` if the journal and the kernel's last messages agree. The
+ * journal must show why the node's watchdog timer was not fed. The kernel's messages must confirm that the timer
+ * expired.
  */
 function confirmWithKernelEvidence(finding: RebootDiagnosis, kernelDiagnosis: RebootDiagnosis): RebootDiagnosis {
   const isWatchdogExpiry = finding.cause === 'quorum-loss-fence' || finding.cause === 'ha-client-expired'

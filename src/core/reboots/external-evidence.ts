@@ -51,8 +51,8 @@ export function diagnoseFromExternalEvidence({
 }
 
 /**
- * Only lines logged within this time after a boot are used as evidence about the previous boot. Later lines refer to
- * the current boot or to a mounted snapshot.
+ * How long after a boot the log is searched for evidence about the previous boot. Later lines refer to the current boot
+ * or to a mounted snapshot.
  */
 const EARLY_BOOT_WINDOW_MS = 120_000
 

@@ -5,8 +5,8 @@ import { findLastMatch, type LogMatch } from './log-matches.ts'
 import type { RebootDiagnosis } from './types.ts'
 
 /**
- * The maximum time between two reports of the same hang, or between the last report and the end of the boot. Drivers
- * repeat the report every few seconds, but stop when a shutdown takes the network down.
+ * The maximum gap between two log messages about the same hang. It also limits the gap between the last message and the
+ * end of the boot. Drivers repeat the message every few seconds, but stop when a shutdown takes the network down.
  */
 const HANG_EVIDENCE_WINDOW_MS = 120_000
 /**
@@ -19,7 +19,7 @@ const HANG_RECURRENCE_WINDOW_MS = 30_000
  */
 const MIN_PERSISTENT_HANG_REPORTS = 3
 
-/** Detects a network card that was hung when the boot ended. `sentence` names the card. */
+/** Detects a network card that was hung when the node went down. The returned `sentence` names the card. */
 export function detectHungNetworkCard(tail: BootLogTail): { diagnosis: RebootDiagnosis; sentence: string } | undefined {
   const lastHang = findLastMatch(tail.evidence, 'card-hang')
   if (lastHang === undefined) return undefined

@@ -11,8 +11,8 @@ export type JournalLine = {
   readonly host?: string
   readonly identifier: string
   /**
-   * The PID of the program that logged the line. Kernel messages have none, so a `kernel` line with a PID was logged by
-   * a program.
+   * The PID of the program that logged the line. Real kernel messages have no PID. If a `kernel` line has one, it came
+   * from a user-space program.
    */
   readonly pid?: number
   /** The message, without the kernel's timestamp. */
@@ -186,7 +186,8 @@ export function msBetweenLines(from: JournalLine, to: JournalLine): number {
 }
 
 /**
- * Converts a date to milliseconds since 1970 with Howard Hinnant's days_from_civil, because the core cannot use Date.
+ * Converts a date to milliseconds since 1970, using Howard Hinnant's `days_from_civil` algorithm. Code in src/core is
+ * not allowed to use `Date`.
  */
 function dateToEpochMs(date: readonly (number | undefined)[], fraction?: string): number {
   const [year = 0, month = 0, day = 0, hour = 0, minute = 0, second = 0] = date

@@ -116,7 +116,7 @@ function isShutdownComplete(run: ForecastRun, outage: PowerOutage | undefined): 
   )
 }
 
-/** Reports whether any of the UPSes in `units` is on battery. A host whose UPSes all have mains power stays up. */
+/** Reports whether any of the UPSes in `units` is on battery in the simulation. */
 function isOnFailedUps(run: ForecastRun, units: readonly string[]): boolean {
   return run.batteries.some(({ unit, onBattery }) => onBattery && units.includes(unit))
 }
@@ -177,8 +177,8 @@ function buildForecastTimeline(
     mainsRestoredAtMs === undefined
       ? []
       : [{ afterMs: mainsRestoredAtMs, code: 'supposed', sentence: 'Mains power returns (assumed).' }]
-  // The sort is stable. If timestamps are equal, a simulated event such as an empty battery stays ahead of the
-  // watchdog's reaction.
+  // The sort is stable, so the array order breaks ties. For example, an empty battery is listed before the watchdog's
+  // reaction to it.
   return [...emptyBatteryEntries, ...powerLossEntries, ...mainsReturnEntries, ...planEntries].sort(
     (a, b) => a.afterMs - b.afterMs,
   )
@@ -232,8 +232,8 @@ function describeAssumptions(
 }
 
 /**
- * Returns a forecast for each cluster. It lists the quorum votes left after each shutdown stage, and the method for
- * making HA release its watchdogs.
+ * Returns a forecast for each cluster. A forecast lists the quorum votes left after each shutdown stage, and how HA
+ * would be disarmed.
  */
 function buildClusterForecasts(state: State, policy: UpsPolicy): readonly ForecastCluster[] {
   return Object.values(state.powerSites).map((site) => {

@@ -166,7 +166,10 @@ export class SiteModel {
     this.#sites.set(cluster, { ...site, replication })
   }
 
-  /** Proxmox can wake a node only from another running node, and only if its MAC address is configured. */
+  /**
+   * Reports whether another node can wake the host with Wake-on-LAN. Proxmox needs a running node to send the packet,
+   * and the host's MAC address must be configured.
+   */
   #canBeWokenByPeer(host: string): boolean {
     const site = [...this.#sites.values()].find(({ nodes }) => nodes.some((node) => node.host === host))
     const targetNode = site?.nodes.find((node) => node.host === host)

@@ -1,7 +1,7 @@
 import type { EventCode } from '../../codes.ts'
 import type { ShutdownEstimate } from '../../ups/timing/budget.ts'
 
-/** The assumptions of a forecast, which are listed in its output. */
+/** The assumptions that a forecast is based on. The forecast's output lists them. */
 export type ForecastAssumptions = {
   /** The UPSes that lose mains power. The default is all of them. */
   readonly units?: readonly string[]
