@@ -93,8 +93,8 @@ function resetForRetry(attempt: ActionAttempt): ActionAttempt {
 }
 
 /**
- * Returns `at`, or `now` if `at` was recorded before a reboot and lies in the future. This happens when the clock is
- * set back.
+ * Returns `now` if `at` is from an earlier boot but lies in the future, which means that the clock was set back.
+ * Otherwise returns `at`.
  */
 function clampToNow(at: Instant, now: Instant): Instant {
   return at.bootId !== now.bootId && at.wallMs > now.wallMs ? now : at

@@ -18,8 +18,8 @@ import { endOutage } from './report.ts'
  */
 const MAX_RESTORE_MS = 24 * 3_600_000
 /**
- * Limits the wait for missing nodes to the boot timeout times this factor. After that, HA is armed and guests are
- * started anyway.
+ * The restore phase waits for missing nodes for at most this many boot timeouts. After that, it arms HA and starts the
+ * guests anyway.
  */
 const BOOT_TIMEOUT_MULTIPLIER = 3
 

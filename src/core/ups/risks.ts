@@ -7,7 +7,7 @@ import type { UpsHostPolicy, UpsPolicy } from '../state/ups-policy.ts'
 import { countRemainingVotes } from './ha/quorum.ts'
 import { computeBatteryBudget } from './timing/budget.ts'
 
-/** A part of the power failure plan that would not work as intended, detected in advance. */
+/** A problem that would keep the power failure plan from working as intended if mains power failed. */
 export type PlanRisk = {
   readonly code: PlanRiskCode
   /** The affected cluster, host or UPS. */
@@ -30,7 +30,10 @@ export type WakeOnLanCluster = {
   }[]
 }
 
-/** The method that restarts a host after the plan has shut it down, or the reason why no method is reliable. */
+/**
+ * How a host is restarted after the power failure plan has shut it down. If there is no reliable method, `kind` is
+ * `nothing` and `sentence` explains why.
+ */
 export type RestartMethod =
   | { readonly kind: 'outlet' | 'packet' | 'node' | 'itself' }
   | { readonly kind: 'nothing'; readonly sentence: string; readonly remedy: string }

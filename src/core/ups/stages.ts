@@ -85,8 +85,8 @@ function reportStageBlockedByDryRun(edit: OutageEditor, index: number, due: Stag
 }
 
 function findHostStageTrigger(edit: OutageEditor, host: HostProgress, index: number): StageStartReason | undefined {
-  // Hosts in earlier stages cannot trigger this stage. A host without a stage stays up, but can still trigger the stage
-  // so that its tagged guests are shut down.
+  // Hosts in earlier stages cannot trigger this stage. Hosts without a stage can: they stay up themselves, but their
+  // tagged guests are shut down to save power.
   if (host.stage >= 0 && host.stage < index) return undefined
   if (isBatteryStatusOutdated(edit, host)) return undefined
   return findStageStartReason(

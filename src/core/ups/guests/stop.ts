@@ -173,8 +173,8 @@ function stopSingleGuest(editor: OutageEditor, guest: GuestProgress): void {
 }
 
 /**
- * Reports whether to force-stop a guest whose shutdown is blocked by a lock or a failed task. A forced stop is
- * attempted only once, when the guest's shutdown timeout expires.
+ * Reports whether to force-stop a guest because a lock or a failed task is blocking its shutdown. The plan attempts
+ * this once, after the guest's shutdown timeout expires.
  */
 function shouldForceStop(editor: OutageEditor, { heldUp, stopAskedAt, downMs, attempt }: GuestProgress): boolean {
   if (heldUp !== 'stop' || stopAskedAt === undefined || attempt.actionId !== undefined) return false

@@ -44,7 +44,7 @@ export function setNooutFlag(editor: OutageEditor, name: string): 'wait' | 'go' 
 
 /**
  * Returns the Ceph flags that the power failure plan has to clear. Earlier watchdog versions did not record which flags
- * they set. If such a version set the flags, returns all of `LEGACY_CEPH_FLAGS`.
+ * they set, so all `LEGACY_CEPH_FLAGS` are assumed to be set in that case.
  */
 export function cephFlagsToClear({ ceph, cephFlags }: ClusterProgress): readonly CephFlag[] {
   return cephFlags ?? (ceph === 'clear' ? [] : LEGACY_CEPH_FLAGS)
@@ -70,7 +70,7 @@ export function clearLegacyCephFlags(editor: OutageEditor): void {
   }
 }
 
-/** Records that the last Ceph action has succeeded. */
+/** Updates the cluster's progress after a request to set or clear Ceph flags has succeeded. */
 export function recordCephFlagsChanged(editor: OutageEditor, name: string): void {
   const cluster = editor.cluster(name)
   const attemptReset = { cephAttempt: INITIAL_ATTEMPT }

@@ -14,10 +14,14 @@ import { HA_RELEASE_MS } from '../timing/budget.ts'
 const HA_ACTION_TIMEOUT_MS = 60_000
 
 /**
- * The progress of disarming HA. `wait` means that the result is not known yet. `quiet` means that no node will fence
- * itself. `holding` means that HA ignores its services, but the local resource managers (LRMs) keep their watchdogs
- * active for about ten more minutes. `refused` means that HA could not be disarmed. In the last two states, the
- * remaining nodes reset themselves if they lose quorum.
+ * The progress of disarming HA:
+ * - `wait`: The result is not known yet.
+ * - `quiet`: No node will fence itself.
+ * - `holding`: HA ignores its services, but the local resource managers (LRMs) keep their watchdogs active for about
+ *   ten more minutes.
+ * - `refused`: HA could not be disarmed.
+ *
+ * With `holding` or `refused`, the remaining nodes reset themselves if they lose quorum.
  */
 export type HaReleaseState = 'wait' | 'quiet' | 'holding' | 'refused'
 
@@ -34,7 +38,7 @@ export function releaseHaWatchdogs(editor: OutageEditor, name: string): HaReleas
   if (cluster.ha === 'free' || cluster.ha === 'quiet') return 'quiet'
   if (cluster.ha === 'refused') return 'refused'
   if (cluster.haSince === undefined || cluster.ha === 'rearmed' || cluster.ha === 'arming') {
-    // An arm command that is still in flight could take effect after the disarm command.
+    // Wait for any pending request to arm HA. Otherwise it could take effect after HA has been disarmed.
     if (isInFlight(editor.draft, cluster.haAttempt)) return 'wait'
     editor.setCluster(name, { ha: 'armed', haSince: editor.now, haAttempt: INITIAL_ATTEMPT, haFollowedAt: undefined })
     return releaseHaWatchdogs(editor, name)
@@ -46,8 +50,8 @@ export function releaseHaWatchdogs(editor: OutageEditor, name: string): HaReleas
       ? recordReleaseFailed(editor, name, 'the HA status could not be fetched')
       : waitForHaRelease(editor, cluster)
   }
-  // Skip disarming if HA is inactive and the plan has never changed it. Right after the plan has rearmed HA, an
-  // outdated status may still show HA as inactive, so HA is disarmed again in that case.
+  // Skip disarming if HA is inactive and the plan has never changed it. If the plan has just rearmed HA, an inactive
+  // status may be outdated and is not trusted.
   if (cluster.ha === 'armed' && clusterStatus.ha.quiet && cluster.haMethod === undefined)
     return recordNothingToRelease(editor, name)
   if (cluster.ha === 'quieting' && clusterStatus.ha.quiet && wasReadAfterRequest(cluster.haAttempt, clusterStatus))
@@ -60,8 +64,8 @@ export function releaseHaWatchdogs(editor: OutageEditor, name: string): HaReleas
 }
 
 /**
- * Reports whether HA is active although the plan recorded it as disarmed. This happens if that state was recorded
- * prematurely, or if HA has been rearmed since.
+ * Reports whether HA is active although the plan recorded it as disarmed. Either the plan recorded that too early, or
+ * HA has been rearmed since.
  */
 function isHaActiveAgain({ ha, haSince }: ClusterProgress, clusterStatus: PowerPlanCluster | undefined): boolean {
   if (ha !== 'free' && ha !== 'quiet') return false

@@ -10,9 +10,10 @@ import { getBootTime } from './verify-off.ts'
 const BOOT_TIME_TOLERANCE_MS = 5 * 60_000
 
 /**
- * Whether a host should still be shut down. It may have lost power and rebooted since the shutdown was decided.
- * `booted` means that the host has rebooted and is not on battery. `unsure` means that its uptime or UPS status is not
- * known yet.
+ * Whether the decision to shut down a host is still valid. The host may have lost power and rebooted since then.
+ * - `applies`: The host should still be shut down.
+ * - `booted`: The host has rebooted and is not on battery.
+ * - `unsure`: The host's uptime or UPS status is not known yet.
  */
 export type ShutdownDecisionStatus = 'applies' | 'booted' | 'unsure'
 
@@ -29,8 +30,8 @@ export function recheckShutdownDecision(
   if (mayShutDown(state, policy, outage, host.hostPlan, now))
     return isBatteryStatusOutdated(editor, host) ? 'unsure' : 'applies'
   const boot = getBootTime(state, host.host)
-  // If the host's uptime is unknown, a reboot can be ruled out only if the watchdog has been running since it decided
-  // on the shutdown.
+  // The host's uptime is unknown. If the watchdog has restarted since the shutdown decision, the host may have rebooted
+  // too.
   if (boot === undefined) return isAfter(getRoundState(state).startedAt, decidedAt) ? 'unsure' : 'applies'
   if (isAfter(boot.at, decidedAt)) return 'booted'
   // The uptime rules out a reboot only if it was read after mains returned. The host may have lost power after an
@@ -52,9 +53,10 @@ export function hasUptimeWaitExpired(editor: OutageEditor, host: HostProgress): 
 }
 
 /**
- * Reports whether the host may be booting after a blackout: no UPS currently reports that it is on battery, and the
- * host has stopped responding since its uptime was read. Resending the shutdown command could then shut the host down
- * just as it comes back up.
+ * Reports whether the host may be booting after a blackout, in which case the shutdown command must not be resent. This
+ * is assumed if both of these hold:
+ * - None of the host's UPSes currently reports a power failure.
+ * - The host has stopped responding since its uptime was last read.
  */
 export function mayBeBooting(editor: OutageEditor, host: HostProgress): boolean {
   const readAt = getBootTime(editor.state, host.host)?.readAt
@@ -73,8 +75,8 @@ export function isUpsReportingOutage(editor: OutageEditor, host: HostProgress): 
 }
 
 /**
- * Returns when any of the host's UPSes last reported being on battery. Only UPSes whose last known status is on battery
- * or forced shutdown are considered. Returns undefined if there are none, or if a UPS is still reporting such a status.
+ * Returns the time of the latest report from the host's UPSes that were last seen on battery or in forced shutdown.
+ * Returns undefined if there is no such UPS, or if one of them is still responding.
  */
 export function lastBatteryReportAt(editor: OutageEditor, host: HostProgress): Instant | undefined {
   if (isUpsReportingOutage(editor, host)) return undefined
@@ -97,9 +99,9 @@ export function isBatteryStatusOutdated(editor: OutageEditor, host: HostProgress
 /**
  * Reports whether `at` is later than `storedAt`. `at` must be a time in the current boot.
  *
- * A machine without a clock battery boots with a date in the past, so the wall clock is unreliable across boots. If
- * `storedAt` is from an earlier boot, `at` is therefore also treated as later if it is near or after the start of this
- * boot.
+ * The wall clock is unreliable across boots, because a machine without a clock battery boots with a date in the past.
+ * If `storedAt` is from an earlier boot, the monotonic clock is therefore checked too. Any time from
+ * `BOOT_TIME_TOLERANCE_MS` before the current boot onwards is then treated as later.
  */
 function isAfter(at: Instant, storedAt: Instant): boolean {
   return elapsedMs(storedAt, at) > 0 || (storedAt.bootId !== at.bootId && at.monoMs > -BOOT_TIME_TOLERANCE_MS)

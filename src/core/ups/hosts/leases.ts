@@ -7,7 +7,10 @@ import type { OutageEditor } from '../outage-editor.ts'
 
 const BLOCKED_PURPOSES: readonly RequestPurpose[] = ['recovery', 'update', 'maintenance']
 
-/** Renews the leases that keep recovery, updates and maintenance from acting on the hosts that the plan controls. */
+/**
+ * Renews the power failure plan's leases on its hosts. The leases keep recovery, updates and maintenance from acting on
+ * those hosts.
+ */
 export function renewLeases(editor: OutageEditor): void {
   const { draft, outage } = editor
   if (outage.dryRun || outage.phase === 'over') return

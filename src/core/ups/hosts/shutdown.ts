@@ -64,16 +64,16 @@ function cancelShutdown(editor: OutageEditor, host: HostProgress): void {
 
 function getShutdownDecisionStatus(editor: OutageEditor, host: HostProgress): ShutdownDecisionStatus {
   const { begunAt, lastOnBatteryAt } = editor.outage.stages[host.stage] ?? {}
-  // Choose the time from which to look for a reboot. Normally this is the last on-battery report, because the stage may
-  // have begun on an outdated UPS status while the host was already booting. A host that accepted the shutdown command
-  // is shutting down anyway, so use the start of the stage for that host.
+  // A reboot after `decidedAt` can invalidate the shutdown. Normally, use the time of the last on-battery report. The
+  // start of the stage could be too late, because an outdated UPS status can trigger a stage while the host is booting.
+  // If the host has accepted the shutdown command, it is shutting down anyway, so use the start of the stage.
   const decidedAt = host.attempt.taken === true ? begunAt : (lastOnBatteryAt ?? begunAt)
   return recheckShutdownDecision(editor, host, decidedAt ?? host.since)
 }
 
 /**
- * Reports whether to suspend a host's shutdown, because the battery may have run out during the stage and the host may
- * have rebooted.
+ * Reports whether to suspend a host's shutdown because the host may have rebooted. That can happen if the battery runs
+ * out during the shutdown stage.
  */
 function isShutdownSuspendedByBlackout(editor: OutageEditor, host: HostProgress): boolean {
   const validity = getShutdownDecisionStatus(editor, host)
@@ -250,8 +250,8 @@ function markStageIrreversible(editor: OutageEditor, host: HostProgress): void {
 }
 
 /**
- * Reports whether a cluster's nodes must shut down all at once, because their HA watchdogs are still active and the
- * remaining nodes would fence themselves on losing quorum.
+ * Reports whether a cluster's nodes must shut down all at once. While their HA watchdogs are active, any nodes left
+ * running would fence themselves on losing quorum.
  */
 function mustShutDownTogether(editor: OutageEditor, host: HostProgress): boolean {
   const { ha } = editor.cluster(host.cluster)
@@ -351,8 +351,8 @@ function recordShutdownOverdue(editor: OutageEditor, host: HostProgress, from: I
 }
 
 /**
- * Sends the shutdown command to a host. Once the host has accepted the command, it is resent only while the host is on
- * battery, so that a host that has rebooted on mains power is not shut down again.
+ * Sends the shutdown command to a host. After the host has accepted the command, it is resent only while the host is on
+ * battery. This avoids shutting down a host that has since rebooted on mains power.
  */
 function sendShutdownCommand(editor: OutageEditor, host: HostProgress): void {
   const { attempt, hostPlan } = host
@@ -374,7 +374,10 @@ function isSameBoot({ shutdownAt }: HostProgress, now: Instant): boolean {
   return shutdownAt === undefined || shutdownAt.bootId === now.bootId
 }
 
-/** Shuts a host down again if an operator or its firmware has started it while it is still on battery. */
+/**
+ * Repeats the shutdown of a host that has come back up while still on battery. An operator or the host's firmware may
+ * have started it.
+ */
 function shutDownAgainIfRestarted(editor: OutageEditor, host: HostProgress): void {
   const { offAt } = host
   const { state, policy, outage, now } = editor

@@ -11,9 +11,11 @@ import { getUpsLoadPercent } from '../battery/load.ts'
 import type { OutageEditor } from '../outage-editor.ts'
 
 /**
- * The delay between starting two machines on the same UPS. It is needed because power supplies draw an inrush current,
- * and disks draw three times their normal power while spinning up. If the UPS does not report its load,
- * `UNMETERED_START_GAP_MS` is used instead, which covers a whole power-on self-test (POST) with all fans running.
+ * The delay between starting two machines on the same UPS. Power supplies draw an inrush current, and disks draw three
+ * times their normal power while spinning up.
+ *
+ * If the UPS does not report its load, `UNMETERED_START_GAP_MS` is used instead. That delay covers a whole power-on
+ * self-test (POST) with all fans running.
  */
 const START_GAP_MS = 15_000
 const UNMETERED_START_GAP_MS = 60_000
@@ -28,17 +30,16 @@ const POWER_CYCLE_RECHECK_MS = 5_000
  */
 const DELAY_PER_ATTEMPT_MS = 5_000
 /**
- * If a node confirms a Wake-on-LAN request within this time, the packet is assumed to have been sent at the time of the
- * request.
+ * When a node confirms a Wake-on-LAN request within this window, the request time is used as the packet's send time.
  */
 const WAKE_CONFIRMATION_WINDOW_MS = 5_000
 /** A battery whose charge fell this low may have run out between two polls. */
 const EMPTY_BATTERY_PERCENT = 5
 
 /**
- * Returns how long to wait until the host's UPSes can carry another booting host, or 0 if they can now. The reported
- * load includes hosts that are already booting. The wait applies to every attempt, because any Wake-on-LAN packet may
- * be the one that starts the host.
+ * Returns how long to wait until the host's UPSes have enough capacity for it to boot, or 0 if they do now. A UPS's
+ * reported load already includes other booting hosts. Retries must wait too, because any Wake-on-LAN packet could start
+ * the host.
  */
 export function msUntilUpsesHaveCapacity(edit: OutageEditor, host: HostProgress): number {
   return Math.max(0, ...host.hostPlan.units.map((unit) => msUntilUpsHasCapacity(edit, host, unit)))
@@ -63,8 +64,8 @@ function msUntilUpsHasCapacity(edit: OutageEditor, host: HostProgress, unit: str
 type UpsStartupProgress = { readonly hostCount: number; readonly startedHosts: readonly HostProgress[] }
 
 /**
- * Returns each UPS's host count and recently started hosts. The started hosts determine how long the next start must
- * wait. Of the hosts that are already up, only the last one to start is included.
+ * Returns the number of hosts on each UPS and the hosts that were started recently. The next host's start is delayed
+ * relative to these. The list includes at most one host that is already up: the one that was started last.
  */
 const startupProgressByUps = memoizeByIdentity(
   (hosts: PowerOutage['hosts']): ReadonlyMap<string, UpsStartupProgress> => {
@@ -145,8 +146,8 @@ export function lastPowerOnSentAt({ outlets }: PowerOperation): Instant | undefi
 }
 
 /**
- * Estimates when the last Wake-on-LAN packet was sent. The watchdog sends its own packets immediately, but if it asks a
- * Proxmox node to send the packet, the node may do so at any time before it confirms the request.
+ * Estimates when the last Wake-on-LAN packet was sent. The watchdog sends its own packets immediately. A Proxmox node
+ * may send the packet at any time between receiving the request and confirming it.
  */
 export function wakePacketSentAt({ hostPlan, attempt }: HostProgress, now: Instant): Instant {
   const { askedAt = now } = attempt
@@ -155,8 +156,10 @@ export function wakePacketSentAt({ hostPlan, attempt }: HostProgress, now: Insta
 
 /**
  * Returns how long until a host's outlet may be power-cycled, or 0 if it may be cycled now. Power cycles run one at a
- * time, so that a misconfigured outlet is noticed. The wait is shorter if the host is already off, because a power
- * cycle cannot harm it. In that case, the wait ends as soon as the previously cycled host has power again.
+ * time, so that a misconfigured outlet is noticed.
+ *
+ * A power cycle cannot harm a host that is already off. Such a host waits only until the previous power cycle has
+ * restored power.
  */
 export function msUntilPowerCycleAllowed(
   { state, now }: OutageEditor,

@@ -53,8 +53,8 @@ export function restartHosts(editor: OutageEditor): void {
 }
 
 /**
- * Reports whether to stop waiting for a host, because every start method has timed out or it has delayed the others for
- * too long.
+ * Reports whether to stop waiting for a host to start. The wait ends when every start method has timed out, or when the
+ * host's overall start deadline has passed.
  */
 export function hasStartTimedOut(
   editor: OutageEditor,
@@ -149,7 +149,8 @@ function startMethodTimeoutMs(
 
 /**
  * Returns how long to wait for the firmware to start a host, or 0 if the host never lost power. If the next start
- * method would cut power, the wait covers a whole boot, unless a meter shows that the host is still off.
+ * method is a power cycle, the wait is extended so that a boot is not interrupted. That is unnecessary if a power meter
+ * shows that the host is still off.
  */
 function firmwareStartTimeoutMs(editor: OutageEditor, host: HostProgress): number {
   if (hadUninterruptedPower(editor, host)) return 0
@@ -244,8 +245,11 @@ function wakeHost(editor: OutageEditor, host: HostProgress): void {
 }
 
 /**
- * Reports whether a Wake-on-LAN packet may have started the host. As an exception, returns false after the first packet
- * if the host still draws only standby power and has no other start method left. The host then gets a second packet.
+ * Reports whether a Wake-on-LAN packet may have started the host. This is normally assumed once a packet has been sent.
+ * To allow a second packet, it returns false if all of these hold:
+ * - Only one packet has been sent.
+ * - The host still draws only standby power.
+ * - Wake-on-LAN is the host's last start method.
  */
 function mayHaveBeenWoken(
   { state, now }: OutageEditor,
@@ -260,9 +264,11 @@ function mayHaveBeenWoken(
 }
 
 /**
- * Power-cycles a host to start it, but only if the host is certainly not running, so that a slow boot is not
- * interrupted. Hosts are cycled one at a time, and only once per pass through their start methods. A power cycle that
- * was cancelled before cutting power is requested again.
+ * Starts a host by power-cycling it. To avoid interrupting a slow boot, the host must be verified off or assumed to be
+ * hung.
+ *
+ * Hosts are cycled one at a time. Each host is cycled once per pass through its start methods. If a power cycle is
+ * cancelled before it cuts power, it is requested again.
  */
 function startHostByPowerCycle(editor: OutageEditor, host: HostProgress, startMethodSince: Instant): void {
   const { state, now, policy } = editor
@@ -295,8 +301,8 @@ function startHostByPowerCycle(editor: OutageEditor, host: HostProgress, startMe
 }
 
 /**
- * Records when the host's power cycle turned the outlet on, so that the next host's start can be delayed even after the
- * power cycle has finished.
+ * Records when the host's power cycle turned the outlet on. The time is still needed after the power cycle has
+ * finished, to delay the start of the next host.
  */
 function recordPowerOnTime(editor: OutageEditor, { host, switchedOnAt }: HostProgress): void {
   const cycle = findHostPowerCycle(editor.state, host)

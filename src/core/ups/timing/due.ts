@@ -7,9 +7,8 @@ import { type BatteryStatus, computeHostBattery, findUrgentShutdownReason } from
 import { estimateHostShutdown, HA_RELEASE_MS, lrmWaitMs, stageDurationMs } from './budget.ts'
 
 /**
- * The minimum width of the early start window. When the battery runtime falls into this window, a stage begins early so
- * that HA has time to release the node watchdogs. A narrower window could be missed, because the reported runtime
- * fluctuates.
+ * A stage begins early if the battery runtime is just enough to wait for HA to release the node watchdogs. This is the
+ * minimum width of that runtime range. A narrower range could be missed, because the reported runtime fluctuates.
  */
 const MIN_EARLY_START_WINDOW_MS = 2 * 60_000
 
@@ -144,8 +143,8 @@ export function spareRuntimeMs(input: StageTimingInput, index: number): number {
 }
 
 /**
- * A shutdown stage that has not begun yet. `queries` has one entry for each group of hosts that are on battery and can
- * trigger the stage.
+ * A shutdown stage that has not begun yet. `queries` holds the timing inputs for the on-battery hosts that can trigger
+ * the stage. Hosts with the same cluster and UPSes share one entry.
  */
 export type UpcomingStage = {
   readonly index: number

@@ -64,8 +64,8 @@ export function computePostponement(
 }
 
 /**
- * Cancels a postponement as soon as it is no longer known to be safe. The stages then revert to their configured
- * trigger times.
+ * Cancels a postponement if it has become unsafe or its safety can no longer be checked. The stages then revert to
+ * their configured trigger times.
  */
 export function reviewPostponement(edit: OutageEditor): void {
   const { state, outage, now } = edit
@@ -98,9 +98,11 @@ function checkNoStageInProgress({ stages, dryRun }: PowerOutage): CodedFailure |
 }
 
 /**
- * Returns a failure if postponing is unsafe, because the shutdown is urgent or the UPS or cluster status is unknown. A
- * new postponement requires fresh data. An existing postponement is kept while the watchdog fetches that data after a
- * restart or a change of leader.
+ * Returns a failure if the shutdown cannot safely be postponed. That is the case if the shutdown is urgent, or if the
+ * UPS or cluster status is unknown.
+ *
+ * A new postponement requires fresh data. An existing one is kept while the watchdog refetches the data after a restart
+ * or a change of leader.
  */
 function checkSafeToPostpone(upcoming: readonly UpcomingStage[], isNew: boolean): CodedFailure | undefined {
   for (const { state, policy, outage, host, now } of upcoming.flatMap(({ queries }) => queries)) {
