@@ -22,7 +22,9 @@ export type SimulatedFailure = {
   readonly host: HostPolicy
   readonly membership?: { readonly cluster: WhatIfCluster; readonly node: string; readonly keepsQuorum: boolean }
   readonly isLost: (address: string) => boolean
-  /** Whether the watchdog runs in a guest of the host, and HA restarts that guest on another node. */
+  /**
+   * Whether HA would move the watchdog to another node, because the watchdog runs in an HA guest on the failed host.
+   */
   readonly relocatesWatchdog: boolean
 }
 
@@ -163,8 +165,7 @@ function removeFromCluster(draft: Draft, { host, membership, relocatesWatchdog }
 function viewsAfterNodeFailure(views: ClusterViews, node: string, keepsQuorum: boolean): ClusterViews {
   const updateView = (view: NodeView): NodeView => {
     const { status, endpoint, errors, votes, qdevice } = view
-    // Drop the failed node's view of the cluster, but keep its quorum vote data, which may not have been read from any
-    // other node.
+    // Drop the failed node's view of the cluster. Keep its quorum vote data, because it may be the only copy.
     if (view.node === node) return { node, endpoint, errors, votes, qdevice }
     if (status === undefined) return view
     const members = status.value.members.map((member) => (member.name === node ? { ...member, online: false } : member))
