@@ -3,7 +3,7 @@ import { BUILT_IN_RUNBOOK_PATH } from '../../core/alerts/delivery/compose.ts'
 import { formatDurationText } from '../../core/format.ts'
 import type { Message, MessageAlert } from '../../ports/notifier.ts'
 
-/** The severity emoji work in every channel. The colours are used only by rich formats. */
+/** The emoji for each severity, used in every channel. `SEVERITY_COLOURS` is used only by rich formats. */
 const SEVERITY_EMOJI: Record<AlertSeverity, string> = { info: 'ℹ️', warning: '⚠️', critical: '🔥', emergency: '🚨' }
 export const SEVERITY_COLOURS: Record<AlertSeverity | 'resolved', number> = {
   info: 0x3b_82_f6,
@@ -98,7 +98,8 @@ export function plainText(message: Message): string {
 }
 
 /**
- * Formats a time as `2026-03-01 02:10` in the given zone. If the zone is missing or unknown, it uses and appends `UTC`.
+ * Formats a time as `2026-03-01 02:10` in the given time zone. If the zone is missing or unknown, the time is shown in
+ * UTC with the suffix `UTC`.
  */
 export function formatTime(ms: number, timeZone: string | undefined): string {
   if (!isValidTimestamp(ms)) return 'at an unknown time'

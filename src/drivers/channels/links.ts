@@ -28,8 +28,8 @@ export function linesWithoutLinks(alert: MessageAlert, message: Message): string
 }
 
 /**
- * Encodes a web URL so that it is safe in any markup. Returns undefined if the URL is invalid, too long or contains
- * credentials that could disguise its host (`https://bank@elsewhere`).
+ * Encodes a web URL so that it is safe in any markup. Returns undefined if the URL is invalid, is too long or contains
+ * credentials. Credentials could disguise the real host, as in `https://bank@elsewhere`.
  */
 export function safeWebUrl(text: string | undefined): string | undefined {
   const url = URL.parse(text ?? '')

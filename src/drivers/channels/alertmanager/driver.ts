@@ -69,7 +69,7 @@ export const schema = z
 
 export type AlertmanagerSettings = InferSettings<typeof schema>
 
-/** The channel driver for Prometheus Alertmanager, which routes the watchdog's alerts like those from Prometheus. */
+/** The channel driver for Prometheus Alertmanager. Alertmanager routes the watchdog's alerts like any other alerts. */
 export const alertmanagerDriver = {
   type: 'alertmanager',
   schema,

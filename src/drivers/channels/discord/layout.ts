@@ -30,8 +30,8 @@ export type LayoutOptions = {
 }
 
 /**
- * Splits the alerts into posts, starting at index `from`. No alert is omitted, but each gets less space if there are
- * many. A retry that resumes partway through groups the remaining alerts as the first attempt did.
+ * Splits the alerts into posts, starting at index `from`. If there are many alerts, each is shortened rather than any
+ * being omitted. A retry that resumes at `from` groups the remaining alerts the same way as the first attempt.
  */
 export function splitIntoPosts(from: number, layout: LayoutOptions): Iterable<MessagePart<Post>> {
   return layout.isPlainText ? buildPlainTextPosts(from, layout) : buildEmbedPosts(from, layout)
@@ -179,7 +179,8 @@ export function buildEmbed(alert: MessageAlert, message: Message, max: number): 
 }
 
 /**
- * Returns the number of characters in an embed that count towards Discord's combined limit for all embeds in a post.
+ * Returns the number of characters in an embed, as Discord counts them. Discord limits the total across all embeds in a
+ * post.
  */
 export function embedLength({ title, description, fields, footer }: Embed): number {
   return title.length + description.length + footer.text.length + fieldsLength(fields)

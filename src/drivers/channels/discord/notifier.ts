@@ -250,7 +250,8 @@ function failureFromResponse(response: HttpResponse, body: DiscordResponse | und
   const excerpt = redactedExcerpt(formatErrorText(body, response.text), [token])
   const sentence = `the server returned HTTP ${response.status}: ${excerpt}`
   if (code === ERROR_CODES.message) return sendFailure('not-found', 'anew', sentence)
-  // Discord strictly limits edits of messages older than an hour, and of announcements that other servers follow.
+  // Discord applies strict rate limits to editing old messages (over an hour) and announcements that other servers
+  // follow.
   if (code === ERROR_CODES.edits || code === ERROR_CODES.announced) return sendFailure('rate-limited', 'anew', sentence)
   if (response.status === 429) {
     return sendFailure('rate-limited', 'later', sentence, { retryAfterMs: retryDelayMs(response, body) })

@@ -193,8 +193,8 @@ function securityFromUrl({ protocol, port }: URL, options: UrlOptions): string {
 }
 
 /**
- * Splits lists of addresses. An unescaped plus in a query decodes to a space, so spaces are turned back into plus
- * signs.
+ * Splits comma-separated lists of addresses. Spaces inside an address are converted back to `+`, because URL query
+ * decoding turns `a+b@example.org` into `a b@example.org`.
  */
 function splitAddressLists(lists: readonly string[]): string[] {
   return lists.flatMap((list) => list.split(',')).map((address) => address.trim().replaceAll(' ', '+'))

@@ -37,8 +37,8 @@ export class EmailNotifier implements Notifier {
       const bytes = await composeMail(message, settings, isPlainText)
       const result = await runSmtpSession({ ...settings, to }, login, bytes, signal)
       const secrets = login === undefined ? [] : passwordEncodings(login)
-      // If the server rejects all recipients, the delivery fails. The exception is a retry after a partial delivery,
-      // because some recipients already have the message.
+      // The delivery normally fails if the server rejects all recipients. A retry after a partial delivery does not,
+      // because the other recipients already have the message.
       const refused = result.ok || pendingRecipients !== undefined ? result.rejectedRecipients : undefined
       if (refused === undefined)
         return classifySmtpFailure(result as SmtpFailure, { isPlainText, timeoutMs: settings.timeout, secrets })
@@ -100,7 +100,7 @@ async function runSmtpSession(
   let socket: Socket | undefined
   let session: SmtpSession | undefined
   try {
-    // Once the socket has connected, it must be passed to the SMTP library without another `await` in between.
+    // Do not add an `await` between the `connect` event and passing the socket to the SMTP library.
     socket = connect({ host: settings.host, port: settings.port })
     await once(socket, 'connect', { signal: abortSignal })
     progress.stage = 'greeting'

@@ -53,8 +53,8 @@ const URL_PARAMETER_ALIASES = {
   email: 'email',
 }
 /**
- * The ntfy options that are accepted in a short URL but have no effect. `delay` is deliberately rejected instead,
- * because alerts must not be delayed.
+ * The ntfy options that are accepted in a short URL but have no effect. `delay` is deliberately not listed. A URL that
+ * sets it is rejected, because alerts must not be delayed.
  */
 const IGNORED_URL_PARAMETERS = [
   'title',

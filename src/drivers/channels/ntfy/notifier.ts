@@ -183,9 +183,9 @@ function extractErrorText({ text }: HttpResponse, secrets: readonly string[]): s
 const MAX_ACTIONS = 3
 
 /**
- * According to ntfy's documentation, a message over 4096 bytes becomes an attachment, and the JSON body is limited to
- * twice that size. Text is measured after JSON encoding, so that escaped characters cannot use up the space needed for
- * the other fields. Titles have no documented limit, but some servers enforce one.
+ * The size limits for a message. According to ntfy's documentation, a message over 4096 bytes becomes an attachment,
+ * and the JSON body may be twice that size. Text is measured after JSON encoding, so that the other fields still fit if
+ * many characters are escaped. Titles have no documented limit, but some servers enforce one.
  */
 const LIMITS: TextLimits = {
   maxTitle: 250,
