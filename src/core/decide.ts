@@ -114,8 +114,8 @@ export function recordInput(draft: Draft, input: Input): void {
 }
 
 /**
- * Stores the latest cluster views and persists the size of each cluster. If the watchdog restarts while a standalone
- * node is down, the stored size shows that the node has no peers.
+ * Stores the latest status of each cluster and persists the cluster's size. After a watchdog restart, the stored size
+ * identifies a standalone node even if that node is down.
  */
 function recordClusterViews(draft: Draft, feeds: ClusterFeeds): void {
   const before = getClusterFeeds(draft.state).peers

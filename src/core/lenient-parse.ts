@@ -1,9 +1,13 @@
 import { isRecord } from './json.ts'
 
 /**
- * An object in an API response. The helpers in this file parse its fields leniently: numbers may be strings, booleans
- * may be 0, 1, "1" or true, and fields vary between versions. No schema is used, because a thousand rows are parsed
- * every few seconds, each field needs its own default, and a third of the responses do not match the API's own schema.
+ * An object in an API response. Its fields vary between versions, so the helpers in this file parse them leniently.
+ * Numbers may be strings, and booleans may be 0, 1, "1" or true.
+ *
+ * Rows are not validated against a schema, for three reasons:
+ * - A thousand rows are parsed every few seconds.
+ * - Each field needs its own default.
+ * - A third of the responses do not match the API's own schema.
  */
 export type Row = Readonly<Record<string, unknown>>
 

@@ -5,8 +5,9 @@ import type { HostPolicy } from '../state/policy.ts'
 export type RoundResult = 'up' | 'kernel-only' | 'silent' | 'unknown'
 
 /**
- * Combines one round of probe results for a host. The result is `kernel-only` if the kernel replies but the services do
- * not. The result is `silent` only if every probe that could prove the host alive ran correctly and got no reply.
+ * Combines one round of probe results for a host. Returns `kernel-only` if the kernel replies but the services do not.
+ * Returns `silent` only if all probes ran correctly and got no reply. Probes that cannot prove that the host is alive
+ * are ignored.
  */
 export function classifyRound(host: HostPolicy, results: readonly Evidence[]): RoundResult {
   let hasKernelReply = false

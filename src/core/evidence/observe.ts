@@ -141,8 +141,9 @@ function isSeenByPeersDespiteFailures(draft: Draft, { name, cluster }: HostPolic
 }
 
 /**
- * Reports whether a host has been failing its probes for `PEER_CONFLICT_TIMEOUT_MS` while the other nodes still list it
- * as a member. Corosync would have removed a dead node within that time, so the host's kernel must still be running.
+ * Reports whether the probes and the cluster have disagreed for `PEER_CONFLICT_TIMEOUT_MS`: the host fails its probes,
+ * but is still a cluster member. Corosync would have removed a dead node by then, so the host's kernel must still be
+ * running.
  */
 function hasPeerConflictTimedOut(draft: Draft, since: Instant | undefined): boolean {
   return since !== undefined && elapsedMs(since, draft.now) >= PEER_CONFLICT_TIMEOUT_MS
@@ -156,8 +157,8 @@ function computeVerdict(before: Verdict, roundResult: RoundResult, isDead: boole
 }
 
 /**
- * Returns when the host last replied to any probe, and when its services last replied. Both are the times at which the
- * probes were sent, because the host may have died before a delayed reply arrived.
+ * Returns the times of the host's last reply and of the last reply from its services. A reply is dated by when its
+ * probe was sent, because the host may have died while the reply was in transit.
  */
 function lastReplyTimes(
   results: readonly Evidence[],
@@ -258,8 +259,8 @@ export function observeReferences(draft: Draft, roundNumber: number, byHost: Evi
     referenceResults.length === 0 || (!hasReferences && referenceResults.length === 1 && !hasReply)
       ? undefined
       : hasReply
-  // If the probes themselves are broken, do not report a network failure, because `observeBrokenProbes` reports them.
-  // Power cycles are blocked in either case.
+  // Broken probes are not a network failure, and `observeBrokenProbes` reports them separately. Both conditions block
+  // power cycles.
   const isolationStart = couldProbe ? draft.now : undefined
   const isolatedSince = referencesAnswer === false ? (round.isolatedSince ?? isolationStart) : undefined
   if (isolatedSince !== undefined && round.isolatedSince === undefined) {
@@ -282,8 +283,8 @@ function listPossiblyRunningHosts(state: State): readonly HostPolicy[] {
 }
 
 /**
- * Emits one event for each broken probe type, regardless of how many hosts it affects. A probe is not reported as
- * broken just because the name of a monitored host does not resolve.
+ * Emits one event for each broken probe type, regardless of how many hosts it affects. Probes that fail because a
+ * monitored host's name does not resolve are ignored.
  */
 function observeBrokenProbes(draft: Draft, byHost: EvidenceByHost): void {
   const before = getRoundState(draft.state).brokenProbes

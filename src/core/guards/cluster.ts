@@ -9,21 +9,21 @@ import type { ClusterPeerStatus, UnreachableVotes } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
 import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
 
-/** The maximum age at which a node's report of the cluster status is still used. */
+/** A node's report of the cluster status is ignored once it is older than this. */
 export const MAX_CLUSTER_VIEW_AGE_MS = 60_000
 
 /**
- * The request purposes whose power cuts can disrupt a running cluster. The power failure plan (`ups`) is excluded,
- * because it only switches hosts that are confirmed to be off. A degraded cluster must not block the plan from starting
- * those hosts, since the cluster needs them to recover.
+ * The kinds of request that can disrupt a running cluster by cutting power. The power failure plan (`ups`) is excluded,
+ * because it only switches hosts that are confirmed to be off. The plan must be able to start those hosts even in a
+ * degraded cluster, which needs them to recover.
  */
 const DISRUPTIVE_PURPOSES: readonly RequestPurpose[] = ['recovery', 'update']
 
 /** Guards based on what the cluster's members report. They do not apply if Proxmox is not configured. */
 export const clusterGuards: readonly Guard[] = [
   { code: 'peers-unknown', purposes: ['recovery', 'update'], check: checkPeerReportsAvailable },
-  // The power failure plan may cut power without knowing the cluster's membership. The exception is a host that is not
-  // matched to a Proxmox node, because the watchdog cannot check whether other nodes still see that host.
+  // The power failure plan may cut power without knowing the cluster's membership. However, the host must be matched to
+  // a Proxmox node. Otherwise the watchdog cannot check whether other nodes still see the host.
   { code: 'peers-unknown', purposes: ['ups'], check: ({ state, host }) => getUnmatchedReason(state, host.name) },
   { code: 'peers-see-it', purposes: ['recovery', 'update', 'ups'], check: withPeerView(checkPeersSeeHost) },
   { code: 'split-brain-risk', purposes: DISRUPTIVE_PURPOSES, check: withPeerView((view) => view.viewsDisagree) },
@@ -82,9 +82,11 @@ export const clusterGuards: readonly Guard[] = [
 type ViewCheck = (view: ClusterPeerStatus, context: GuardContext) => string | undefined
 
 /**
- * The cluster information that is available for a host. `nobody` means that the host is not a node of a monitored
- * cluster. `alone` means that it is the only node, so only its own reports exist. `unheard` means that the reports of
- * the other nodes are missing or unreliable. `peers` means that their reports can be used.
+ * The cluster information that is available for a host:
+ * - `nobody`: the host is not a node of a monitored cluster.
+ * - `alone`: the host is the only node, so no other node can report on it.
+ * - `unheard`: the reports from the other nodes are missing or unreliable.
+ * - `peers`: the reports from the other nodes are usable.
  */
 type PeerViewSource =
   | { readonly kind: 'nobody' }
@@ -124,8 +126,8 @@ function findPeerView(context: GuardContext): PeerViewSource {
 }
 
 /**
- * Reports whether the host is the only node of its cluster. It uses the last reported cluster size, which is stored
- * across restarts. If no size was ever reported, it returns true if no other node is configured.
+ * Reports whether the host is the only node of its cluster, based on the last reported cluster size. That size is
+ * stored across restarts. If Proxmox has never reported a size, the number of configured nodes is used.
  */
 function isSingleNode({ state, host: { cluster } }: GuardContext): boolean {
   const size = getMeta(state).clusterSizes?.[cluster]

@@ -16,8 +16,8 @@ export type GuardContext = {
   /** Reports whether the given host is blocked by any guard other than the one for mass failures (`storm`). */
   readonly isBlockedByOtherGuard: (host: HostPolicy) => boolean
   /**
-   * The power operation that is rechecking the guards before it cuts power. The guards ignore this operation, so that
-   * it does not block itself.
+   * The power operation being checked, if there is one. The guards ignore it when they look for conflicting operations,
+   * so that it does not block itself.
    */
   readonly ownOperation?: PowerOperation
 }

@@ -15,8 +15,8 @@ export const operatorRequestGuards: readonly Guard[] = [
 ]
 
 /**
- * Blocks a power cut whose request has expired. The situation may have changed while the request was delayed by an
- * unreachable power device or by the watchdog being down.
+ * Blocks a power cut whose request has expired, because the situation may have changed since. A request can be delayed
+ * if the power device is unreachable or the watchdog is down.
  */
 function checkRequestAge({ state, ownOperation, now }: GuardContext): string | undefined {
   if (ownOperation === undefined) return undefined

@@ -16,8 +16,8 @@ import type { Guard, GuardContext } from './guard.ts'
 import { ALL_PURPOSES, RECOVERY_ONLY } from './guard.ts'
 
 /**
- * If a power operation has been unable to turn its outlets on for this long, it stops blocking the operations on other
- * power devices.
+ * A power operation is considered stuck if it cannot turn its outlets on for this long. A stuck operation does not
+ * block operations on other power devices.
  */
 export const OPERATION_STUCK_AFTER_MS = 900_000
 const DAY_MS = 86_400_000
@@ -115,7 +115,7 @@ function checkDeviceReachable({ state, host, ownOperation }: GuardContext): stri
 
 /**
  * Allows only one power operation at a time, with a pause between power cycles. Starting a host after a power failure
- * does not interrupt any running workload, so such a start skips the pause and may overlap with other starts.
+ * is an exception, because it interrupts no workload. It skips the pause, and several hosts may start at once.
  */
 function checkCycleInFlight({ state, now, host, ownOperation, purpose }: GuardContext): string | undefined {
   const isStart = purpose === 'ups' && activePowerOutage(state)?.hosts[host.name]?.offAt !== undefined

@@ -14,9 +14,10 @@ import { type Guard, type GuardContext, RECOVERY_ONLY } from './guard.ts'
 export const stormGuards: readonly Guard[] = [{ code: 'storm', purposes: RECOVERY_ONLY, check: checkMassFailure }]
 
 /**
- * Returns the hosts of a cluster that are down, hung or in an unknown state, or that missed the last probe round. It
- * excludes hosts that are off, shut down, locked out, or controlled by another feature such as maintenance. One missed
- * round is enough, because the hosts in a mass failure rarely reach the failure threshold in the same round.
+ * Returns the hosts of a cluster that are down, hung or in an unknown state. Hosts that missed just the last probe
+ * round are included too, because hosts in a mass failure rarely reach the failure threshold together.
+ *
+ * Hosts are excluded if they are off, shut down, locked out, or controlled by another feature such as maintenance.
  */
 export function unresponsiveHostNames(state: State, cluster: string): string[] {
   const names: string[] = []
@@ -98,7 +99,10 @@ function isCanary(context: GuardContext): boolean {
  */
 const canaryCache = new WeakMap<UnresponsiveHostLookup, Map<string, string | undefined>>()
 
-/** Returns the host to power-cycle as a test, if one is due: the first dead host that no other guard blocks. */
+/**
+ * Returns the host to power-cycle as a test during a mass failure, or undefined if no test is due. Picks the first dead
+ * host that is not blocked by another safety guard.
+ */
 function findStormCanary({
   state,
   now,

@@ -15,7 +15,7 @@ const MINUTE_MS = 60_000
 const ROUTINE_AGENT_POLL_MS = 5 * MINUTE_MS
 const MIN_MISSED_PINGS = 3
 /**
- * How long a guest agent may be unresponsive in an active VM before the agent is assumed to have stopped. Such a VM is
+ * If the guest agent of an active VM does not respond for this long, the agent is assumed to have stopped. The VM is
  * not considered hung.
  */
 const AGENT_STOPPED_AFTER_MS = 10 * MINUTE_MS
@@ -87,8 +87,8 @@ export function recordAgentPing(
 export type ProbeReplies = { readonly responded: readonly string[]; readonly unresponsive: readonly string[] }
 
 /**
- * Records the results of probing a VM's addresses. The VM is marked as failing its probes only if the addresses that
- * used to reply have all stopped replying. Other addresses are ignored, because a firewall may block probes to them.
+ * Records the results of probing a VM's addresses. The VM fails the check only if every address that replied before is
+ * now unresponsive. Addresses that did not reply before are ignored, because a firewall may be blocking the probes.
  */
 export function recordProbeReplies(
   { record, observations }: GuestMonitorState,

@@ -10,7 +10,7 @@ import type {
   WatchdogVerdict,
 } from '../state/features/guests.ts'
 
-/** Everything that could be read about one VM's watchdog. */
+/** The data collected to diagnose a VM's watchdog. */
 export type WatchdogFacts = {
   readonly settings: WatchdogSettings
   readonly sample: VmSample

@@ -24,7 +24,7 @@ export type GuestMonitorUpdate = GuestMonitorState & { readonly resetSource?: Re
  * classified as a probable watchdog reset.
  */
 export const RESET_EVIDENCE_WAIT_MS = 180_000
-/** The maximum delay between the first report of a watchdog expiry and its appearance in the journal. */
+/** Another source may report a watchdog expiry before the journal does. This is how far the journal may lag behind. */
 const JOURNAL_LAG_MS = 3_600_000
 const MAX_STORED_JOURNAL_LINES = 20
 
@@ -144,8 +144,8 @@ export function classifyUnexplainedRestart(
   const { restart, loggedResetAt, sample } = observations
   const next = { record, observations: { ...observations, restart: undefined } }
   if (restart === undefined || sample === undefined || device?.action !== 'reset') return next
-  // qmeventd logs watchdog expiries as well as resets. If it logged this reset, any expiry is counted from the journal,
-  // so there is no need to infer one here.
+  // If qmeventd logged this reset, it also logged any watchdog expiry that caused it. That expiry is counted when the
+  // journal is read, so do not count it here.
   if (loggedResetAt !== undefined && elapsedMs(loggedResetAt, restart.from) < RESET_EVIDENCE_WAIT_MS) return next
   if (tasks.some((task) => isTaskForGuest(task, sample.vmid) && RESTART_TASK_PATTERN.test(task.type))) return next
   return recordExpiry(next, 'balloon', now)

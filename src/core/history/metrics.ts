@@ -12,8 +12,8 @@ export type SeriesDefinition = {
   readonly name: string
   readonly unit: HistoryUnit
   /**
-   * Returns the value of a data point. When several nodes or guests are combined, their values are summed. If
-   * `readTotal` is defined, the result is divided by the sum of their totals.
+   * Extracts the value from a data point. The values of several nodes or guests are summed. If `readTotal` is defined,
+   * the series is a ratio: the sum of `value` divided by the sum of `readTotal`.
    */
   readonly value: (values: RrdPoint['values']) => number | undefined
   readonly readTotal?: (values: RrdPoint['values']) => number | undefined

@@ -10,8 +10,8 @@ export type HistorySeries = {
 export type SeriesSummary = { readonly min: number; readonly avg: number; readonly max: number }
 
 /**
- * Combines the data of one or more sources, such as the nodes of a cluster, into one time series. A source that has no
- * data at a given time is left out of the mean for that time.
+ * Combines the data of one or more sources, such as the nodes of a cluster, into one time series. Each sample is
+ * computed from the sources that have data at that time.
  */
 export function combineSeries(definition: SeriesDefinition, sources: readonly (readonly RrdPoint[])[]): HistorySeries {
   const sums = new Map<number, { value: number; total: number; hasSamples: boolean }>()

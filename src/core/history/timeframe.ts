@@ -1,7 +1,8 @@
 /**
- * The RRD timeframes that Proxmox keeps, each with the minimum number of seconds it covers, finest resolution first.
- * Resolutions are detected from the data rather than listed here, because they depend on the Proxmox version (for
- * `day`, 30 min up to version 8 and 1 min from version 9).
+ * The RRD timeframes that Proxmox keeps, finest resolution first. Each entry gives the minimum time span in seconds.
+ *
+ * Resolutions are detected from the data, because they depend on the Proxmox version. For example, `day` has a
+ * resolution of 30 min up to version 8, and 1 min from version 9.
  */
 export const TIMEFRAMES = [
   ['hour', 3_600],
@@ -19,8 +20,8 @@ export type Timeframe = (typeof TIMEFRAMES)[number][0]
 const TIMEFRAME_TOLERANCE_S = 60
 
 /**
- * Returns the timeframe with the finest resolution that goes back to `fromS`. If none goes back that far, returns the
- * longest timeframe with `coversRange` set to false.
+ * Returns the most detailed timeframe that includes `fromS`. If `fromS` is too old for all of them, returns the longest
+ * timeframe with `coversRange` set to false.
  */
 export function selectTimeframe(
   fromS: number,

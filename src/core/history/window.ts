@@ -12,8 +12,10 @@ const HOUR_MS = 60 * MINUTE_MS
 const DAY_MS = 24 * HOUR_MS
 
 /**
- * Converts the user's options to a time range: around `--at` (or that whole day), between `--from` and `--to`, or the
- * last hour by default. The range never extends into the future.
+ * Converts the user's options to a time range, which never extends into the future:
+ * - `--at` selects a range around that time, or the whole day if only a date is given.
+ * - `--from` and `--to` set the start and the end.
+ * - The default is the last hour.
  */
 export function parseTimeWindow(
   { at, from, to }: HistoryWindowOptions,

@@ -44,7 +44,7 @@ export function collectNewImageNotices(
     const { image, state, why } = result
     const previous = previousByImage.get(image)
     if (state !== 'missing' && why !== undefined) recordFailure(image, why, REGISTRY_FAILURE_THRESHOLD)
-    // A failure to look up newer versions is reported only for version tags, because tags such as `latest` are tracked
+    // Report a failed lookup of newer versions only if the tag is a version number. Tags such as `latest` are tracked
     // by their digest instead.
     else if (result.updatesUnknown !== undefined && /:v?\d[^/]*$/.test(image) && !image.includes('@'))
       recordFailure(`Updates for ${image}`, result.updatesUnknown, REGISTRY_FAILURE_THRESHOLD)
@@ -69,8 +69,8 @@ function imageChangeNotices(result: CheckedImage, previous: PreviousImageResult 
   const updates: string[] = []
   const newerTagsText = describeNewerTags(result)
   if (newerTagsText !== undefined && newerTagsText !== describeNewerTags(previous ?? {})) updates.push(newerTagsText)
-  // The first time an unpinned tag is checked, its digest is recorded but not reported as an update, because there is
-  // no way to know which digest is running.
+  // Do not report an update the first time that an unpinned tag is checked, because the digest of the running image is
+  // unknown. The current digest is only recorded.
   const isBehind = result.isPinOutdated ?? previous?.digest !== undefined
   if (isBehind && digest !== undefined && digest !== previous?.digest) updates.push(`Its tag now points to ${digest}.`)
   return updates.length === 0

@@ -1,7 +1,10 @@
 /**
- * The possible results of an image check. `missing` means that the registry does not have the image, or that the
- * reference is invalid. `unknown` means that the registry gave no clear response. A missing image is also reported as
- * `unknown` if it might never be pulled.
+ * The possible results of an image check:
+ * - `exists`: the registry has the image.
+ * - `missing`: the registry does not have the image, or the reference is invalid.
+ * - `unknown`: the registry gave no clear response.
+ *
+ * `missing` is downgraded to `unknown` if the image might never be pulled.
  */
 export const IMAGE_STATES = ['exists', 'missing', 'unknown'] as const
 

@@ -11,8 +11,8 @@ import type { ClusterModel } from '../cluster/model-types.ts'
 export const LRM_IDLE_MS = 640_000
 
 /**
- * If an HA local resource manager (LRM) has not written its status for this long, it cannot be holding the watchdog,
- * because its node would have been reset by now.
+ * The status of an HA local resource manager (LRM) is stale after this long without an update. A stale LRM cannot be
+ * holding the watchdog, because the watchdog would already have reset the node.
  */
 const STALE_LRM_S = 600
 

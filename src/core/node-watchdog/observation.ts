@@ -12,7 +12,7 @@ export type DisarmObservationInput = {
   readonly owners: DisarmObservation['owners']
 }
 
-/** Extracts from the cluster model the facts needed to arm or disarm one node. */
+/** Returns the parts of the cluster model that are needed to arm or disarm one node's watchdog. */
 export function buildDisarmObservation(
   model: ClusterModel | undefined,
   input: DisarmObservationInput,

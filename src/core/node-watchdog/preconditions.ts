@@ -89,8 +89,8 @@ export function checkMuxCanStop(node: string, facts: NodeWatchdogFacts): Hold<Di
 }
 
 /**
- * Refuses the disarm while an LRM without services still holds its watchdog, because the LRM's idle timeout cannot be
- * shortened.
+ * Builds the refusal for a cluster in which HA has no services left, but an LRM still holds its watchdog. The user has
+ * to wait, because the LRM's idle timeout cannot be shortened.
  */
 function buildWatchdogInUseRefusal(cluster: string, { nodesHoldingWatchdog }: DisarmObservation): Hold<DisarmRefusal> {
   const verbPhrase = nodesHoldingWatchdog.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'

@@ -8,8 +8,8 @@ import { addMs } from '../time.ts'
 const COMMAND_SEND_DEADLINE_MS = 5_000
 const DEFAULT_MAX_COMMAND_MS = 60_000
 /**
- * The device's auto-on timer runs this much longer than the off time, so that it never fires before the watchdog turns
- * the outlet on.
+ * The device's auto-on timer is set to the off time plus this margin. The margin keeps the timer from firing before the
+ * watchdog turns the outlet on.
  */
 export const AUTO_ON_TIMER_MARGIN_MS = 60_000
 

@@ -13,7 +13,7 @@ const FINAL_PROBE_PREFIX = 'last look: '
 
 /**
  * Returns the time limit for sending an OFF command, measured from the final probe or the operator's request. The
- * policy overrides the default only when the watchdog runs on an accelerated clock but the devices run in real time.
+ * override (`offLeavesWithinMs`) is only for running the watchdog on an accelerated clock against real-time devices.
  */
 function getOffCommandDeadlineMs({ state }: Draft): number {
   return state.policy.offLeavesWithinMs ?? OFF_COMMAND_SEND_DEADLINE_MS

@@ -14,8 +14,8 @@ import { applyProbeResults } from './final-probe.ts'
  */
 const MAX_REPLY_AFTER_POWER_OFF_MS = 10_000
 /**
- * If another host stops responding within this time after an outlet is turned off, the outlet is assumed to power that
- * host.
+ * Another host may stop responding shortly after an outlet is turned off. If that happens within this time, the outlet
+ * is assumed to power that host.
  */
 const OTHER_HOST_FAILURE_WINDOW_MS = 60_000
 
@@ -93,9 +93,9 @@ function recordOtherHostProbe(
 }
 
 /**
- * Reports whether the host `name` may have fenced itself because it lost quorum when the operation's target went down.
- * With HA, such a node resets itself about a minute later. Recovery cuts the target's power at about the same time, so
- * the reset can look like the result of switching the wrong outlet.
+ * Reports whether the host `name` may have fenced itself. With HA, a node that loses quorum when the operation's target
+ * goes down resets itself about a minute later. Recovery cuts the target's power at about the same time, so it can look
+ * as if the wrong outlet was switched.
  */
 function mayHaveFencedItself({ state }: Draft, { target, purpose }: PowerOperation, name: string): boolean {
   const view = getClusterFeeds(state).peers[findHostPolicy(state, target)?.cluster ?? '']

@@ -43,9 +43,9 @@ function endOffPeriod(draft: Draft, operation: PowerOperation): void {
 }
 
 /**
- * Returns the time at which the off period of a power cycle ends. It normally uses the monotonic clock. If the
- * watchdog's machine has rebooted since power was cut, it uses the wall clock instead. The wall clock may be wrong, so
- * the result is then capped at `holdMs` after the start of this process.
+ * Returns the time at which the off period of a power cycle ends, normally on the monotonic clock. If the watchdog's
+ * machine has rebooted since power was cut, the wall clock is used instead. Because the wall clock may be wrong, the
+ * period ends at most `holdMs` after this process started.
  */
 export function offPeriodEnd(draft: Draft, operation: PowerOperation): Instant {
   const allOffAt = operation.allOffAt ?? draft.now

@@ -233,7 +233,8 @@ export function tryFallbackDevice(draft: Draft, operation: PowerOperation, reaso
   const level =
     host === undefined ? undefined : firstUsableDeviceLevel(draft.state, host, operation.level + 1, operation.purpose)
   const refs = level === undefined ? undefined : host?.levels[level]
-  // A recovery test never uses a fallback device, because it has checked only the outlets of the primary device.
+  // Do not fall back during a recovery test. The test's safety checks covered the outlets of the primary device, but
+  // not those of a fallback device.
   if (request === undefined || level === undefined || refs === undefined || isRecoveryTestPowerCut(operation))
     return false
   draft.put('operations', operation.id, undefined)

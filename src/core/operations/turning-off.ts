@@ -145,7 +145,8 @@ export function recordPowerOffConfirmed(draft: Draft, operation: PowerOperation,
   updateOutletProgress(draft, operation.id, index, {
     step: 'off',
     offConfirmedAt: draft.now,
-    // An earlier OFF command may still take effect, so the outlet cannot be verified as on before this time.
+    // A delayed OFF command may still take effect until this time. Until then, a reading of "on" does not prove that
+    // power is restored.
     offMayLandUntil: addMs(draft.now, getSlowestCommandMs(draft, operation.outlets[index] as OutletProgress)),
     nextAt: undefined,
     attempts: 0,

@@ -206,8 +206,8 @@ function finishOperation(draft: Draft, operation: PowerOperation): void {
 
 /**
  * Returns the host's outage record, updated with the outlets that recovery has power-cycled. If the host comes back,
- * those outlets are known to power it. Only a completed recovery power cycle proves this, so other operations record no
- * outlets.
+ * that proves that these outlets power it. No outlets are recorded if the operation was aborted or was not a recovery
+ * power cycle.
  */
 function outageWithCycledOutlets(draft: Draft, operation: PowerOperation): Pick<HostRecord, 'outage'> {
   const { target, purpose, kind, aborted, outlets } = operation
@@ -226,7 +226,7 @@ function poweredOnAt({ outlets }: PowerOperation): Instant | undefined {
   return outlets[0]?.onSentAt
 }
 
-/** Returns an upper bound on when a device's auto-on timer fires. It is used if the actual time is unknown. */
+/** Returns the latest time at which a device's auto-on timer could fire. Use it if the exact time is unknown. */
 function latestTimerExpiry(draft: Draft, operation: PowerOperation): Instant {
   return addMs(draft.now, operation.holdMs + 2 * AUTO_ON_TIMER_MARGIN_MS)
 }

@@ -23,8 +23,8 @@ import { refuseOperatorRequest, respondToOperator, unknownHostMessage } from './
 type SwitchOrder = Extract<OperatorRequest, { order: 'switch' }>
 
 /**
- * How long the outlet stays off when an operator verifies it with a power cycle. This only has to cover the two probes
- * that show which host went down.
+ * How long an outlet stays off when an operator verifies which host it powers. This is just long enough for the two
+ * probes that detect which host went down.
  */
 export const VERIFICATION_OFF_TIME_MS = 30_000
 
@@ -140,8 +140,8 @@ function isTurnedOffByWatchdog({ state }: Draft, target: string): boolean {
  * Reports whether a host is down although its outlets are on, so that an ON command would have no effect. Returns false
  * if in doubt.
  *
- * Outlet readings from before the host stopped responding are ignored, because the outlet may have been turned off
- * since. They are accepted if the host is known to have shut down cleanly.
+ * An outlet reading must be newer than the host's last reply, because the host may be down due to the outlet being
+ * turned off. Older readings are accepted if the host is known to have shut down cleanly.
  */
 function isPoweredButDown(draft: Draft, host: HostPolicy): boolean {
   const { state, now } = draft

@@ -15,8 +15,10 @@ export type LeadershipStatus = {
 }
 
 /**
- * Decides what a non-leader does about an outlet that it turned off earlier and recorded in a breadcrumb file. The
- * return value `pay` means "turn the outlet on if it is off".
+ * Decides how a non-leader handles an outlet that it turned off earlier and recorded in a breadcrumb file:
+ * - `wait`: do nothing yet.
+ * - `pay`: turn the outlet on if it is off.
+ * - `forget`: discard the breadcrumb without switching the outlet.
  */
 export function decideBreadcrumbAction(
   state: State,
@@ -31,8 +33,8 @@ export function decideBreadcrumbAction(
     outlets.some(({ ref, offCommittedAt }) => outletKey(ref) === key && offCommittedAt !== undefined),
   )
   if (operation === undefined) {
-    // The leader has no record of the OFF command, so it assumes that a user turned the outlet off and leaves it off.
-    // This instance must therefore restore power if the watchdog may have turned the outlet off.
+    // The leader has no record of the OFF command. It assumes that a user turned the outlet off, and will not turn it
+    // back on. So restore power here, unless the outlet is known to have been turned off by a user.
     const mayBeOffByWatchdog = leadership.offMayBeInFlight || getMeta(state).forcedDryRun !== undefined
     return outlet?.manuallyOffSince === undefined || mayBeOffByWatchdog ? 'pay' : 'forget'
   }

@@ -64,9 +64,9 @@ export function buildSharedVerdicts(
 }
 
 /**
- * Returns the host state to share with the other instances. A host whose kernel replies but whose services do not is
- * shared as `wedged` immediately, because one reply proves that it is alive. The local state changes to `wedged` only
- * after several probe rounds.
+ * Returns the host state to share with the other instances. If only the host's kernel replies, the shared state becomes
+ * `wedged` immediately, because one reply proves that the host is alive. The local state becomes `wedged` only after
+ * several probe rounds.
  */
 function toSharedVerdict({ verdict, wedgedRounds }: LiveHostState): LiveHostState['verdict'] {
   return wedgedRounds > 0 && verdict !== 'up' ? 'wedged' : verdict

@@ -39,8 +39,8 @@ export type HeadRecord = {
   readonly whole: boolean
   readonly by: string
   /**
-   * When the current leader took over, on the clock that the instances share. `pairMs` is the time of this write on the
-   * same clock.
+   * The time at which the current leader took over. Both this field and `pairMs` (the time of this write) use the clock
+   * that the instances share.
    */
   readonly sinceMs: number
   readonly pairMs: number

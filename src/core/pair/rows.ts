@@ -78,9 +78,9 @@ export function sharedRows(state: State): RowsByEtcdKey {
 }
 
 /**
- * Returns the changes that make the replicated rows in `state` match `entries`, and the keys of any unreadable rows.
- * Local rows are replaced, not merged. Skips rows that are unchanged since `previousEntries`, and collections that this
- * version does not know.
+ * Returns the changes that make the replicated rows in `state` match `entries`. Also returns the keys of any unreadable
+ * rows. A row from etcd replaces the local copy rather than being merged with it. Rows are skipped if they are
+ * unchanged since `previousEntries`, or if this version does not know their collection.
  */
 export function diffAgainstEtcdRows(
   state: State,
@@ -106,8 +106,9 @@ export function diffAgainstEtcdRows(
  * Returns the write priority of a row; lower values are written first. The order matters because a leader may die
  * between two transactions.
  *
- * The `meta` row comes first, because it reserves IDs. Power operations come last. This ensures that a power cycle is
- * counted before it begins, and that the host's boot deadline is stored before it ends.
+ * The `meta` row comes first, because it reserves IDs. Power operations come last, so that related rows are already
+ * stored. For example, the cycle count is stored before a power cycle begins, and the host's boot deadline before the
+ * cycle ends.
  */
 function getWritePriority(path: string): number {
   if (path.startsWith(rowKey('meta', ''))) return 0

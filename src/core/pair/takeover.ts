@@ -72,8 +72,8 @@ function discardReading(draft: Draft, { ref }: OutletProgress): void {
 }
 
 /**
- * Extends the deadlines by which pending OFF commands may still take effect. The former leader may still be running, so
- * it may yet send the last command that it committed to etcd.
+ * Allows more time for pending OFF commands to take effect. The former leader may still be running, and may yet send
+ * the last command that it committed to etcd.
  */
 export function extendOffCommandDeadlines(draft: Draft): void {
   const sendDeadlineMs = draft.state.policy.offLeavesWithinMs ?? OFF_COMMAND_SEND_DEADLINE_MS

@@ -9,7 +9,7 @@ export type CephPrediction = {
   readonly pools?: readonly string[]
 }
 
-/** Reports whether a Ceph health check indicates a daemon that is down or missing data replicas. */
+/** Reports whether a Ceph health check means that a daemon is down or that data replicas are missing. */
 export function isCephDegradedCheck(check: string): boolean {
   return /^(?:OSD_DOWN|OSD_HOST_DOWN|MON_DOWN|PG_DEGRADED|PG_AVAILABILITY)\b/.test(check)
 }

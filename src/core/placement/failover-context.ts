@@ -91,8 +91,8 @@ export function occupiesNode(guest: GuestModel): boolean {
  * Reports whether HA's basic scheduler counts a guest towards the load of its node.
  *
  * Since pve-ha-manager 5.1.2, the scheduler also counts running guests that HA does not manage. The API does not expose
- * that version. The new behaviour is therefore assumed if HA reports whether it is armed, which was added a few days
- * later in 5.1.3.
+ * the package version, so check whether HA reports its armed state instead. That field was added in 5.1.3, a few days
+ * later.
  */
 function countsAsLoad(guest: GuestModel, { ha }: ClusterModel): boolean {
   if (isManagedByHa(guest)) return occupiesNode(guest)
