@@ -20,8 +20,8 @@ export type AlertPolicy = {
   readonly expireAfterMs: number
   readonly quietHours?: QuietHours
   /**
-   * How long the secondary watchdog waits for the primary to deliver an alert that both of them relay. It is 0 on the
-   * primary, and undefined if there is only one watchdog.
+   * How long the secondary watchdog delays a relayed alert, so that the primary can deliver it first. The value is 0 on
+   * the primary, and undefined if there is only one watchdog.
    */
   readonly relayWaitMs?: number
   /** The names of the built-in alerts that are disabled. */

@@ -20,7 +20,9 @@ export type WatchdogMuxJournalState = {
   readonly fence?: NonNullable<LiveJournalWarnings['fence']>
 }
 
-/** Derives the watchdog state from the journal lines of one boot, in order. Lines may be missing in the middle. */
+/**
+ * Derives the watchdog state from the journal of one boot. `lines` must be in chronological order, but may have gaps.
+ */
 export function parseWatchdogMuxJournal(node: string, lines: readonly string[]): WatchdogMuxJournalState {
   let mux: WatchdogMuxJournalState['mux'] = 'unknown'
   let driver: string | undefined

@@ -50,9 +50,11 @@ export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFact
 type NodeRef = { readonly cluster: string; readonly node: string }
 
 /**
- * Returns the finding for a node that has its watchdog device open while HA is not active on it. If the cluster has HA
- * services, HA will use the device again. Otherwise the open device is an unnecessary risk, although it is the Proxmox
- * default. `hasClient` refers to the HA manager, the only possible watchdog-mux client on such a node.
+ * Returns the finding for a node whose watchdog device is open although HA is not active on that node. If the cluster
+ * has HA services, HA will use the device again. Otherwise the open device is an unnecessary risk, although it is the
+ * Proxmox default.
+ *
+ * `hasClient` is true if the HA manager is connected to watchdog-mux. Such a node can have no other client.
  */
 function openWatchdogDeviceFinding(
   facts: NodeFacts,

@@ -29,9 +29,8 @@ export function hasWatchdogMuxClient(facts: NodeFacts): boolean | undefined {
   if (inside !== undefined) return inside.marker && (inside.units['watchdog-mux']?.pid ?? 0) > 0
   if (lrm?.watchdog === 'active' || lrm?.state === 'active') return true
   if (journal !== undefined && (journal.lrm === 'active' || journal.crm === 'active')) return true
-  // The HA manager also connects to watchdog-mux while HA has services, but old versions do not report that connection.
-  // On the manager's node, the result is therefore unknown unless the journal shows that the manager closed its
-  // watchdog.
+  // The HA manager also connects to watchdog-mux while HA has services. Old versions do not report that connection. On
+  // the manager's node, return false only if the journal shows that the manager closed its watchdog.
   return hasLrmReleasedWatchdog(facts) && (!master || journal?.crm === 'closed') ? false : undefined
 }
 

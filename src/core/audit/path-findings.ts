@@ -83,8 +83,8 @@ function dependencyFindings(path: AlertingPath, owners: ReadonlyMap<string, Addr
     if (kind === 'power-device') return [createFinding('power-device-on-cluster', sentence, REMEDIES[kind], scope)]
     if (kind === 'gateway') return [createFinding('gateway-on-cluster', sentence, REMEDIES[kind], scope)]
     if (kind !== 'name-server') return [createFinding('channel-on-cluster', sentence, REMEDIES[kind], scope)]
-    // The finding is only informational if another name server is outside the cluster, because names then still
-    // resolve, although more slowly.
+    // Lower the severity to `info` if there is also a name server outside the cluster. Name resolution then survives a
+    // cluster outage, although it is slower.
     const hasExternalNameServer =
       nameServerCount > hostedDependencies.filter((candidate) => candidate.relied.kind === 'name-server').length
     return [

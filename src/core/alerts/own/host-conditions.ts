@@ -33,8 +33,8 @@ const hostRecordChanged: ChangeDetector = (before, after, host) => before.hosts[
 const healthChanged: ChangeDetector = (before, after, host) =>
   before.liveHosts[host] !== after.liveHosts[host] || powerControlChanged(before, after, host)
 /**
- * Returns a change detector like `healthChanged` that ignores health changes as long as the host's verdict (such as
- * `down`) equals `verdict`.
+ * Returns a change detector like `healthChanged`. While the host has the given verdict (such as `down`), the detector
+ * ignores health changes.
  */
 const healthChangedUnlessVerdict =
   (verdict: LiveHostState['verdict']): ChangeDetector =>
@@ -120,8 +120,8 @@ export const hostConditions: Record<HostAlertName, Condition> = {
   ProxmoxMaxPowerCycles: {
     hasInputChanged: (before, after, host) =>
       hostRecordChanged(before, after, host) || powerControlChanged(before, after, host),
-    // Keep firing until the host's lockout (a ban on further power cycles) is cleared. A single probe reply does not
-    // prove that the host is healthy.
+    // Keep firing until the lockout that blocks further power cycles is cleared. A single probe reply does not prove
+    // that the host is healthy.
     evaluate: createHostEvaluator((context, host) =>
       context.state.hosts[host.name]?.lockout === undefined ? 'over' : 'holds',
     ),

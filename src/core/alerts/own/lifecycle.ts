@@ -22,8 +22,8 @@ const FLAP_COOLDOWN_MS = 600_000
 export type AlertTransitions = { readonly fired: AlertUpdate[]; readonly ended: AlertUpdate[] }
 
 /**
- * Creates a pending alert, unless the alert is disabled, pending or firing. The alert fires once its condition has been
- * true for `forMs`, which may be zero.
+ * Creates a pending alert, which fires once its condition has been true for `forMs` (possibly zero). Does nothing if
+ * the alert is disabled, already pending or already firing.
  */
 export function openAlert(context: AlertContext, name: ConditionAlertName, subject: string): void {
   const key = `${name}/${subject}`
@@ -113,8 +113,8 @@ function canSkipEvaluation(
 }
 
 /**
- * Adjusts a pending alert when its condition becomes true again. `since` is moved forward so that the gap does not
- * count toward `forMs`. An intermittent failure thus fires the alert only once its failing periods add up to `forMs`.
+ * Resumes the timer of a pending alert whose condition is true again. It moves `since` forward by the time that the
+ * condition was false. An intermittent failure thus fires the alert once its failing periods add up to `forMs`.
  */
 function resumePendingTimer(context: AlertContext, record: AlertRecord): AlertRecord {
   const { overSince, ...rest } = record

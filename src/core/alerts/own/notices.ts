@@ -60,7 +60,7 @@ const NOTICE_BY_EVENT_CODE: Partial<Record<EventCode, NoticeName>> = {
 }
 
 /**
- * Returns the notices (one-time notifications) that result from the current input. They include notices that explain
+ * Returns the notices (one-time notifications) for the input that the core is processing. Some of these notices explain
  * why an outlet was switched.
  */
 export function collectNotices(context: AlertContext): AlertUpdate[] | undefined {

@@ -97,8 +97,8 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
 }
 
 /**
- * Reports whether an operation turns the power off and on again. After the stored state is lost, a cycle may be resumed
- * from a breadcrumb file. Such a cycle only turns the power on, so the result is false.
+ * Reports whether an operation turns the power off and on again. Returns false for a cycle that was resumed from a
+ * breadcrumb file after the stored state was lost. Such a cycle only turns the power on.
  */
 export function isFullPowerCycle({ kind, request }: PowerOperation): boolean {
   return kind === 'cycle' && !request.id.startsWith('breadcrumb:')
@@ -135,7 +135,10 @@ function describeRequester({ state }: AlertContext, operation: PowerOperation): 
   return `, at the request of ${state.requests[operation.request.id]?.by ?? operation.purpose}`
 }
 
-/** Returns the message of the event that ended the target's power operation, if it ended in this decision. */
+/**
+ * Returns the message that describes how the target's power operation ended. Returns undefined unless the operation
+ * ended while the current input was processed.
+ */
 function operationEndMessage({ draft }: AlertContext, target: string): string | undefined {
   return draft.events.findLast(({ host, code }) => host === target && OPERATION_END_EVENTS.includes(code))?.sentence
 }

@@ -29,7 +29,7 @@ export function updateBuiltInAlerts(draft: Draft, before: State, input: Input): 
   for (const event of draft.events) applyEvent(context, event)
   if (isFreshStart) openAllApplicableAlerts(context)
   else openNewAlerts(context)
-  // Collect the timeline notes first, so that they are also added to alerts that resolve in this decision.
+  // Collect the timeline notes before advancing the alerts, so that alerts that are about to resolve also get notes.
   const records = listAlertRecords(draft.state.alerts)
   const notes = buildTimelineNotes(context, records)
   const transitions = advanceAllAlerts(context, records)
@@ -62,8 +62,8 @@ function clearPreviousProcessAlerts(context: AlertContext): void {
     if (isOrphan) clearAlert(context, 'ProxmoxOutletNotOn', subject, '')
     if (isTakeover) continue
     if (name === 'WatchdogConfigurationRefused' || name === 'WatchdogHttpUnavailable') clearAlert(context, name, '', '')
-    // Clear the alerts about running multiple instances. They would otherwise never resolve if `pair` was removed from
-    // the configuration.
+    // Clear the alerts about multi-instance operation. Otherwise, removing `pair` from the configuration would leave
+    // them firing forever.
     const pairAlert = MULTI_INSTANCE_ALERTS.find((alertName) => alertName === name)
     if (pairAlert !== undefined)
       clearAlert(context, pairAlert, subject, 'The problem has not recurred since the watchdog was restarted.')
@@ -120,7 +120,7 @@ const EVENTS_WITH_OWN_ALERT: ReadonlySet<EventCode> = new Set<EventCode>([
   'identity-mismatch',
 ])
 
-/** Turns events into timeline notes if their host or device has an active alert. */
+/** Creates a timeline note for each event whose host or device has a pending or firing alert. */
 function buildTimelineNotes({ draft }: AlertContext, records: readonly AlertRecord[]): AlertNote[] | undefined {
   if (draft.events.length === 0 || records.length === 0) return undefined
   let alerting: AlertingSubjects | undefined

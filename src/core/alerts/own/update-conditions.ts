@@ -13,8 +13,8 @@ export const rollingUpdateConditions = {
 }
 
 /**
- * Builds a condition that is true while the active rolling update is paused and satisfies `predicate`. For a test run,
- * `summary` is called with the run's display name.
+ * Builds a condition that is true while the active rolling update is paused and satisfies `predicate`. If the update is
+ * a recovery test, `summary` receives the test's display name.
  */
 function pausedUpdateCondition(
   summary: (testName?: string) => string,

@@ -27,8 +27,8 @@ const upsChanged: Condition['hasInputChanged'] = (before, after) =>
   before.upsUnits !== after.upsUnits || before.liveUps !== after.liveUps
 const outagesChanged: Condition['hasInputChanged'] = (before, after) => before.powerOutages !== after.powerOutages
 /**
- * Re-evaluates a condition only when a cluster changes. Evaluating the power failure plan is too expensive to do on
- * every UPS poll.
+ * Detects changes to the cluster data that the power failure plan uses. UPS changes are ignored, because the plan is
+ * too expensive to evaluate on every UPS poll.
  */
 const powerSitesChanged: Condition['hasInputChanged'] = (before, after) => before.powerSites !== after.powerSites
 
@@ -108,7 +108,7 @@ export const upsConditions: Record<PowerAlertName, Condition> = {
     hasInputChanged: powerSitesChanged,
     evaluate: createUpsEvaluator((context, unit) => {
       const { state, now } = context
-      // While the UPS is on battery, the power failure plan itself takes the remaining runtime into account.
+      // Do not evaluate the alert on battery power. The power failure plan already accounts for the remaining runtime.
       if (getPowerSource(state, unit, now) !== 'mains' || !hasFreshStatus(state, unit, now)) return 'unsure'
       return describeRuntimeShortfall(state, unit.name) === undefined ? 'over' : 'holds'
     }),

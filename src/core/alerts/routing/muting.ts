@@ -10,9 +10,10 @@ const DEAD_HOST_RULE_BASE = {
 }
 
 /**
- * While a host is dead, these rules inhibit the alerts about its guests and services, whichever label names the host.
- * Alerts about the host's power are not inhibited, because they report the progress of the recovery. Silencing the dead
- * host's alert lifts the inhibition for cluster alerts (`Pve*`) only.
+ * While a host is dead, these rules inhibit the alerts about its guests and services. The host's name may be in the
+ * `host`, `node`, `instance` or `hostname` label. Alerts about the host's power are not inhibited, because they report
+ * the progress of the recovery. If the dead host's alert is silenced, it stops inhibiting cluster alerts (`Pve*`) but
+ * still inhibits the others.
  */
 export const DEAD_HOST_INHIBITIONS: readonly InhibitionPolicy[] = [
   { ...DEAD_HOST_RULE_BASE, target: ['alertname!~"Proxmox.*|Outlet.*|PowerDevice.*|Watchdog.*|Pve.*"'] },
@@ -70,9 +71,12 @@ export function describeMuteCause(cause: MuteCause): string {
 }
 
 /**
- * Returns the events that may be sent for an incident. A muted incident sends nothing unless a notification was already
- * sent for it. In that case, it can still send updates and its resolution. A silenced incident sends its resolution as
- * an update, which only edits the existing messages.
+ * Returns the events that may be sent for an incident:
+ * - If the incident is not muted, all events are sent.
+ * - If it is muted and users were never notified of it, no events are sent.
+ * - If it is muted and users were notified earlier, only updates and the resolution are sent.
+ *
+ * The resolution of a silenced incident is sent as an update, which edits the existing messages.
  */
 export function notifiableEvents(
   incident: Incident | NewIncident,
@@ -121,9 +125,8 @@ type MatchableAlert = { readonly labels: Labels; readonly severity: AlertSeverit
 const SEPARATOR = '\u0000'
 
 /**
- * Returns the keys used to match an alert with the alerts that it inhibits. It inhibits any alert whose
- * `inhibitionTargetKeys` include one of these keys. Lookups by key take constant time, even with thousands of source
- * alerts.
+ * Returns the keys under which an inhibiting alert is indexed. Alert A inhibits alert B if one of A's keys is among B's
+ * `inhibitionTargetKeys`. Lookups by key take constant time, even with thousands of inhibiting alerts.
  */
 export function inhibitionSourceKeys(routing: Routing, alert: MatchableAlert): readonly string[] {
   const labels = getMatchLabels(alert)

@@ -19,9 +19,9 @@ export type Inhibition = {
 type RoutableAlert = { readonly labels: Labels; readonly severity: AlertSeverity }
 
 /**
- * Parses the matchers of a policy. Configuration validation rejects invalid matchers. If an invalid matcher appears
- * anyway, its route matches everything and its inhibition rule is ignored, because too many alerts are better than
- * none.
+ * Parses the matchers of a policy. They should all be valid, because the configuration has been validated. As a
+ * fallback, a route with an invalid matcher matches everything, and an inhibition rule with one is ignored. This errs
+ * on the side of sending too many alerts.
  */
 export function compileRouting(policy: AlertPolicy): Routing {
   return {

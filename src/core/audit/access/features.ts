@@ -21,8 +21,10 @@ export type ProxmoxFeature = (typeof PROXMOX_FEATURES)[number]
 type Feature = { readonly means: string; readonly needs: readonly RequiredPrivilege[] }
 
 /**
- * The privileges that each feature needs, taken from the `permissions` of each API call in Proxmox VE 7.4, 8.4 and 9.2
- * (PVE/API2 in pve-manager, qemu-server and pve-ha-manager). An unknown privilege makes the whole `pveum` command fail.
+ * The privileges that each feature needs. They are taken from the `permissions` of each API call in Proxmox VE 7.4, 8.4
+ * and 9.2 (PVE/API2 in pve-manager, qemu-server and pve-ha-manager).
+ *
+ * Some entries are limited to certain versions, because `pveum` rejects a command that names an unknown privilege.
  * Version 9.0 removed VM.Monitor and added VM.GuestAgent.* and VM.Replicate (pve-access-control, PVE/AccessControl.pm).
  */
 export const FEATURES: Readonly<Record<ProxmoxFeature, Feature>> = {

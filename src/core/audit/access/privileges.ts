@@ -59,8 +59,9 @@ const DANGEROUS_PRIVILEGE =
   /^(?:Permissions\.Modify|User\.Modify|Realm\.|Group\.|Sys\.(?:Modify|Console|PowerMgmt|Incoming|AccessNetwork)|VM\.(?:Allocate|Clone|Config|Console|Migrate|PowerMgmt|Snapshot|Backup|Replicate|Monitor|GuestAgent\.(?:File|Unrestricted))|Datastore\.Allocate|Pool\.Allocate|SDN\.Allocate|Mapping\.Modify)/
 
 /**
- * The privileges that docs/automated-patching-guide.md grants for snapshots, rollbacks and listing backups. No
- * configuration key enables patching, so a token that can take snapshots is assumed to need these privileges.
+ * The privileges for snapshots, rollbacks and listing backups, as granted in docs/automated-patching-guide.md. The
+ * configuration does not show whether patching is used. The audit therefore assumes that a token needs these privileges
+ * if `isPatchingToken` returns true.
  */
 const PATCHING_PRIVILEGES: readonly RequiredPrivilege[] = [
   { path: '/vms', anyOf: ['VM.Snapshot', 'VM.PowerMgmt', 'VM.Backup'], below: true },

@@ -22,9 +22,10 @@ export type ProxmoxRole = {
 
 /**
  * Returns shell commands that create or update the user, token and roles. The roles grant only what the features need.
- * `pveum role add` fails if the role exists and `role modify` fails if it does not, so both are used. The user and the
- * token get the same roles, because a privilege-separated token is limited to its user's privileges. The token's secret
- * is shown only once.
+ *
+ * The commands try `pveum role add` first, and fall back to `pveum role modify` if the role exists. The user and the
+ * token get the same roles, because a privilege-separated token is limited to its user's privileges. Proxmox shows the
+ * token's secret only once, when the token is created.
  */
 export function buildRoleCommands(request: RoleRequest): readonly string[] {
   const { user, token, major } = request

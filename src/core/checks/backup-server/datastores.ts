@@ -24,7 +24,7 @@ export const DATASTORE_AUDIT_PRIVILEGE = { path: '/datastore', anyOf: ['Datastor
  * list does not prove that none exist.
  */
 export function* hasPrivilege(path: string, privilege: string): ReadSteps<boolean> {
-  // The response maps each privilege to whether it propagates to subpaths. Only a propagating privilege is accepted.
+  // In the response, a privilege has the value true if it propagates to subpaths. Require that it does.
   return asRow(asRow(yield* get('/access/permissions', { path }))?.[path])?.[privilege] === true
 }
 

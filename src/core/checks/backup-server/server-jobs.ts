@@ -192,8 +192,8 @@ export const serverJobs: BackupServerCheck = {
             subject: jobSubject(job),
             sentence: `${jobTitle(job)} on ${context.source} was due at ${formatTimestamp(job.dueS ?? 0)}, but ${job.isRunning ? 'its previous run has not finished' : job.last === undefined ? 'it has never completed' : 'it has not run'}.`,
           })),
-      // After the watchdog restarts, a garbage collection that has never run appears to be on time. The alert therefore
-      // resolves only if the job has run or is no longer scheduled.
+      // After the watchdog restarts, a garbage collection that has never run appears to be on time. To avoid resolving
+      // the alert by mistake, also require that the job has run or is no longer scheduled.
       isKnown: createResolutionPredicate(
         (job, context) => !isLate(job, context) && (job.last !== undefined || job.dueS === undefined),
       ),

@@ -21,23 +21,23 @@ export type GuestSnapshots = {
   readonly newestS?: number
   readonly count: number
   /**
-   * Set if at least one job backs the guest up to this storage. `gapS` is the longest gap between runs; if there are
-   * several jobs, the most frequent one is used. `sinceS` is when the watchdog first saw the guest in one of the jobs.
+   * Set if at least one job backs up the guest to this storage. `gapS` is the longest gap between runs of the most
+   * frequent of these jobs. `sinceS` is when the watchdog first saw the guest in one of them.
    */
   readonly expectedSchedule?: {
     readonly gapS: number
     readonly sinceS: number
     /**
-     * True if the guest was added to the job after the watchdog first read this storage. In that case, the job did not
-     * make any snapshot older than `sinceS`.
+     * True if the guest was added to the job after the watchdog first read this storage. If so, snapshots older than
+     * `sinceS` were not created by this job.
      */
     readonly isNew: boolean
   }
   /** The start time of the last backup that Proxmox VE reported as successful. */
   readonly lastReportedBackupS?: number
   /**
-   * The result of listing the guest's snapshots, or undefined if they have not been listed yet. `version` identifies
-   * the state of the backup group when it was listed.
+   * The result of listing the guest's snapshots, or undefined if they have not been listed yet. `version` is used to
+   * detect an outdated listing. It changes when the backup group changes or a verify job finishes.
    */
   readonly listing?: {
     readonly atS: number
@@ -81,8 +81,8 @@ export const snapshots: Reading<Snapshots> = {
   name: 'snapshots',
   description: 'the snapshots',
   scope: 'source',
-  // Poll every minute, so that a cluster's snapshots are read as soon as the cluster becomes readable. At other times,
-  // the reading sends requests only every GROUP_POLL_INTERVAL_S.
+  // The interval is short so that snapshots are read soon after a cluster becomes readable. Most polls return the
+  // previous value, because requests are normally sent only every GROUP_POLL_INTERVAL_S.
   intervalMs: MINUTE,
   requiredPrivileges: [DATASTORE_AUDIT_PRIVILEGE],
   *read({ previous, now, clusters, server = { host: '' } }) {
@@ -217,8 +217,8 @@ const SNAPSHOT_OVERDUE_THRESHOLD: Threshold = {
 }
 
 /**
- * The allowance for clock differences when comparing a snapshot's timestamp with the start of its backup task. Normally
- * the timestamp is slightly later than the start of the task.
+ * How much earlier than its backup task a snapshot may be timestamped, to allow for clock skew. Normally a snapshot's
+ * timestamp is slightly later than the start of the task.
  */
 const CLOCK_TOLERANCE_S = 300
 
@@ -247,7 +247,7 @@ function findMissingSnapshotProblem(
   return atS - fromS > limitS ? `${statusText}, although the guest is scheduled to be backed up there.` : undefined
 }
 
-/** Reports whether enough has been read to identify the guest's newest finished snapshot, if it has one. */
+/** Reports whether the guest's newest finished snapshot is known, or the guest is known to have none. */
 const isNewestSnapshotKnown = ({ count, newestS, listing }: GuestSnapshots) =>
   count === 0 || newestS !== undefined || listing !== undefined
 

@@ -57,7 +57,8 @@ export const backupDuration: Check = {
         context.model.trusted && context.model.sections.tasks?.fresh === true
           ? context.model.nodes.flatMap(({ name }) => findLongBackup(context, name))
           : [],
-      // The running tasks of an offline node are not listed, although they may still run.
+      // Keep the alert open while the node is offline. Its tasks are not listed then, but the backup may still be
+      // running.
       isKnown: ({ model }, subject) =>
         model.trusted &&
         model.sections.tasks?.fresh === true &&

@@ -16,8 +16,8 @@ import { backupHistory, formatNodeTime, getBackupIndex, mayBeSameStorage } from 
 /** How long to keep reporting a failed backup that no job will retry, such as a manual backup. */
 const MANUAL_BACKUP_ALERT_TTL_S = 86_400
 /**
- * How long to keep reporting an aborted backup job that missed no guests. A later run on the same node resolves the
- * alert sooner.
+ * How long to keep reporting an aborted backup job if no guest missed a backup because of it. The alert resolves sooner
+ * if a later run on the same node completes.
  */
 const ABORTED_JOB_ALERT_TTL_S = 8 * 86_400
 const BACKUP_LOOKBACK_S = 25 * 3600
@@ -101,9 +101,9 @@ function listAbortedJobs(context: ClusterContext): readonly BackupRun[] {
 }
 
 /**
- * Reports whether `backups` may be missing a failure because a node's task history has not been read yet. This can
- * happen after the watchdog restarts. For example, the recent tasks show a successful backup to one storage, but an
- * older backup to another storage failed.
+ * Reports whether a failed backup may be missing from `backups`. This can happen after the watchdog restarts, until the
+ * task history of each node has been read. For example, the recent tasks may show a successful backup to storage A, but
+ * not an older failure on storage B.
  */
 function mayHaveUnreadFailure(
   backups: readonly Pick<GuestBackup, 'ok' | 'storage'>[],
@@ -117,9 +117,7 @@ function mayHaveUnreadFailure(
 
 const UNREAD_LOG_REASON = 'The watchdog has not yet fetched the log for a more recent backup.'
 
-/**
- * Reports a failed backup for the affected guest, or for the node if the job failed before it reached all its guests.
- */
+/** Fires for a guest whose backup failed. If a job aborted before processing all its guests, it fires for the node. */
 const backupFailedAlert: CheckAlert = {
   severity: 'warning',
   subjectKind: 'guest-or-node',
@@ -150,8 +148,8 @@ const backupFailedAlert: CheckAlert = {
   isKnown(context, subject) {
     const { model } = context
     if (!model.trusted || model.sections.tasks?.fresh !== true || hasUnreadBackupLog(model.tasks)) return false
-    // Proxmox lists only recent tasks, so a failed task eventually drops off the list. That alone must not resolve the
-    // alert, unless the guest or node was removed.
+    // Proxmox lists only recent tasks, so a failed task eventually drops off the list. A missing task therefore does
+    // not prove that the problem is fixed. The alert does resolve if the guest or node was removed.
     const { runs, byGuest } = getBackupIndex(context)
     if (!subject.includes('/')) {
       const nodeRuns = runs.filter(({ node }) => node === subject)

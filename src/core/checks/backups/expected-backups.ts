@@ -19,7 +19,7 @@ export const BACKUP_OVERDUE_THRESHOLD: Threshold = {
 
 /**
  * How early a run may start and still be treated as the scheduled run. This allows for a one-hour change in the UTC
- * offset since the run. It does not apply to jobs that run at least hourly.
+ * offset, such as a daylight saving change. Jobs that run at least hourly have no such tolerance.
  */
 const EARLY_START_TOLERANCE_S = 3_900
 /**
@@ -41,9 +41,7 @@ export type ExpectedBackup = {
   readonly guest: GuestModel
   readonly state: 'ok' | 'running' | 'waiting' | 'failed' | 'overdue' | 'skipped' | 'unknown'
   readonly lastGood?: GuestBackup
-  /**
-   * Details of the missed backup. They are set even while a backup task is running that may still back up the guest.
-   */
+  /** Details of the missed backup. They are set even if a running backup task may still back up the guest. */
   readonly missDetails?: MissedBackupDetails
   /** Why the state is unknown. Omitted if another alert already reports the reason. */
   readonly unknownReason?: string
@@ -57,7 +55,7 @@ export type MissedBackupDetails = {
   /** Set if the watchdog caused `nodeAtDueTime` to be down when the run was due. Describes what the watchdog did. */
   readonly watchdogCause?: string
   readonly nodeAtDueTime: string
-  /** True while the watchdog's own action is the only reason why the backup is missing. */
+  /** True if the backup is missing only because the watchdog caused the node to be down. */
   readonly isCausedByWatchdog: boolean
   readonly suppressedBy?: string
 }
@@ -133,8 +131,8 @@ export const listExpectedBackups = memoizeByIdentity((context: ClusterContext): 
       if (!canEvaluate || history === undefined) return withState('unknown')
       if (slot === undefined) return withState('waiting')
 
-      // Editing a job makes its guests appear newly added. Ignore this if an overdue alert is already firing, so that
-      // the edit does not resolve the alert.
+      // Editing a job makes its guests appear newly added. If an overdue alert is already firing, ignore when the guest
+      // was added, so that the edit does not resolve the alert.
       const isFiring = firingSubjects.has(`${job.id}/${node}`) || firingSubjects.has(guest.id)
       const seenS = sinceS?.[vmid] ?? nowS
       const memberSinceS = Math.max(seenS === membership.firstS || isFiring ? 0 : seenS, guest.createdS ?? 0)

@@ -24,9 +24,11 @@ export function listEnabledJobs({ backups }: ClusterModel): readonly BackupJob[]
 }
 
 /**
- * Returns the guests that a job is known to back up, excluding templates. The token may be unable to see a guest's
- * pool. A pool job includes such a guest if `isInPool` returns true. It also includes the guest if Proxmox reports it
- * as being in some job and no other job could cover it.
+ * Returns the guests that a job is known to back up, excluding templates.
+ *
+ * The token may be unable to see a guest's pool. Such a guest is assigned to a pool job in two cases:
+ * - `isInPool` returns true.
+ * - Proxmox does not list the guest as lacking a backup job, and no other job could cover it.
  */
 export function listJobGuests(model: ClusterModel, job: BackupJob, isInPool?: (guest: GuestModel) => boolean) {
   const otherJobs = model.backups?.value.jobs.filter((other) => other !== job) ?? []

@@ -6,8 +6,8 @@ const DAY_S = 24 * HOUR_S
 const DEFAULT_SCHEDULE = '*/15'
 
 /**
- * Estimates the longest gap in seconds between two runs of a Proxmox calendar event, to decide when a job is overdue.
- * Unrecognized schedules count as daily.
+ * Estimates the longest gap between two runs of a schedule (a Proxmox calendar event), in seconds. The result is used
+ * to decide when a job is overdue. Unrecognized schedules are treated as daily.
  */
 export function scheduleIntervalS(schedule = DEFAULT_SCHEDULE): number {
   const normalized = schedule.trim().toLowerCase()

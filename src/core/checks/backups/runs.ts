@@ -20,8 +20,8 @@ export type BackupHistory = {
 
 const TASKS_PATH = '/nodes/{node}/tasks'
 /**
- * A limit high enough to list every task. Proxmox keeps only two index files of 50 kB (pve-common,
- * PVE/RESTEnvironment.pm).
+ * A `limit` parameter that is high enough to list all of a node's tasks. Proxmox keeps the task history in only two
+ * index files of 50 kB (pve-common, PVE/RESTEnvironment.pm).
  */
 const FULL_TASK_LIST_LIMIT = 5_000
 /** If a node lists at least this many tasks, log rotation may have removed older ones. */
@@ -135,10 +135,7 @@ export type BackupIndex = {
   readonly byGuest: ReadonlyMap<number, readonly GuestBackup[]>
 }
 
-/**
- * Caches the most recently built backup index, keyed by its newest task, because the tasks rarely change between
- * evaluations.
- */
+/** Caches the last backup index, because the tasks rarely change between evaluations. The key is the newest task. */
 const getIndexCache = memoizeByIdentity((_newest: Task): { index?: BackupIndex } => ({}))
 
 export const getBackupIndex = memoizeByIdentity((context: ClusterContext): BackupIndex => {

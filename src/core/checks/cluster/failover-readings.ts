@@ -67,8 +67,8 @@ function parseStorageBackend({ type, server, portal, monhost, pool, 'fs-name': f
 }
 
 // Without SDN.Audit and Mapping.Audit, `bridgesReading` and `mappingsReading` return incomplete data but do not fail.
-// These privileges are omitted from `requiredPrivileges`, because a token that lacks a required privilege is not
-// allowed to run a rolling update.
+// These privileges are deliberately omitted from `requiredPrivileges`. Listing them would block rolling updates for
+// tokens that lack them.
 
 const bridgesReading: Reading<readonly string[]> = {
   name: 'bridges',
@@ -85,8 +85,8 @@ const bridgesReading: Reading<readonly string[]> = {
 }
 
 /**
- * How often the resource mapping and Ceph readings run. The interval is short so that they soon notice when the cluster
- * uses these features. If nothing has changed, they send requests only every REFRESH_INTERVAL_MS.
+ * The poll interval of the resource mapping and Ceph readings. It is short so that they quickly detect when the cluster
+ * starts using these features. If nothing has changed, they send requests only every REFRESH_INTERVAL_MS.
  */
 const OPTIONAL_FEATURE_POLL_MS = 2 * MINUTE
 const isRecent = (at: Instant, now: Instant) => elapsedMs(at, now) < REFRESH_INTERVAL_MS

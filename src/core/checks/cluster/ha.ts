@@ -12,8 +12,8 @@ import {
 } from '../frame/subjects.ts'
 
 /**
- * The known service states of the HA manager (PVE::HA::Manager). If a service is in any other state, the service state
- * metric includes that state too.
+ * The known service states of the HA manager (PVE::HA::Manager). The service state metric has one series for each of
+ * them. A service in an unlisted state gets an extra series for that state.
  */
 const SERVICE_STATES = [
   ...['started', 'stopped', 'request_stop', 'request_start', 'request_start_balance', 'fence', 'recovery'],

@@ -31,8 +31,9 @@ const nodeJoinedAlert: CheckAlert = {
   summary: (subjectName) => `${subjectName} is missing from the configuration`,
   findProblems(context) {
     const { members, endpoints, withoutHost, withoutEndpoint } = compareWithConfiguration(context)
-    // If a node has an endpoint but no host entry, assume that the host entry was omitted on purpose. If no node has a
-    // host entry and there is only one endpoint, assume that the other nodes were omitted on purpose too.
+    // Report only nodes that have neither an endpoint nor a host entry, because a host entry may be omitted on purpose.
+    // Report nothing if there is only one endpoint and no node has a host entry. Such a minimal configuration is
+    // assumed to be intentional.
     const hasHosts = withoutHost.length < members.length
     const missing = hasHosts || endpoints.length > 1 ? withoutEndpoint.filter((node) => withoutHost.includes(node)) : []
     const effect = hasHosts
@@ -43,8 +44,8 @@ const nodeJoinedAlert: CheckAlert = {
       sentence: `${node} is a member of cluster ${context.source}, but ${effect}.`,
     }))
   },
-  // An endpoint's node name is unknown until the endpoint responds, so such an endpoint could belong to this node. Keep
-  // the alert open until all endpoints have responded or the node has a host entry.
+  // An endpoint that has not responded yet has no known node name, so it could belong to this node. Keep the alert open
+  // until all endpoints have responded or the node has a host entry.
   isKnown(context, node) {
     const { endpoints, withoutHost } = compareWithConfiguration(context)
     return (
@@ -76,8 +77,9 @@ const nodeLeftAlert: CheckAlert = {
     const { members, endpoints, withoutHost, spareHosts } = compareWithConfiguration(context)
     const isMember = (node: string | undefined) => members.some(({ name }) => name === node)
     const spareEndpoints = endpoints.filter(({ node }) => !isMember(node))
-    // A host assigned to this cluster is not necessarily a node. It is treated as a former node if it was once seen as
-    // a member, or if it has an endpoint that cannot belong to any current member.
+    // A configured host that is not a cluster member may never have been one. Treat it as a former node in two cases:
+    // - It was seen as a member earlier.
+    // - An endpoint points at it and is not matched to a member, and every member already has its own host entry.
     const seen = [
       ...(context.evidence.knownNodeHosts ?? []),
       ...context.open('PveNodeLeft').map(({ subject }) => subject),

@@ -17,8 +17,8 @@ import { isDataCurrent } from './evaluate.ts'
 import type { Reading } from './reading.ts'
 
 /**
- * The API failures that persist until an operator fixes them. If one of them prevents a section of the cluster model
- * from being read, the PveApiUnreadable alert reports it.
+ * The API failures that persist until an operator fixes them. The PveApiUnreadable alert fires if one of these failures
+ * makes a section of the cluster model unreadable.
  */
 export const PERSISTENT_FAILURES: ReadonlySet<ApiFailure> = new Set([
   'unauthorized',
@@ -138,8 +138,8 @@ export function createBlindSpotCheck(kind: SourceKind, checks: readonly AnyCheck
     ...new Set(getBlindSpots(context).flatMap((spot) => spot.forbiddenReading ?? [])),
   ]
   /**
-   * Reports whether every reading either has current data or failed because of a missing privilege. It is used to keep
-   * an alert open after a restart until all readings have been polled again.
+   * Reports whether every reading either has current data or failed because of a missing privilege. After a restart,
+   * open alerts do not resolve until this returns true.
    */
   const hasTriedAll = (context: CheckContext, subject: string) =>
     checks.every((check) => {

@@ -102,7 +102,10 @@ export type CheckAlert<Context = ClusterContext> = {
   readonly everyTime?: boolean
   /** Suppresses new alerts while the power failure plan shuts the cluster down and starts it again. */
   readonly expectedInPowerFailure?: boolean
-  /** Replaces the generated Prometheus rule with one that also works when only prometheus-pve-exporter is scraped. */
+  /**
+   * A Prometheus rule to use instead of the generated one. It also works for users who scrape only
+   * prometheus-pve-exporter.
+   */
   readonly exporterRule?: {
     readonly expr: string
     readonly forMs: number

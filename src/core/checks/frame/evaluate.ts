@@ -134,8 +134,8 @@ export type OccurrenceIds = Readonly<Record<string, string>>
 export type Observations = { readonly findings: readonly AlertObservation[]; readonly occurrenceIds: OccurrenceIds }
 
 /**
- * Returns the alerts whose conditions are true now, and the open alerts whose conditions are known to be false. Alerts
- * that cannot be evaluated because their data is stale are omitted, so their state does not change.
+ * Converts check results to alert observations. The result contains each current problem, and each open alert whose
+ * problem is confirmed to be gone. Alerts with stale data are omitted, so their state does not change.
  */
 export function toAlertObservations(
   { context, alerts }: SourceCheckResults,
@@ -169,8 +169,8 @@ function findingToObservations(
   previousEpisode: string | undefined,
 ): AlertObservation[] {
   if (suppressedBy !== undefined) {
-    // Suppression clears only a pending alert. An alert that is already firing is left unchanged, because it began
-    // before the reason to suppress it arose.
+    // Suppression clears a pending alert. A firing alert is left unchanged, because its problem began before the
+    // suppression did.
     return open === undefined || open.firing ? [] : [{ name, subject, holds: false, sentence: suppressedBy }]
   }
   const activeObservation: AlertObservation = { name, subject, holds: true, sentence, ...(labels && { labels }) }

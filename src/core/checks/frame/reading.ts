@@ -30,7 +30,8 @@ export function* get(path: string, params?: ReadRequest['params']): ReadSteps<un
 }
 
 /**
- * Like `get`, but returns a failure to the caller. A request that hangs or is aborted still fails the whole reading.
+ * Like `get`, but lets the caller handle a failed request. A request that hangs or is aborted still fails the whole
+ * reading.
  */
 export function* tryGet(path: string, params?: ReadRequest['params']): ReadSteps<ReadResponse> {
   return yield { path, params, isOptional: true }

@@ -61,8 +61,8 @@ export function findingsPerNode(
 export const findNodeByName = ({ nodes }: ClusterModel, name: string) => nodes.find((node) => node.name === name)
 
 /**
- * Builds an `isKnown` function that returns true if a node has recently reported the given field, or has been removed
- * from the cluster.
+ * Builds an `isKnown` function for a node alert. The function returns true if the node has recently reported `field`,
+ * or has been removed from the cluster.
  */
 export function createFreshnessPredicate(field: 'updates' | 'certificates'): NonNullable<CheckAlert['isKnown']> {
   return ({ model }, subject) => {

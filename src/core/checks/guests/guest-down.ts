@@ -110,8 +110,8 @@ function suppressionReason(
 const TRANSITIONAL_HA_STATES = new Set(['migrate', 'relocate', 'recovery', 'fence', 'request_stop'])
 
 /**
- * Fires for a guest that has had the `maintenance` tag for a day. Every tagged guest is a finding, and `forMs` provides
- * the delay, so the time of tagging need not be stored.
+ * Fires for a guest that has had the `maintenance` tag for a day. `findProblems` returns every tagged guest, and
+ * `forMs` delays the alert. This avoids having to store when the tag was added.
  */
 const staleMaintenanceTagAlert: CheckAlert = {
   severity: 'warning',
