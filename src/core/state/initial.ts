@@ -50,8 +50,8 @@ export function getMeta(state: State): Meta {
 }
 
 /**
- * Returns the configured mode, unless dry-run mode has been forced because the stored state was lost or may be
- * incomplete.
+ * Returns the mode in effect. This is normally the configured mode, but dry-run mode is forced if the stored state was
+ * lost or may be incomplete.
  */
 export function getEffectiveMode(state: State): 'dry-run' | 'act' {
   return getMeta(state).forcedDryRun === undefined ? state.policy.mode : 'dry-run'

@@ -64,8 +64,8 @@ export type HostPolicy = {
    */
   readonly node?: string
   /**
-   * The host's probes, such as `icmp` or `https:8006`. `proves` specifies whether a reply shows that the host's kernel
-   * or its userland is alive.
+   * The host's probes, such as `icmp` or `https:8006`. `proves` is the part of the host that must be working for the
+   * probe to get a reply.
    */
   readonly channels: readonly { readonly name: string; readonly proves: 'kernel' | 'userland' | 'none' }[]
   /**
@@ -82,7 +82,7 @@ export type HostPolicy = {
    * unless network rescue is enabled for the host.
    */
   readonly rescueWaitMs?: number
-  /** This field and the next two hold the host's own settings, or the defaults if the host does not override them. */
+  /** `offHoldMs`, `bootGraceMs` and `onWedged` can be set per host. If they are not set, they hold the defaults. */
   readonly offHoldMs: number
   readonly bootGraceMs: number
   readonly onWedged: 'alert' | 'cycle'

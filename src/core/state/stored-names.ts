@@ -86,8 +86,10 @@ type FieldPath<T> = T extends readonly (infer Item)[]
 
 /**
  * The field renames at one nesting level of a row. `swaps` maps each name in the code to its stored name, and vice
- * versa. For example, a stored `legs` is loaded as `outlets`, and an unknown stored `outlets` is loaded as `legs`. The
- * unknown field is therefore preserved and is not mistaken for the renamed one.
+ * versa.
+ *
+ * For example, the stored field `legs` is loaded as `outlets`. If the stored row also has an unknown field named
+ * `outlets`, that field is loaded as `legs`. This preserves the unknown field and avoids a name collision.
  */
 type Renames = { readonly swaps: Map<string, string>; readonly children: Map<string, Renames> }
 
@@ -136,8 +138,8 @@ export function toStoredCollection(collection: string): string {
 }
 
 /**
- * Converts a stored collection name to the name used in the code. The two names are swapped, so an unknown stored
- * collection cannot collide with a renamed one.
+ * Converts a stored collection name to the name used in the code. The mapping works in both directions, so that an
+ * unknown stored collection cannot collide with a renamed collection.
  */
 export function fromStoredCollection(storedName: string): string {
   return COLLECTION_RENAMES.get(storedName) ?? storedName

@@ -88,14 +88,14 @@ export type Outage = {
   readonly wouldCycles: number
   readonly wouldCycleAt?: Instant
   readonly recoveredAt?: Instant
-  /** The time of the last relapse, in which the host recovered and then went down again during this outage. */
+  /** The last time during this outage that the host went down again after recovering. */
   readonly relapsedAt?: Instant
   readonly limitReported?: boolean
-  /** The outlets of the last completed power cycle. */
+  /** The outlets that were switched in the last completed power cycle. */
   readonly cycledBy?: readonly string[]
   /** The time at which the last power cycle turned the outlets on. */
   readonly onAt?: Instant
-  /** The detection time of the host's most recent failure, from its last reply until it was declared down. */
+  /** How long it took to detect the host's most recent failure, from its last reply until it was declared down. */
   readonly noticeMs?: number
 }
 
@@ -247,8 +247,8 @@ export type ProbeRoundState = {
   readonly round: number
   readonly at: Instant
   /**
-   * The start time of this process. Anything recorded by an earlier process must be older, even if the wall clock has
-   * been set back.
+   * The start time of this process. Timestamps from an earlier boot are treated as no later than this, even if the wall
+   * clock has been set back.
    */
   readonly startedAt: Instant
   readonly graceFrom: Instant
@@ -291,7 +291,7 @@ export type ClusterFeeds = {
  * belong to the cluster are omitted.
  */
 export type ClusterPeerStatus = {
-  /** The time at which this view of the cluster was read from a reliable node. */
+  /** The time at which this status was read from a reliable node. */
   readonly at: Instant
   readonly quorate: boolean
   /** The hosts that are nodes of the cluster, whether online or offline. */
@@ -306,8 +306,8 @@ export type ClusterPeerStatus = {
    */
   readonly unmatched?: Readonly<Record<string, string>>
   /**
-   * The node that runs the watchdog's own guest. It is set only if that node matches no configured host and `unmatched`
-   * is not empty. Any of the unmatched hosts could then be this node.
+   * The node on which the watchdog's own guest runs. It is set only if that node matches no configured host and
+   * `unmatched` is not empty. In that case, the watchdog could be running on any of the unmatched hosts.
    */
   readonly ownNodeWithoutHost?: string
   /** The hosts that are cluster members, according to the nodes that have quorum. */
@@ -331,8 +331,7 @@ export type ClusterPeerStatus = {
   readonly cleanStops: Readonly<Record<string, { readonly kind: 'rebooting' | 'shut-down'; readonly at: Instant }>>
   readonly inMaintenance: readonly string[]
   /**
-   * The hosts that run the watchdog in a guest. Such a guest is recognized by having one of the watchdog's own
-   * addresses.
+   * The hosts that run the watchdog in a guest. The guest is identified by comparing its addresses with the watchdog's.
    */
   readonly watchdogHosts: readonly string[]
   /**
@@ -356,8 +355,8 @@ export type PeerReports = {
   /** The nodes that saw the host as a member at their last poll. */
   readonly seenBy: readonly string[]
   /**
-   * The votes of the unreachable nodes and the QDevice, or undefined if they are not known yet. If no reporting node
-   * has quorum, the unreachable side may have quorum instead.
+   * The votes of the unreachable nodes and the QDevice, or undefined if they are not known yet. After a network
+   * partition, the unreachable nodes may have quorum even though the reporting nodes do not.
    */
   readonly elsewhere?: UnreachableVotes
 }
@@ -436,8 +435,8 @@ export type DevicePoll =
 /** An input to the core. */
 export type Input =
   /**
-   * The process has started. `unreadBreadcrumbs` is set if there are too many breadcrumb files (records of outlets that
-   * were turned off) to read at start-up. Its `lastId` is the highest operation ID among those files.
+   * The process has started. `unreadBreadcrumbs` is set if there are too many breadcrumb files to read at start-up.
+   * These files record the outlets that were turned off. `lastId` is the highest operation ID in the unread files.
    */
   | {
       readonly kind: 'started'
@@ -471,7 +470,8 @@ export type Input =
   | { readonly kind: 'action-result'; readonly action: string; readonly result: ActionResult }
   | { readonly kind: 'update-order'; readonly order: UpdateOrder }
   /**
-   * An observation for a rolling update. `run` and `turn` identify the state of the update when the observation began.
+   * Host and cluster data that was collected for a rolling update. `run` and `turn` are the update's ID and change
+   * counter from when the collection began. They are used to discard stale data.
    */
   | {
       readonly kind: 'update-observation'
@@ -593,11 +593,11 @@ export type Takeover = {
 export type MultiInstanceInput = {
   readonly kind: 'pair'
   readonly pair: Omit<MultiInstanceStatus, 'aloneSince'>
-  /** The changes that make the local rows equal to those in etcd. */
+  /** The changes that synchronize the local state with etcd. */
   readonly rows?: readonly Change[]
   readonly takeover?: Takeover
   /**
-   * Set if the stored state may be incomplete, and holds the reason. Automatic switching is then suspended until an
+   * The reason why the stored state may be incomplete. If this is set, automatic power switching is suspended until an
    * operator resumes it.
    */
   readonly uncertaintyReason?: string

@@ -12,9 +12,9 @@ export type UpsPolicy = {
   readonly guestDownMs: number
   /** After this time, a node is shut down even if its guests are still running. */
   readonly guestDeadlineMs: number
-  /** The assumed duration of a node's shutdown, until it has been measured. */
+  /** The estimated time that a node takes to shut down. It is used until the actual time has been measured. */
   readonly nodeDownMs: number
-  /** A node that is not off after this time is reported, and the plan continues without it. */
+  /** The timeout for a node's shutdown. When it expires, the watchdog reports the node and continues with the plan. */
   readonly nodeDeadlineMs: number
   /** The maximum time to wait for Proxmox HA to release the nodes' fencing watchdogs. */
   readonly haDeadlineMs: number
@@ -29,7 +29,7 @@ export type UpsPolicy = {
    * retried.
    */
   readonly bootPatienceMs: number
-  /** How long the outlet stays off when it is power-cycled to start a host that is already down. */
+  /** How long an outlet stays off when the watchdog power-cycles it to start a host. */
   readonly outletHoldMs: number
 }
 
@@ -37,11 +37,11 @@ export type UpsUnitPolicy = {
   readonly name: string
   /** The UPS is treated as not responding after this long without a reply, like DEADTIME in upsmon. */
   readonly deadMs: number
-  /** The capacity of the UPS, used if it does not report one. */
+  /** The configured capacity of the UPS. It is used if the UPS does not report its capacity. */
   readonly nominalWatts?: number
 }
 
-/** A host that is powered by one UPS or by several. */
+/** The power failure settings of a host that is connected to one or more UPSes. */
 export type UpsHostPolicy = {
   readonly host: string
   readonly units: readonly string[]
@@ -50,7 +50,7 @@ export type UpsHostPolicy = {
    * battery. With `all`, every UPS must be on battery.
    */
   readonly onBatteryWhen: 'any' | 'all'
-  /** The shutdown methods, in order. An empty list means that the host cannot be shut down, which is reported. */
+  /** The shutdown methods, in order. If the list is empty, the watchdog reports that it cannot shut the host down. */
   readonly shutdownBy: readonly ('api' | 'ssh')[]
   /** The start methods, which are tried in order until the host responds. */
   readonly startBy: readonly ('firmware' | 'wake' | 'outlet')[]
@@ -62,7 +62,7 @@ export type UpsHostPolicy = {
 
 export type StagePolicy = {
   readonly name: string
-  /** This field and the next two are the stage's triggers. The stage begins as soon as any one of them is met. */
+  /** The stage begins as soon as `afterMs`, `chargeBelowPercent` or `runtimeBelowMs` is reached. */
   readonly afterMs?: number
   readonly chargeBelowPercent?: number
   readonly runtimeBelowMs?: number

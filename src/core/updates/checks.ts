@@ -26,10 +26,7 @@ export function powerFailureBlocker(state: State, now: Instant): Hold | undefine
   return listActiveHolds(state, 'update', {}, now, ['battery'])[0]
 }
 
-/**
- * Returns the cluster conditions that block an update. They are rechecked before every action that takes the host
- * further out of service.
- */
+/** Returns the cluster conditions that block an update. They are checked again before every disruptive action. */
 export function clusterBlockers(state: State, context: HostContext, now: Instant): Hold[] {
   const { clusterState, node } = context
   const { uncertaintyReason, ha, tasks } = clusterState

@@ -149,7 +149,7 @@ function listMissingPrivileges(
 ): string[] {
   if (permissions === undefined) return []
   const major = oldestMajorVersion(nodes.map(({ version }) => version))
-  // Without read privileges, the API hides guests, so a host that is full of guests would look empty.
+  // Require the read privileges too. Without them, the API omits guests, and a host would wrongly appear to be empty.
   return (['views', 'host-updates', ...(hasCeph ? (['ceph-flags'] as const) : [])] as const)
     .flatMap((feature) => findMissingPrivileges(feature, permissions, major))
     .map(({ privilege, path }) => `${privilege} on ${path}`)

@@ -12,8 +12,8 @@ import { getClusterFeeds } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 
 /**
- * The maximum age of an observation whose cluster data is still used. An observation only gets this old if the process
- * was stalled or the Proxmox API is too slow.
+ * Cluster data that is older than this is ignored. Data normally gets this old only if the process was stalled or the
+ * Proxmox API is too slow.
  */
 export const MAX_OBSERVATION_AGE_MS = 2 * 60_000
 

@@ -4,7 +4,10 @@ import type { ClusterStateForUpdate, NodeForUpdate, UpdateObservation } from '..
 import { HOST_STEPS } from '../state/features/updates.ts'
 import type { UpdateRunEditor } from './run-editor.ts'
 
-/** The tolerance for comparing uptimes, because nodes report each other's uptime with different delays. */
+/**
+ * A node is treated as rebooted if its uptime drops by more than this. Smaller drops are ignored, because nodes report
+ * each other's uptime with different delays.
+ */
 const UPTIME_TOLERANCE_S = 30
 
 /**
@@ -28,7 +31,7 @@ export function watchOtherNodes(editor: UpdateRunEditor, observation: UpdateObse
     editor.setHost({ uptimes: Object.fromEntries(otherNodes.map(({ node, uptimeS }) => [node, uptimeS])) })
   const hasRebooted = ({ node, uptimeS }: NodeForUpdate) =>
     uptimeS > 0 && uptimeS + UPTIME_TOLERANCE_S < (uptimes?.[node] ?? 0)
-  // An aborted update must finish its cleanup even if another node is offline. That node raises a separate alert.
+  // An aborted update must finish its cleanup even if another node is offline. A separate alert covers that node.
   const isAborted = editor.run.abortedBy !== undefined
   const lostNodes = otherNodes.filter((node) => hasRebooted(node) || (!node.online && !isAborted))
   if (lostNodes.length === 0) return

@@ -63,8 +63,8 @@ export function placeGuests(policy: UpdatesPolicy, context: HostContext, willReb
       const reason = unmovableReason ?? formatList(otherNodes.map((other) => `${other.node} ${findRejection(other)}`))
       const placement = placeUnmovableGuest(policy, context, guest, reason, willReboot)
       placementByGuest.set(guest, placement)
-      // A node that is out of service may have room for the guest once it is back. While there is such a node, the lack
-      // of a migration target is treated as temporary.
+      // If another node is out of service, treat the lack of a migration target as temporary. That node may have room
+      // for the guest once it is back in service.
       const lasting = unmovableReason !== undefined || otherNodes.every(acceptsGuests)
       if (placement.handling === 'blocked')
         objections.push({ code: 'guest-unmovable', sentence: placement.sentence, lasting })

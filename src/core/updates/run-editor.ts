@@ -21,13 +21,15 @@ import type { Instant } from '../time.ts'
 
 export const MAX_ATTEMPTS = 3
 /**
- * The time to wait for the effect of an action to become visible. Proxmox updates its status, and HA processes
- * commands, in ten-second cycles, and a change takes up to two cycles.
+ * How long to wait for an action's effect to appear in the cluster status. Proxmox status updates and HA commands are
+ * both processed every ten seconds. A change can take two of these intervals.
  */
 export const ACTION_SETTLE_MS = 30_000
 const BRIEF_WAIT_MS = 5 * 60_000
 const ACTION_TIMEOUT_MS = 10 * 60_000
-/** No deadline expires for this long after the watchdog starts, so that it can first observe the cluster. */
+/**
+ * Deadlines are not enforced for this long after the watchdog starts, so that it has time to read the cluster's state.
+ */
 const STARTUP_GRACE_MS = 2 * 60_000
 
 /** Edits the active rolling update during one decision. Every change is written to the draft state immediately. */
@@ -112,9 +114,10 @@ export class UpdateRunEditor {
   }
 
   /**
-   * Records the result of the outlet test, and starts putting the host back into service. The `booting` step is not
-   * interrupted, because the host may be without power. The `observing` step is kept too, because the host is still in
-   * service.
+   * Records the result of the outlet test, and starts putting the host back into service. The current step does not
+   * change in two cases:
+   * - `booting`, because the host may still be without power.
+   * - `observing`, because the host is already in service.
    */
   finishTest(ok: boolean, code: string, reason: string): void {
     const { host, step } = this.host
@@ -125,8 +128,8 @@ export class UpdateRunEditor {
   }
 
   /**
-   * Stops the run until it is resumed. If an outlet test is in progress, marks the test as failed instead. If the host
-   * has not come back from the test's power cut, does both.
+   * Stops the run until it is resumed. If an outlet test is in progress, the test fails and the run normally continues.
+   * However, the run also stops if the host has not come back from the test's power cut.
    */
   stop(code: string, sentence: string): void {
     const onlyFailsTest = this.isTestInProgress && this.host.step !== 'booting'
@@ -192,7 +195,7 @@ export class UpdateRunEditor {
     return true
   }
 
-  /** Reports whether the given action was the last one sent, and was accepted. */
+  /** Reports whether `work` is the most recently sent action and has been accepted. */
   wasActionAccepted(work: UpdateActionPayload): boolean {
     const { lastAction } = this.run
     return lastAction?.what === describeUpdateAction(work, this.host) && lastAction.taken === true

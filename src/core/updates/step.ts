@@ -56,8 +56,8 @@ export function stepUpdates(draft: Draft, input: Input): void {
 
 /**
  * Performs the parts of an outlet test that cannot wait for the next observation. If mains power fails, the test is
- * cancelled and its power cycle request is withdrawn. This prevents the power cut if it has not begun, and immediately
- * turns the outlet back on if it is off.
+ * cancelled and its power cycle request is withdrawn. An outlet that is still on then stays on, and an outlet that is
+ * already off is turned on immediately.
  */
 function superviseOutletTest(draft: Draft): void {
   const run = activeUpdateRun(draft.state)
@@ -215,7 +215,7 @@ function runHostStep(
   else editor.waitBriefly(result.code, result.sentence)
 }
 
-/** Runs a step that takes the host further out of service. */
+/** Runs a disruptive step, such as draining, upgrading or rebooting the host. */
 function runDisruptiveStep(
   editor: UpdateRunEditor,
   observation: UpdateObservation,

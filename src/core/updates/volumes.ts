@@ -29,7 +29,8 @@ export function findVolumeMigrationBlocker(
   const name = id.slice(storage.length + 1)
   const base = /(base(?:vol)?-\d+-[^/]*)\//.exec(name)?.[1]
   if (base !== undefined) return `its local disk ${id} is a linked clone of ${base}`
-  // On a directory storage, the folder identifies the owning guest. On other storages, the volume name does.
+  // Extract the ID of the guest that owns the volume. It is the folder name on a directory storage, and part of the
+  // volume name on other storages.
   const owner = /^(?:(?:vm|base|subvol|basevol)-)?(\d+)[-/]/.exec(name)?.[1]
   if (owner !== undefined && owner !== vmid) return `its local disk ${id} belongs to guest ${owner}`
   if (type !== '' && !COPYABLE_STORAGE_TYPES.includes(type))

@@ -36,8 +36,8 @@ export function handleActionResult(editor: OutageEditor, action: string, result:
 }
 
 /**
- * Returns the delay before an action is retried. The minimum delay is doubled after an unclear outcome, because the
- * action may have succeeded. Repeating a successful action is harmless.
+ * Returns the delay before an action is retried. If the outcome is unknown, the minimum delay is doubled, because the
+ * action may have succeeded. It is still safe to retry in that case.
  */
 const backoff: Backoff = (outcome, attempts) => {
   if (outcome === 'done') return SHUTDOWN_RESEND_DELAY_MS
@@ -76,7 +76,8 @@ function handleGuestResult(editor: OutageEditor, guest: GuestProgress, result: A
   const key = guestKey(guest)
   if (result.outcome !== 'done') {
     editor.setGuest(key, { ...guest, attempt })
-    // After an unclear outcome the action may still take effect, so the plan keeps waiting for the guest.
+    // Only a definite failure marks the guest as blocked. If the outcome is unknown, the action may still take effect,
+    // so the plan keeps waiting for the guest.
     if (result.outcome === 'failed') recordGuestBlocked(editor, key, result.sentence)
     return
   }

@@ -47,8 +47,8 @@ export type UpdateForecastInput = {
 }
 
 /**
- * Simulates an update run with the real decision code. An update moves the guests back before it continues with the
- * next host, so each host is simulated from the current state of the cluster.
+ * Simulates an update run with the real decision code. The simulation of each host starts from the current cluster
+ * state, because an update moves all guests back before it continues with the next host.
  */
 export function forecastUpdate(input: UpdateForecastInput): UpdateForecast {
   const { state, policy, run, observation, now } = input
@@ -129,8 +129,8 @@ function forecastHost(input: UpdateForecastInput, update: HostUpdate, startMs: n
 }
 
 /**
- * An update editor for forecasts. It records blocking conditions instead of waiting or stopping, so that the simulation
- * continues.
+ * Replaces `UpdateRunEditor` in a simulated update. Blocking conditions are collected in `objections` and do not
+ * interrupt the simulation.
  */
 class ForecastRunEditor extends UpdateRunEditor {
   readonly objections: Hold[] = []
@@ -209,8 +209,8 @@ function simulateHostUpdate(
 }
 
 /**
- * Removes blocking guests from the simulation, so that the rest of the host's update can still be forecast. Returns the
- * placements of those guests.
+ * Removes the guests that block the update from the simulation, so that the remaining steps can still be forecast.
+ * Returns the placements of the removed guests.
  */
 function removeBlockingGuests(
   policy: UpdatesPolicy,

@@ -18,7 +18,7 @@ import { MAX_ATTEMPTS, type UpdateRunEditor } from '../run-editor.ts'
 import { isDrained } from '../steps/drain.ts'
 import { findRejoinBlocker, hasRejoined } from '../steps/reboot.ts'
 
-/** The most power that a server's management controller is expected to draw while the server is off. */
+/** The maximum expected power draw of a server that is off. Its management controller still draws some power. */
 const MAX_STANDBY_WATTS = 20
 const FIRMWARE_ADVICE =
   'Its firmware is probably set to stay off when power returns: set "Restore on AC Power Loss" (or "AC Recovery") to "Power On".'
@@ -206,9 +206,10 @@ function concludeRecoveryTest(editor: UpdateRunEditor, observation: UpdateObserv
 }
 
 /**
- * Reports whether the host booted within `bootGrace` of the outlet's OFF or ON time, based on the host's uptime. If the
- * watchdog was down during the boot, this check rules out a manual start much later. The OFF time is accepted because
- * the device's timer may have restored power shortly afterwards.
+ * Reports whether the host booted within `bootGrace` of its outlet being turned off or on. The boot time is derived
+ * from the host's uptime. This detects a host that was started manually much later, while the watchdog was not running.
+ *
+ * The OFF time is checked too, because the device's auto-on timer may have restored power soon after the cut.
  */
 function hasBootedInTime(editor: UpdateRunEditor, { clusterStates }: UpdateObservation): boolean {
   const { host, cluster } = editor.host

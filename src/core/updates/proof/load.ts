@@ -82,8 +82,8 @@ const buildLoadAction = ({ pulses }: LoadTestProgress) =>
   ({ do: 'load', seconds: LOAD_PULSE_MS / 1_000, pulse: pulses }) as const
 
 /**
- * Returns the time window in which the readings for the next sample must be taken, or undefined if the load for that
- * sample has not been started yet.
+ * Returns the time window in which the meters must be read for the next sample. Returns undefined if the sample
+ * requires CPU load and the load has not started yet.
  */
 function getSamplingWindow(
   editor: UpdateRunEditor,

@@ -17,8 +17,9 @@ import { powerCutBlockers } from './checks.ts'
 import { estimateGuestMovesMs, estimatePowerCutMs } from './estimate.ts'
 
 /**
- * Reports whether a host is due for a recovery test. This is the case if periodic tests are configured and the host's
- * recovery has never been verified, or was last verified at least `proveRecoveryAfterMs` ago.
+ * Reports whether a host is due for a periodic recovery test. A test is due if the host's recovery has never been
+ * verified, or was last verified at least `proveRecoveryAfterMs` ago. Returns false if periodic tests are disabled or
+ * the host has no outlets.
  */
 export function isRecoveryTestDue(state: State, policy: UpdatesPolicy, host: HostPolicy, now: Instant): boolean {
   if (policy.proveRecoveryAfterMs === undefined || host.levels.length === 0) return false

@@ -40,7 +40,7 @@ export type OutletTestInput = {
   readonly now: Instant
 }
 
-/** Running an outlet test is how these alerts get resolved, so they must not block the test. */
+/** These alerts do not block an outlet test, because running the test is the way to resolve them. */
 const ALERTS_RESOLVED_BY_TEST = ['OutletMappingSuspect', 'OutletNameMismatch']
 
 const needsDrain = ({ drain, byLoad }: OutletTestOptions) => drain === true || byLoad !== true
@@ -100,11 +100,11 @@ export function planOutletTest(input: OutletTestInput): { readonly plan: OutletT
 }
 
 /**
- * Returns the initial progress record of the host under test. A load test without a drain leaves the host in service,
- * so it starts at the `observing` step.
+ * Returns the initial progress record of the host under test. If a load test does not drain the host, the record starts
+ * at the `observing` step.
  *
- * If an older watchdog version takes over the run, it treats the test as an update. To keep it from installing
- * anything, the record skips the package check and lists no packages in `work`.
+ * An older watchdog version that takes over the run would mistake the test for an update. To prevent it from installing
+ * anything, `work` records a completed package check that found no packages.
  */
 function createInitialHostUpdate(
   { run, options, now }: OutletTestInput,

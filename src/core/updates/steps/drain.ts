@@ -10,8 +10,10 @@ import { MAX_ATTEMPTS, type UpdateRunEditor } from '../run-editor.ts'
 export const DEFAULT_GUEST_SHUTDOWN_MS = 180_000
 
 /**
- * Puts the node into HA maintenance. In maintenance, HA chooses the migration targets itself. An HA guest is therefore
- * shut down or migrated first if it cannot move, or if HA might choose an unsuitable node.
+ * Puts the node into HA maintenance. Once the node is in maintenance, HA chooses the migration targets itself. Some HA
+ * guests are therefore handled beforehand:
+ * - A guest that cannot migrate is shut down.
+ * - A guest that HA might move to an unsuitable node is migrated explicitly.
  */
 export function enterMaintenance(editor: UpdateRunEditor, context: HostContext): void {
   if (!context.clusterState.ha.inUse || context.node.inMaintenance) return editor.goToStep('draining')
@@ -30,8 +32,8 @@ export function enterMaintenance(editor: UpdateRunEditor, context: HostContext):
 }
 
 /**
- * Reports whether the choice of a guest's migration target must be left to HA. This happens when an HA rule prefers the
- * current node, because HA then refuses or undoes any requested migration.
+ * Reports whether HA must choose the guest's migration target. This is the case if an HA rule prefers the current node,
+ * because HA then refuses or undoes any requested migration.
  */
 function mustHaChooseTarget({ host }: UpdateRunEditor, move: GuestMove): boolean {
   return move.handling === 'migrate' && (move.returns > 0 || host.notes.includes(formatHaTargetNote(move)))

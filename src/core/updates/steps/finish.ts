@@ -52,8 +52,8 @@ export function observeCanary(editor: UpdateRunEditor, context: InspectedHostCon
 export function finishHost(editor: UpdateRunEditor): void {
   const { draft } = editor
   const { host, result, trouble } = editor.host
-  // Stopping a run protects the remaining hosts. A standalone outlet test has only one host, so its problem is only
-  // reported.
+  // Stop the run so that the problem cannot affect the remaining hosts. A standalone outlet test has no remaining
+  // hosts, so it reports the problem without stopping.
   if (trouble !== undefined && !editor.run.isProof) {
     editor.setHost({ trouble: undefined })
     return editor.stop(trouble.code, trouble.sentence)

@@ -92,7 +92,7 @@ function stopGuestsStartedByReboot(editor: UpdateRunEditor, { clusterState, node
   return true
 }
 
-/** Marks guests as restored if they are running on their original host again. All are marked in one state update. */
+/** Marks guests as restored if they are running on their original host again. */
 function recordReturnedGuests(editor: UpdateRunEditor, context: HostContext): void {
   const completedMoves = editor.host.guests.filter(
     (move) => move.step === 'away' && isGuestRestored(context, move, findPlacedGuest(context, move)),
@@ -146,9 +146,9 @@ export function returnGuests(editor: UpdateRunEditor, context: HostContext): voi
 }
 
 /**
- * Reports whether the update changed a cluster setting and therefore has to revert it. A setting that was in effect
- * before the update is kept, because an operator must have set it. No other watchdog feature can own a setting while an
- * update is active.
+ * Reports whether the update changed a cluster setting and therefore has to revert it. A setting that was already in
+ * effect before the update is kept. Such a setting must have come from an operator, because no other watchdog feature
+ * uses these settings during an update.
  */
 function mustRevertSetting({ draft, host }: UpdateRunEditor, setting: SharedSetting): boolean {
   return listSettingOwners(draft.state, host.cluster, setting).some(({ id }) => id === 'update')

@@ -10,7 +10,8 @@ type HaRelease = NonNullable<HostUpdate['haRelease']>
 
 /**
  * Asks HA to release the nodes' fencing watchdogs in a two-node cluster without a QDevice. Returns true if no release
- * is needed, or once no local resource manager (LRM) holds or can acquire a watchdog.
+ * is needed. Otherwise, returns true once HA's local resource managers (LRMs) have released their watchdogs and cannot
+ * acquire them again.
  *
  * When one node reboots or restarts corosync, the other node loses quorum. That node would fence itself if its LRM
  * still held the watchdog.
@@ -34,8 +35,8 @@ function chooseHaReleaseMethod(
   { canDisarm, services }: HostContext['clusterState']['ha'],
 ): HaRelease {
   const previousRelease = host.haRelease
-  // The Proxmox API client refuses to disarm HA while one node still has an older version, such as after the first
-  // host's upgrade.
+  // The Proxmox API client refuses to disarm HA if either node's version is too old to support it. This can happen when
+  // only the first host has been upgraded.
   const isRefused = run.lastAction?.result?.code === 'not-supported'
   if (previousRelease?.method !== 'ignore' && canDisarm && !isRefused) return { method: 'disarm' }
   // An earlier attempt may have set HA resources to `ignored`, which removes them from `services`. Keep the original

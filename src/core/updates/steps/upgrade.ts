@@ -27,8 +27,8 @@ export function upgrade(editor: UpdateRunEditor, context: InspectedHostContext):
   if (host.work?.restartsCluster === true || host.work?.rebootReasons.length !== 0) {
     if (!releaseWatchdogs(editor, context)) return
   }
-  // A systemd unit with a given name runs only once, so a start command that may have been lost can safely be repeated
-  // under the same name. Only a failed upgrade gets a new attempt number, and with it a new unit name.
+  // Keep the attempt number, and thus the systemd unit name, unless the upgrade failed. A unit with a given name runs
+  // only once, so it is safe to resend a start command that may have been lost.
   const attempt = (host.upgrade?.attempt ?? 1) + (host.upgrade?.state === 'failed' ? 1 : 0)
   const { changedFiles, upgradeDeadlineMs: deadlineMs } = policy
   editor.send(

@@ -6,8 +6,8 @@ import { elapsedMs, type Instant } from '../../time.ts'
 import type { OutageEditor } from '../outage-editor.ts'
 
 /**
- * The assumed fraction of a UPS's load that does not come from its hosts, used if it cannot be measured. It covers
- * other equipment, such as switches, and the UPS's own losses.
+ * The estimated fraction of a UPS's load that comes from other equipment, such as switches, and from its own losses.
+ * The estimate is used if the actual fraction cannot be measured.
  */
 const ASSUMED_OTHER_LOAD_RATIO = 0.2
 
@@ -24,7 +24,10 @@ export type UpsLoadShares = {
   readonly restRatio: number
 }
 
-/** Splits the load of a UPS among its hosts, by their outlet meters if available and otherwise equally. */
+/**
+ * Computes each host's share of a UPS's load. Hosts with outlet meters use their measured power draw, and the other
+ * hosts get equal shares.
+ */
 export function computeUpsLoadShares(state: State, policy: UpsPolicy, unit: string): UpsLoadShares {
   const poweredHosts = policy.hosts.filter(({ units }) => units.includes(unit))
   const hostDraws = poweredHosts.map(({ host, units }) => {

@@ -238,7 +238,7 @@ export function reportUpsProblems(draft: Draft, policy: UpsPolicy): void {
 
 function trackUpsResponsiveness(draft: Draft, unit: UpsUnitPolicy, liveState: LiveUpsState): ReportedUpsProblem[] {
   const { silentSince, reportedProblems, reading } = liveState
-  // A UPS that reports `OFF` is not reported as unresponsive, because a separate event covers that status.
+  // Do not treat a UPS with the status `OFF` as unresponsive, because a separate event covers that status.
   if (silentSince === undefined || reportsOutputOff(liveState)) {
     if (reportedProblems.includes('silent')) draft.report('ups-heard', `UPS ${unit.name} is responding again.`)
     return []

@@ -11,8 +11,8 @@ export function guestKey({ cluster, guest }: Pick<GuestProgress, 'cluster' | 'gu
 }
 
 /**
- * Adds the guests that were last seen running to the cluster status, if the status is not trusted. A cluster without
- * quorum does not report which guests are running.
+ * Fills in `lastRunning` if the cluster status does not come from a node with quorum. A cluster without quorum does not
+ * report which guests are running, so the last known list is used.
  */
 export function withLastKnownRunningGuests(clusterStatus: PowerPlanCluster, { powerSites }: State): PowerPlanCluster {
   const previous = powerSites[clusterStatus.cluster]
@@ -66,9 +66,10 @@ export function groupByShutdownOrder<G extends { readonly order?: number }>(
 }
 
 /**
- * Records that a lock or a failed task is blocking a guest's shutdown or start. Emits an event the first time. The plan
- * retries this guest and continues with the others in the meantime. Otherwise, waiting for a backup would drain the
- * battery, and one blocked start would keep healthy guests down.
+ * Records that a lock or a failed task is blocking a guest's shutdown or start. Emits an event the first time.
+ *
+ * The plan keeps retrying the guest, but does not wait for it. During the shutdown, waiting for a backup to finish
+ * would drain the battery. During the restart, waiting would keep healthy guests from starting.
  */
 export function recordGuestBlocked(editor: OutageEditor, key: string, reason: string): void {
   const guest = editor.outage.guests[key]
