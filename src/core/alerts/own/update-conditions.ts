@@ -14,7 +14,7 @@ export const rollingUpdateConditions = {
 
 /**
  * Builds a condition that is true while the active rolling update is paused and satisfies `predicate`. If the update is
- * a recovery test, `summary` receives the test's display name.
+ * a recovery test or load test, `summary` receives the test's display name.
  */
 function pausedUpdateCondition(
   summary: (testName?: string) => string,
