@@ -58,9 +58,9 @@ function recordMachineBoot(draft: Draft): void {
 }
 
 /**
- * Processes breadcrumb files that were read late, because there were too many to read at start-up. Each file records
- * outlets that the watchdog turned off. In the meantime, those outlets may have been wrongly marked as turned off
- * manually, so `manuallyOffSince` is cleared first.
+ * Processes the breadcrumb files that were left unread at start-up because there were too many. Each file records
+ * outlets that the watchdog turned off. While the files were unread, the watchdog may have assumed that a user turned
+ * those outlets off. The function therefore first clears any `manuallyOffSince` that was set after start-up.
  */
 export function handleLateBreadcrumbs(draft: Draft, breadcrumbs: readonly LoadedBreadcrumb[]): void {
   const { startedAt, hasUnreadBreadcrumbs } = getRoundState(draft.state)
@@ -89,8 +89,8 @@ function describeUnfinishedWork(state: State, openOperations: readonly PowerOper
 }
 
 /**
- * Resumes a power operation after a restart. If it has not switched any outlet yet, the operation is dropped. The
- * watchdog then decides again, based on fresh probe results.
+ * Resumes a power operation after a restart. An operation that has not switched any outlet yet is dropped instead, so
+ * that the watchdog decides again based on fresh probe results.
  */
 function resumeOperation(draft: Draft, operation: PowerOperation): void {
   if (operation.phase === 'checking') {
@@ -125,8 +125,9 @@ function resumeOperation(draft: Draft, operation: PowerOperation): void {
 }
 
 /**
- * Advances the ID counter past the operation IDs in the breadcrumb files, which record turned-off outlets. The counter
- * starts over if the state is lost. A new operation could then reuse an old ID and delete that operation's file.
+ * Advances the ID counter past the operation IDs in the breadcrumb files, which record turned-off outlets. This is
+ * needed because the counter starts over if the state is lost. A new operation could otherwise reuse an old ID and
+ * delete the old operation's breadcrumb file.
  */
 function reserveIds(draft: Draft, breadcrumbs: readonly LoadedBreadcrumb[], lastId: number): void {
   const { nextId } = getMeta(draft.state)
@@ -274,8 +275,8 @@ function allTimersArmed(operation: PowerOperation): boolean {
 }
 
 /**
- * Reports whether a power cycle still has to turn its outlets back on, in which case the watchdog must delay its exit.
- * A power cycle is ignored if the device's auto-on timers will turn the outlets on.
+ * Reports whether any power cycle still has to turn its outlets back on. If so, the watchdog must delay its exit. Power
+ * cycles are excluded if the devices' auto-on timers will turn all their outlets on.
  */
 export function hasOutletsToRestore(state: State): boolean {
   return Object.values(state.operations).some(

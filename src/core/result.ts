@@ -1,6 +1,6 @@
 /**
- * The result of an operation that can fail in expected ways; only internal errors throw. `Value` holds the fields of a
- * success, such as `{ value: T }`.
+ * The result of an operation that can fail. Expected failures are returned, and only internal errors are thrown.
+ * `Value` defines the fields of a successful result, such as `{ value: T }`.
  */
 export type Result<Value = unknown, FailureType extends Failure = Failure> =
   | ({ readonly ok: true } & Readonly<Value>)

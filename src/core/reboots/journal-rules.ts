@@ -5,13 +5,13 @@ import { KERNEL } from './patterns.ts'
 import type { Confidence, EvidenceLine, RebootDiagnosis, RebootEvidence } from './types.ts'
 
 /**
- * How far back from the end of the log to search for the cause of a reset. Older lines cannot explain it, because the
- * watchdog device fires ten seconds after a watchdog-mux client expires.
+ * How far back from the end of the log to search for the cause of a reset. The watchdog device resets the node ten
+ * seconds after a watchdog-mux client expires, so much older lines are unrelated to the reset.
  */
 const FENCE_EVIDENCE_WINDOW_MS = 90_000
 /**
- * watchdog-mux warns ten seconds before a client expires. If the log continues for longer than this after the warning,
- * the client must have recovered.
+ * watchdog-mux logs a warning ten seconds before a client expires. If the log continues for more than this duration
+ * after the warning, the client is assumed to have recovered.
  */
 const EXPIRY_WARNING_WINDOW_MS = 15_000
 /**
@@ -28,8 +28,8 @@ export const JOURNAL_RULES: readonly ((tail: BootLogTail, evidence: RebootEviden
   [detectCleanStop, detectPanicOrSysrq, detectSelfFence, inferUnloggedSelfFence, detectStall]
 
 /**
- * Returns the confidence for a diagnosis that is based on indirect evidence. It is lower if the end of the log is
- * missing.
+ * Returns the confidence of a diagnosis that is based on indirect evidence: `probable`, or `possible` if the end of the
+ * log is missing.
  */
 function getIndirectEvidenceConfidence({ endMissing }: BootLogTail): Confidence {
   return endMissing ? 'possible' : 'probable'
@@ -113,7 +113,10 @@ function detectSelfFence(tail: BootLogTail): RebootDiagnosis | undefined {
   }
 }
 
-/** Detects that watchdog-mux exited without closing the watchdog device, or that the device reset the node. */
+/**
+ * Detects a reset that was triggered by the watchdog device. The log shows either that watchdog-mux exited without
+ * closing the device, or that the softdog driver fired.
+ */
 function detectWatchdogMuxExit(tail: BootLogTail, recentMatches: readonly LogMatch[]): RebootDiagnosis | undefined {
   const exit = findLastMatch(recentMatches, 'mux-exit-active')
   if (exit !== undefined) {

@@ -3,11 +3,11 @@ import type { LogMatchKind } from './patterns.ts'
 
 /** The signs of an imminent reset or shutdown in the journal of a running node. */
 export type LiveJournalWarnings = {
-  /** The warning that the node's watchdog will reset it unless HA resumes feeding the watchdog. */
+  /** Set if the node's watchdog device is about to reset the node because HA has stopped feeding the device. */
   readonly fence?: FenceWarning
   /** True if HA recovered after the last warning of an imminent reset. */
   readonly isFenceAverted?: true
-  /** True if watchdog-mux was restarted, which cancels any countdown of the previous process. */
+  /** True if watchdog-mux was restarted. A restart cancels a pending reset. */
   readonly muxRestarted?: true
   /** Set if the node is rebooting or shutting down cleanly. `line` is the log line that shows it. */
   readonly stop?: { readonly kind: 'rebooting' | 'shut-down'; readonly line: string }
@@ -17,8 +17,8 @@ export type FenceWarning = {
   readonly sentence: string
   readonly line: string
   /**
-   * True if the warning applies only while the LRM has its watchdog open. An idle LRM has no watchdog that could
-   * expire.
+   * True if the warning applies only while HA's local resource manager (LRM) has its watchdog open. An idle LRM has
+   * closed its watchdog, so it cannot cause a reset.
    */
   readonly requiresActiveLrm?: true
   /** True if HA can no longer prevent the reset. */

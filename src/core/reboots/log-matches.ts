@@ -12,7 +12,8 @@ export function findLogMatches(lines: readonly string[]): LogMatch[] {
   lines.forEach((text, index) => {
     const line = parseJournalLine(text)
     if (line === undefined) return
-    // Any program can log as `kernel`, but its lines then carry a PID.
+    // Skip lines that only claim to be from the kernel. Any program can log as `kernel`, but real kernel lines have no
+    // PID.
     if (line.identifier === KERNEL && line.pid !== undefined) return
     const kind = classifyMessage(line.identifier, line.message)
     if (kind !== undefined) matches.push({ kind, line, index })
@@ -33,7 +34,7 @@ const PLAIN_NETCONSOLE_PREFIX = /^\[\s*\d+\.\d+\](?:\[[^\]]*\])? ?/
  * release. The first number is the syslog priority (facility × 8 + level).
  */
 const EXTENDED_NETCONSOLE_PREFIX = /^(?:[^,;\s]+,)?(\d+),\d+,\d+,[^;]*;/
-/** Priorities from this value upward come from programs that write to /dev/kmsg, not from the kernel. */
+/** The lowest syslog priority of lines that user-space programs write to /dev/kmsg. Kernel lines have lower values. */
 const FIRST_USERSPACE_PRIORITY = 8
 
 /**

@@ -2,7 +2,7 @@ import { parseJournalLine } from './journal-line.ts'
 
 /** The membership changes in one node's corosync log, by node ID. */
 export type MembershipChanges = {
-  /** The nodes that sent a leave message, as in a clean stop, and had not rejoined by the next poll. */
+  /** The nodes that left the cluster cleanly (with a leave message) and had not rejoined one poll later. */
   readonly departed: readonly number[]
   readonly joined: readonly number[]
   /**
@@ -21,8 +21,8 @@ const MEMBERSHIP_FORMED_PATTERN =
 const MISSING_LEAVE_MESSAGE_PATTERN = /^\s*\[TOTEM \] Failed to receive the leave message\. failed:((?: \d+)+)/
 
 /**
- * Parses the corosync lines since the last poll. A node that stops cleanly sends a leave message, but a dead one does
- * not.
+ * Extracts membership changes from the corosync lines that were logged since the last poll. Corosync's leave message
+ * distinguishes a clean stop from a crash, because a crashed node cannot send it.
  */
 export function parseMembershipChanges(
   lines: readonly string[],

@@ -1,6 +1,7 @@
 /**
- * journalctl prints months in the caller's locale, which ssh forwards. These are the abbreviations from glibc 2.36
- * (`abmon` in localedata/locales) for the languages most common among Proxmox VE users, starting with January.
+ * Month abbreviations, starting with January, in the languages most common among Proxmox VE users. They are needed
+ * because ssh forwards the caller's locale, and journalctl prints months in that locale. The source is glibc 2.36
+ * (`abmon` in localedata/locales).
  */
 const LOCALIZED_MONTH_NAMES = [
   'jan january janv jän januar ene gen ian jaan ιαν сту січ янв яну јан sty led xan urt ינו tammi 1月 1월 thg_1 de_gen',

@@ -1,6 +1,6 @@
 /**
- * The kinds of evidence that a log line can give about the end of a boot. Patterns also check the program that logged
- * the line, because a login name or a guest's console can contain the same text.
+ * The kinds of log message that help explain a reboot. Each pattern matches both the text and the program that logged
+ * it. The text alone is not enough, because it could also appear in a login name or in a guest's console output.
  */
 export type LogMatchKind =
   | 'quorum-lost'
@@ -202,9 +202,10 @@ export const LOG_PATTERNS: readonly LogPattern[] = [
     programPattern: /^systemd-fsck$/,
     messagePattern: /(?:: recovering journal$|not properly unmounted)/,
   },
-  // The machine check status must start with hex digit `b` or `f`. Both have the bits for "uncorrected error" (2) and
-  // "reporting enabled" (1) set. Other entries are ignored, because firmware leaves some behind at every boot. See
-  // MCI_STATUS_UC and MCI_STATUS_EN in Linux 6.14, arch/x86/include/asm/mce.h.
+  // Matches uncorrected machine check errors, whose status starts with the hex digit `b` or `f`. Both digits include
+  // the bits for "uncorrected error" (2) and "reporting enabled" (1). Other machine checks are ignored, because
+  // firmware leaves some behind at every boot. See MCI_STATUS_UC and MCI_STATUS_EN in Linux 6.14,
+  // arch/x86/include/asm/mce.h.
   {
     kind: 'hardware-failed',
     programPattern: /^kernel$/,
@@ -225,7 +226,8 @@ export const LOG_PATTERNS: readonly LogPattern[] = [
   {
     kind: 'hardware-logged',
     programPattern: /^kernel$/,
-    // BERT holds the errors that the firmware saved from the previous boot (Linux 6.14, drivers/acpi/apei/bert.c).
+    // The ACPI Boot Error Record Table (BERT) holds the errors that the firmware saved from the previous boot (Linux
+    // 6.14, drivers/acpi/apei/bert.c).
     messagePattern: /^(?:mce: \[Hardware Error\]: Machine check events logged|BERT: Error records from previous boot:)/,
   },
   {

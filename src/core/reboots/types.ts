@@ -26,7 +26,10 @@ export const REBOOT_CAUSES = {
 export type RebootCause = keyof typeof REBOOT_CAUSES
 
 /**
- * `certain` means that the logs state the cause, `probable` that it is the best fit, and `possible` that it is a guess.
+ * The confidence in the diagnosed cause of a reboot:
+ * - `certain`: the logs state the cause.
+ * - `probable`: the cause is the best fit for the evidence.
+ * - `possible`: the cause is a guess.
  */
 export type Confidence = 'certain' | 'probable' | 'possible'
 
@@ -47,7 +50,7 @@ export type RebootVerdict = {
   /** A short explanation for users. */
   readonly sentence: string
   readonly lines: readonly EvidenceLine[]
-  /** The missing evidence that would have confirmed the cause or ruled out others. */
+  /** The evidence that was unavailable. It could have confirmed the diagnosed cause or ruled out other causes. */
   readonly missing: readonly string[]
   /** For `abrupt-undetermined`, all causes that fit the logs. */
   readonly couldBe: readonly RebootCause[]
@@ -59,8 +62,8 @@ export type RebootVerdict = {
 export type BootRecord = {
   readonly lines: readonly string[]
   /**
-   * True if the last log lines of the boot are missing, because reading was interrupted or the watchdog's copy of the
-   * journal ends too early.
+   * True if the last log lines of the boot are missing. This happens if reading the journal was interrupted, or if the
+   * watchdog's copy of the journal ends too early.
    */
   readonly endMissing: boolean
 }

@@ -14,7 +14,9 @@ import { addMs, elapsedMs, type Instant } from '../time.ts'
 
 export const HEALTHY_HOST_NEXT_STEP = 'No action is needed: the host is healthy.'
 
-/** Explains a host's state. It includes the probe results, the results of the safety guards, and the next action. */
+/**
+ * An explanation of a host's state, including its probe results, the results of the safety guards, and the next action.
+ */
 export type Explanation = {
   readonly host: string
   readonly verdict: Verdict
@@ -25,8 +27,8 @@ export type Explanation = {
 }
 
 /**
- * Caches the list of unresponsive hosts per state, so that it is not recomputed for every host. This is safe because a
- * state does not change once the decision that produced it is complete.
+ * Caches the list of unresponsive hosts for each `State` object, so that the list is not recomputed for every host.
+ * This is safe because a `State` is no longer modified after its draft has been completed.
  */
 const unresponsiveCache = new WeakMap<State, UnresponsiveHostLookup>()
 

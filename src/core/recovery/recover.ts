@@ -20,8 +20,8 @@ import { trackStorms } from './storms.ts'
 import { advanceMappingVerification, recordRecoveryProof } from './verification.ts'
 
 /**
- * A recovery request expires after the host's off time, plus its boot grace period, plus this margin. The expiry
- * prevents a power cycle that is based on outdated probe results.
+ * The extra lifetime of a recovery request, added to the host's off time and boot grace period. Requests expire so that
+ * a host is never power-cycled based on outdated probe results.
  */
 const REQUEST_TTL_MS = 120_000
 const MAX_BACKOFF_ROUNDS = 16
@@ -50,8 +50,8 @@ export function recoverHosts(draft: Draft): void {
 }
 
 /**
- * Reports whether a host is healthy and has no stored record or blocked recovery to update. This is true of most hosts,
- * so `recoverHosts` skips them.
+ * Reports whether `recoverHosts` can skip a host. It can if the host is healthy, has no stored record, and has no
+ * blocked recovery.
  */
 function isHealthyWithoutRecord(state: State, host: string): boolean {
   const liveState = state.liveHosts[host]
@@ -205,9 +205,9 @@ function computeDetectionMs({
 }
 
 /**
- * Locks out a host that has reached the power cycle limit and did not boot after the last cycle. The lockout disables
- * further power cycles and raises an alert. Returns `refusals`. If a lockout was set, its message replaces that of the
- * `cycle-limit` entry.
+ * Locks out a host that has reached the power cycle limit and is still down after its boot grace period. The lockout
+ * disables further power cycles and raises an alert. Returns `refusals`; after a new lockout, the `cycle-limit` entry
+ * contains the lockout message.
  */
 function lockOutIfCycleLimitReached(
   draft: Draft,
@@ -239,8 +239,7 @@ function recordRefusals(
   const changed =
     codes.length !== liveState.refusals.length || liveState.refusals.some(({ code }, index) => code !== codes[index])
   const isExpectedHold = codes.length > 0 && codes.every((code) => code === 'unmapped' || code === 'dry-run')
-  // Recovery is also treated as blocked while power cycles keep being cancelled. That lasts until power is actually cut
-  // or the host replies.
+  // A cancelled power cycle also marks recovery as blocked, until a later cycle cuts the power or the host replies.
   const isBlocked = codes.length > 0 || liveState.abandoned !== undefined
   const refusedSince = isExpectedHold ? undefined : (liveState.refusedSince ?? (isBlocked ? draft.now : undefined))
   const blockedMs = refusedSince === undefined ? 0 : elapsedMs(refusedSince, draft.now)
@@ -318,8 +317,8 @@ function requestCycle(draft: Draft, host: HostPolicy, liveState: LiveHostState):
     blocks: [],
     until: { renewedAt: draft.now, ttlMs: host.offHoldMs + host.bootGraceMs + REQUEST_TTL_MS },
   })
-  // Start the power operation immediately, so that the safety guards see it and prevent a second host from being
-  // power-cycled at the same time.
+  // Start the power operation immediately. The safety guards can then prevent a second host from being power-cycled at
+  // the same time.
   arbitrateTarget(draft, host.name)
 }
 

@@ -15,7 +15,7 @@ export function trackStorms(
   unresponsive = createUnresponsiveHostLookup(draft.state),
 ): void {
   const round = getRoundState(draft.state)
-  // During the start-up grace period, hosts may simply not have been probed yet.
+  // Do not detect mass outages during the start-up grace period, because some hosts may not have been probed yet.
   if (elapsedMs(round.graceFrom, draft.now) < draft.state.policy.startupGraceMs) return
   const storms: Record<string, Instant> = {}
   let changed = false

@@ -16,8 +16,8 @@ const MAX_STORED_PROOFS = 8
 
 /**
  * Evaluates a test power cycle, which verifies a host's outlet mapping. The mapping is verified if the host went down
- * and came back, and no other host was affected. Missed probes normally show that the host went down. If it rebooted
- * between two probe rounds, its uptime is checked instead.
+ * and came back, and no other host was affected. Normally, a missed probe shows that the host went down. If the host
+ * missed no probe, its uptime shows whether it rebooted between two probe rounds.
  */
 export function advanceMappingVerification(draft: Draft, host: HostPolicy, liveState: LiveHostState): void {
   const verifying = draft.state.hosts[host.name]?.verifying
@@ -47,9 +47,11 @@ function markOutletsProven(draft: Draft, host: string, outlets: readonly string[
 }
 
 /**
- * Removes stale `provenOutlets` entries after `outlets` were proven to power `provenHost`. An entry is stale if the
- * outlet is no longer configured for its host. Only `provenHost` and hosts with an entry for one of `outlets` are
- * checked. If stale entries were kept, restoring an old configuration would make them trusted again.
+ * Removes outlets from a host's `provenOutlets` if they are no longer configured for that host. Otherwise, restoring an
+ * old configuration would make the watchdog trust those outlets again without a test.
+ *
+ * `outlets` have just been proven to power `provenHost`. The function checks that host, and any other host that lists
+ * one of `outlets` as proven.
  */
 function removeStaleProvenOutlets(draft: Draft, provenHost: string, outlets: readonly string[]): void {
   for (const { host, provenOutlets = [] } of Object.values(draft.state.hosts)) {
@@ -62,7 +64,7 @@ function removeStaleProvenOutlets(draft: Draft, provenHost: string, outlets: rea
   }
 }
 
-/** Stores a proof that a power cycle recovers the host, and marks the outlets that were switched as proven. */
+/** Records that a power cycle brought the host back, and adds the switched outlets to the host's `provenOutlets`. */
 export function storeRecoveryProof(draft: Draft, host: string, proof: RecoveryProof): void {
   removeStaleProvenOutlets(draft, host, proof.outlets)
   markOutletsProven(draft, host, proof.outlets)
@@ -71,10 +73,7 @@ export function storeRecoveryProof(draft: Draft, host: string, proof: RecoveryPr
   draft.updateHostRecord(host, { ...verifiedFields, proofs: [...proofs, proof].slice(-MAX_STORED_PROOFS) })
 }
 
-/**
- * Stores a recovery proof for a host that has just come back after an automatic power cycle. At most one proof is
- * stored per power cycle.
- */
+/** Records that an automatic power cycle has just brought the host back. Each power cycle is recorded at most once. */
 export function recordRecoveryProof(draft: Draft, host: string, outage: Outage): void {
   const { cycledBy: outlets, onAt, noticeMs, relapsedAt, startedAt } = outage
   const lastProof = getHostRecord(draft.state, host).proofs?.at(-1)
@@ -86,8 +85,8 @@ export function recordRecoveryProof(draft: Draft, host: string, outage: Outage):
 }
 
 /**
- * Returns the time elapsed since `at`, or undefined if the watchdog has restarted since then and may have missed the
- * event that is being timed.
+ * Returns the time elapsed since `at`. Returns undefined if the watchdog has restarted since then, because its own
+ * downtime could distort the measurement.
  */
 export function measureElapsedMs({ state, now }: Draft, at: Instant | undefined): number | undefined {
   const isSameProcess = at?.bootId === now.bootId && isReached(getRoundState(state).startedAt, at)
@@ -123,7 +122,7 @@ function finishVerification(draft: Draft, host: HostPolicy, verifying: MappingVe
   if (boot === 'unknown' && !isReached(verifying.until, draft.now)) return draft.scheduleWakeAt(verifying.until)
   if (boot === 'new') {
     draft.updateHostRecord(host.name, { verifying: undefined })
-    // Older versions did not store the outlets of a verification, and always used the host's primary outlets.
+    // State written by older versions has no `outlets` field. Those versions always tested the host's primary outlets.
     const { outlets = getPrimaryOutletKeys(host), onAt, offAt } = verifying
     const times = { bootMs: measureElapsedMs(draft, onAt), downMs: measureElapsedMs(draft, offAt) }
     storeRecoveryProof(draft, host.name, { at: draft.now, by: 'test', outlets, ...times })
@@ -144,8 +143,11 @@ function finishVerification(draft: Draft, host: HostPolicy, verifying: MappingVe
 const UPTIME_TOLERANCE_MS = 5_000
 
 /**
- * Determines from the node's uptime whether it has rebooted since its outlet was turned off. Returns `new` if it has,
- * `old` if it has not, `unknown` until the uptime has been read again, and `none` if no uptime is available.
+ * Uses the node's uptime to determine whether the node has rebooted since its outlet was turned off. Returns:
+ * - `new` if the node has rebooted.
+ * - `old` if it has not rebooted.
+ * - `unknown` if the uptime has not been read since the power cycle.
+ * - `none` if no uptime is available.
  */
 function detectRebootSincePowerCut(
   { state }: Draft,

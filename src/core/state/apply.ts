@@ -16,8 +16,8 @@ export function applyChanges(state: State, changes: readonly Change[]): State {
 }
 
 /**
- * Applies changes one by one without modifying the original state. A collection is copied on its first change, and
- * later changes modify the copy in place, because one decision may change thousands of rows.
+ * Applies changes one by one without modifying the original state. Each collection is copied on its first change, and
+ * later changes modify the copy in place. This avoids repeated copying when one decision changes thousands of rows.
  */
 export class ChangeApplier {
   state: State

@@ -17,8 +17,8 @@ import type {
 } from './types.ts'
 
 /**
- * The longest sleep between decisions. A limit is needed because deadlines appear decades away if the clock is set to
- * 1970 at boot.
+ * The maximum time to sleep between decisions. If the clock is set to 1970 at boot, stored deadlines appear to be
+ * decades away. Without this limit, the watchdog would sleep until then.
  */
 const MAX_SLEEP_MS = 3_600_000
 

@@ -11,7 +11,10 @@ export type ClusterAction =
    * verified.
    */
   | ({ readonly do: 'quiet-ha' } & HaReleaseMethod)
-  /** Reverts the `quiet-ha` action with the same method, and completes once HA is verified to be armed. */
+  /**
+   * Arms HA again after a `quiet-ha` action, using the same method. The action completes once HA is verified to be
+   * armed.
+   */
   | ({ readonly do: 'arm-ha' } & HaReleaseMethod)
   /** Sets or clears the Ceph flags in `flags`, in the given order. */
   | { readonly do: 'ceph-flags'; readonly set: boolean; readonly flags: readonly CephFlag[] }
@@ -30,8 +33,8 @@ export type ClusterAction =
   | { readonly do: 'start-guest'; readonly node: string; readonly guest: string }
   /**
    * Migrates a guest. A VM is migrated live. A container is shut down within `timeoutMs` and restarted on the target
-   * node. The action completes when the Proxmox task succeeds. For an HA guest, that only means that HA accepted the
-   * request.
+   * node. The action completes when the Proxmox task succeeds. For an HA guest, the task succeeds as soon as HA accepts
+   * the request, so the guest may not have moved yet.
    */
   | {
       readonly do: 'migrate-guest'
@@ -40,20 +43,23 @@ export type ClusterAction =
       readonly target: string
       readonly timeoutMs: number
     }
-  /** Shuts a node down, and completes when the command is accepted. Probes and meters show when the node is off. */
+  /**
+   * Shuts a node down. The action completes when the command is accepted. The watchdog then uses probes and power
+   * meters to detect when the node is off.
+   */
   | { readonly do: 'shutdown-node'; readonly node: string; readonly host: string; readonly by: 'api' | 'ssh' }
   /**
    * Sends a Wake-on-LAN packet from another node, and also from the watchdog if `mac` is known. The action completes
    * once the packet is sent.
    */
   | { readonly do: 'wake'; readonly node: string; readonly host: string; readonly mac?: string }
-  /** Runs a replication job ahead of its schedule, and completes once it is scheduled. */
+  /** Requests an immediate run of a replication job. The action completes once Proxmox has queued the run. */
   | { readonly do: 'replicate'; readonly node: string; readonly job: string }
 
 export type HaReleaseMethod =
   /**
-   * Disarms HA as a whole, which needs pve-ha-manager 5.1.3. `mode` sets how resources are treated meanwhile, and
-   * defaults to `ignore`.
+   * Disarms HA for the whole cluster, which requires pve-ha-manager 5.1.3 or later. `mode` specifies how HA treats its
+   * resources while it is disarmed. The default is `ignore`.
    */
   | { readonly method: 'disarm'; readonly mode?: 'freeze' | 'ignore' }
   /**
@@ -119,8 +125,8 @@ export function describeAction(action: ClusterAction & { readonly cluster: strin
 }
 
 /**
- * The stored record of an action and its retries. Each feature keeps this record in its own state, so the record is
- * committed before the action is sent.
+ * The stored record of an action and its retries. Each feature that sends actions keeps this record in its own state.
+ * The record is therefore committed before the action is sent.
  */
 export type ActionAttempt = {
   readonly attempts: number

@@ -20,15 +20,15 @@ export type DisarmRow = {
   /** Whether the operator accepts that the cluster could lose quorum if the node were reset by accident. */
   readonly acceptsQuorumLoss: boolean
   /**
-   * Whether this request must arm HA again. True if the request has disarmed HA or is about to. Several requests can
-   * share this responsibility.
+   * Whether HA must be armed again when this request is undone. True if the request has disarmed HA or is about to. It
+   * can be true for several requests in the same cluster.
    */
   readonly mustRearmHa: boolean
   /** Whether watchdog-mux has been, or is about to be, masked or stopped. */
   readonly muxModified: boolean
   /** The time at which the current goal (armed or disarmed) was set. */
   readonly since: Instant
-  /** When HA was last asked to arm or disarm. It applies only to the current `goal`. */
+  /** The time of the last command to arm or disarm HA for the current `goal`. */
   readonly askedAt?: Instant
   /** The time at which the node's watchdog reached the requested state. */
   readonly settledAt?: Instant

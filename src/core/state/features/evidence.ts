@@ -1,14 +1,19 @@
 import type { Instant } from '../../time.ts'
 
 /**
- * What a reply to a probe proves about a host: that its kernel is running, that its userland is running, or nothing
- * (for example, if the reply comes from its BMC).
+ * What a probe reply proves about a host:
+ * - `kernel`: the host's kernel is running.
+ * - `userland`: the host's user-space programs are running.
+ * - `none`: nothing, for example because the reply comes from the host's BMC.
  */
 export type LivenessLevel = 'kernel' | 'userland' | 'none'
 
 /**
- * The outcome of a probe. `silence` means that it ran and got no reply. `probe-broken` means that it could not run
- * (fping is missing, or even localhost did not reply), which proves nothing about the host.
+ * The outcome of a probe:
+ * - `life`: the probe got a reply.
+ * - `silence`: the probe ran but got no reply.
+ * - `probe-broken`: the probe itself failed, so the host's state is unknown. For example, fping is missing, or even
+ *   localhost did not reply.
  */
 export type ProbeOutcome = 'life' | 'silence' | 'probe-broken'
 

@@ -36,8 +36,8 @@ export type VmSample = {
   /** QEMU's run state (`running`, `paused`, `watchdog`, `io-error`, ...), `stopped`, or `unresponsive`. */
   readonly state: string
   /**
-   * The node and PID of the QEMU process. A start, restore, rollback or migration changes this value, but a reset does
-   * not.
+   * Identifies the QEMU process by its node and PID. The value changes when the VM is started, restored, rolled back or
+   * migrated, but not when it is reset.
    */
   readonly process?: string
   readonly uptimeS: number
@@ -81,11 +81,14 @@ export type ResetSource = 'journal' | 'agent' | 'balloon' | 'status'
 export type GuestRecord = {
   readonly counts: Readonly<Record<ResetCause, number>>
   /**
-   * The last time that the VM's watchdog fired, and the sources that reported it. `unlogged` counts the expiries that
-   * have not appeared in the node's journal yet.
+   * The last time that the VM's watchdog fired, and the sources that reported it. `unlogged` is the number of detected
+   * watchdog resets that have not appeared in the node's journal yet.
    */
   readonly last?: { readonly at: Instant; readonly seenBy: readonly ResetSource[]; readonly unlogged: number }
-  /** The most recent journal lines that have already been counted as expiries of the VM's watchdog. */
+  /**
+   * The most recent journal lines that report a watchdog reset of the VM. They are kept so that no line is counted
+   * twice.
+   */
   readonly lines: readonly string[]
   /**
    * The times at which proxmox-watchdog reset the VM in the last 24 hours. They count towards `maxResetsPerDay`, while
@@ -113,8 +116,8 @@ export type GuestObservations = {
   readonly sampledAt?: Instant
   readonly faults?: { readonly count: number; readonly changedAt: Instant }
   /**
-   * A guest restart that has not been attributed to a cause yet. The page fault counter was reset between `from` and
-   * `at`, which shows that the guest restarted.
+   * A guest restart whose cause is not known yet. It was detected because the guest's page fault counter started over
+   * between `from` and `at`.
    */
   readonly restart?: { readonly from: Instant; readonly at: Instant }
   /** The time at which qmeventd last logged a reset of any kind. */
@@ -127,11 +130,16 @@ export type GuestObservations = {
   readonly inactiveSince?: Instant
   /** The number of unanswered guest agent pings since the VM last showed a sign of life. */
   readonly misses?: number
-  /** The time of the first unanswered ping since the agent last replied, regardless of other signs of life. */
+  /**
+   * The time of the first unanswered ping since the guest agent last replied. Disk or network activity does not clear
+   * this field.
+   */
   readonly agentLostAt?: Instant
   readonly areProbesDown?: boolean
   readonly healthySince?: Instant
-  /** The last time that the VM's inactivity had a possible external cause, such as a lock or a storage problem. */
+  /**
+   * The last time that the watchdog saw a condition that can stall a healthy VM, such as a lock or a storage problem.
+   */
   readonly inactivityExplainedAt?: Instant
 }
 

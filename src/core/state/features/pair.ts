@@ -1,9 +1,11 @@
 import type { Instant } from '../../time.ts'
 
 /**
- * The role of a watchdog instance. The `leader` holds the leader key in etcd and is the only instance that takes
- * action. A `follower` monitors hosts and replicates the leader's stored state. A `detached` instance has seen no
- * leader for a full lease period; it monitors hosts and sends notifications on its own, but starts no actions.
+ * The role of a watchdog instance:
+ * - `leader`: holds the leader key in etcd, and is the only instance that takes action.
+ * - `follower`: monitors hosts and replicates the leader's stored state.
+ * - `detached`: has seen no leader for a full lease period. It monitors hosts and sends notifications on its own, but
+ *   starts no actions.
  */
 export type InstanceRole = 'leader' | 'follower' | 'detached'
 
@@ -38,14 +40,14 @@ export type MultiInstanceStatus = {
   /** The recent probe results of the other instances, by instance name. */
   readonly vantages: Readonly<Record<string, SharedVerdicts>>
   /**
-   * The dead hosts that too few other instances have probed. Each host name maps to the time when this was first
-   * detected.
+   * The hosts that appear dead but have not been probed by enough other instances (see `witnesses`). Each host name
+   * maps to the time at which this condition began.
    */
   readonly aloneSince?: Readonly<Record<string, Instant>>
 }
 
 /**
- * A pending power-on of an outlet that a former leader turned off. The former leader may still turn the outlet back on
- * before the time `until`.
+ * Records that a former leader may still turn an outlet back on, because it was replaced during a power operation. The
+ * record expires at `until`.
  */
 export type InheritedPowerOn = { readonly operation: string; readonly until: Instant }

@@ -98,8 +98,8 @@ export type OutletProgress = {
   /** An OFF command that was already sent may still take effect until this time. */
   readonly offMayLandUntil?: Instant
   /**
-   * The time at which the first OFF command was committed to the journal. From then on, the outlet may be off, so the
-   * watchdog is responsible for turning it back on.
+   * The time at which the first OFF command was committed to the journal. From then on, the watchdog must assume that
+   * the outlet is off and is responsible for turning it back on.
    */
   readonly offCommittedAt?: Instant
   readonly offConfirmedAt?: Instant
@@ -107,7 +107,7 @@ export type OutletProgress = {
   /** The command in flight, if any. */
   readonly command?: string
   readonly lastError?: { readonly code: string; readonly sentence: string }
-  /** The number of OFF commands issued, whether or not they were sent. */
+  /** The number of attempts to turn the outlet off. Attempts whose OFF command was never sent are included. */
   readonly offTries?: number
 }
 
@@ -144,12 +144,12 @@ export type PowerOperation = {
   readonly holdMs: number
   readonly allOffAt?: Instant
   /**
-   * The time at which the watchdog first found the outlets off after a restart. The current version never sets this
-   * field.
+   * The time at which the watchdog first found the outlets off after a restart. Only older versions set this field, but
+   * it is still read from their stored state.
    */
   readonly holdSeenAt?: Instant
   readonly mustBeOnBy?: Instant
-  /** The final probe of the host before the first OFF. */
+  /** The final probe of the host, which is sent just before the first OFF command. */
   readonly finalProbe?: {
     readonly askedAt: Instant
     readonly answeredAt?: Instant
@@ -194,8 +194,8 @@ export function isRecoveryTestPowerCut({
 }
 
 /**
- * The time limit for sending an OFF command, after which the command is dropped. It is measured from the final probe of
- * the host, or from when the command was issued if there is no such probe.
+ * The time limit for sending an OFF command. A command that is not sent in time is dropped. The limit is measured from
+ * the final probe of the host or, without such a probe, from the creation of the command.
  */
 export const OFF_COMMAND_SEND_DEADLINE_MS = 5_000
 

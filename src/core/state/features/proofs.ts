@@ -50,9 +50,9 @@ export type OutletTestOptions = {
 export type MeterSample = Readonly<Record<string, number>>
 
 /**
- * The progress of a recovery test or load test. Tests run as part of an update run, and use only the update steps that
- * older watchdog versions support. If an older instance takes over, it ignores this record and finds nothing to install
- * or reboot. It then puts the host back into service.
+ * The progress of a recovery test or load test. A test runs as part of an update run. For compatibility, it uses only
+ * the update steps that older watchdog versions support. If an older version takes over as leader, it ignores this
+ * record, finds nothing to update, and puts the host back into service.
  */
 export type OutletTestProgress = {
   readonly kind: OutletTestKind
@@ -65,7 +65,12 @@ export type OutletTestProgress = {
   /** A rough estimate of when the host will be back in service. */
   readonly expectedEndAt: Instant
   readonly acceptsRisk?: boolean
-  /** The evidence that the outlets power this host. The power is never cut while this is undefined. */
+  /**
+   * The reason why the test may cut power to the outlets. The power is never cut while this is undefined.
+   * - `proven`: the outlets are already known to power this host.
+   * - `load`: the load test confirmed that they power this host.
+   * - `accepted`: there is no evidence, but the operator accepted the risk.
+   */
   readonly evidence?: 'proven' | 'load' | 'accepted'
   /**
    * The progress of the load test. The field is removed once the test has a result. `samples` alternates between idle

@@ -4,8 +4,8 @@
  */
 
 /**
- * The facts that a host can report without using the network or taking the package lock. They are polled every few
- * seconds while the host upgrades or reboots.
+ * The facts that a host can report without using the network or taking the package lock. The watchdog polls these facts
+ * every few seconds while the host upgrades or reboots.
  */
 export type HostFacts = {
   readonly bootId: string
@@ -41,8 +41,8 @@ export type BootFacts = {
   /** Whether the administrator has pinned `nextKernel`. */
   readonly pinned: boolean
   /**
-   * The reason why the host cannot boot a kernel just once, such as `GRUB cannot write to LVM`. In that case the boot
-   * loader cannot clear its one-shot entry. The field is undefined if one-shot entries work.
+   * The reason why the boot loader does not support one-shot boot entries, or undefined if it does. An example is `GRUB
+   * cannot write to LVM`, which means that GRUB cannot clear the entry after using it.
    */
   readonly oneShotUnsupportedReason?: string
   /** The previous kernel, which is the boot default while a new kernel is being tried. */
@@ -98,9 +98,9 @@ export type HostAction =
    */
   | { readonly do: 'maintenance'; readonly target: string; readonly enable: boolean }
   /**
-   * Starts the upgrade in the systemd unit `unit`, unless it was already started, and returns without waiting for it.
-   * `changedFiles` decides what happens to configuration files that both the administrator and the package changed.
-   * Downloads are abandoned after `deadlineMs`, but dpkg is never killed.
+   * Starts the upgrade in the systemd unit `unit` and returns without waiting. It does nothing if the unit was already
+   * started. `changedFiles` specifies how to resolve conflicts between locally modified configuration files and new
+   * package versions. Downloads are abandoned after `deadlineMs`, but dpkg is never killed.
    */
   | {
       readonly do: 'upgrade'

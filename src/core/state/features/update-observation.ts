@@ -20,7 +20,7 @@ export type ObservationRequest = readonly {
  * observation.
  */
 export type UpdateObservation = {
-  /** The time at which the last host was read. The clusters are read after that. */
+  /** The time at which the watchdog finished reading the hosts. It reads the clusters afterwards. */
   readonly at: Instant
   /** Local time, in minutes since Monday 00:00. */
   readonly minuteOfWeek: number
@@ -82,12 +82,12 @@ export type QuorumMargin = {
   readonly qdeviceVotes: number
   /** The votes that are missing because nodes are offline or the QDevice is not responding. */
   readonly missingVotes: number
-  /** For each online node, whether the cluster would lose quorum without it. */
+  /** Maps each online node to true if the cluster would lose quorum without that node. */
   readonly isQuorumCritical: Readonly<Record<string, boolean>>
   /**
-   * Set if some nodes have lost contact with the QDevice. This field then holds the margin of the nodes that are still
-   * connected. The other fields describe the disconnected nodes, which lose quorum first, so decisions are based on
-   * those fields.
+   * The quorum margin of the nodes that are still connected to the QDevice. It is set only if other nodes have lost
+   * their connection. In that case, the remaining fields describe the disconnected nodes. Decisions use those fields,
+   * because the disconnected nodes lose quorum first.
    */
   readonly withQdevice?: QuorumMargin
 }
@@ -95,7 +95,7 @@ export type QuorumMargin = {
 /** The state of a quorate cluster, limited to what a rolling update needs. */
 export type ClusterStateForUpdate = {
   readonly margin: QuorumMargin
-  /** The node that runs the QDevice server, if that server runs on a cluster node. */
+  /** The cluster node that runs the QDevice server, or undefined if no cluster node runs it. */
   readonly qdeviceNode?: string
   /** A description of any disagreement between the nodes about the state of the cluster. */
   readonly uncertaintyReason?: string
@@ -107,11 +107,11 @@ export type ClusterStateForUpdate = {
     readonly busy?: string
     /** The resources that HA manages, with their requested states. */
     readonly services: readonly HaRequestedState[]
-    /** The nodes on which the HA watchdog may still be armed by the local resource manager (LRM). */
+    /** The nodes whose HA local resource manager (LRM) may still have its watchdog armed. */
     readonly nodesHoldingWatchdog: readonly string[]
     /** Whether HA can be disarmed for the whole cluster, which requires pve-ha-manager 5.1.3 or later. */
     readonly canDisarm: boolean
-    /** The reason why HA cannot be made to release the nodes' watchdogs, such as a missing privilege. */
+    /** The reason why the nodes' HA watchdogs cannot be disarmed, such as a missing privilege. */
     readonly disarmBlocker?: string
   }
   /** One message for each node that is running a backup, migration or similar task. */
@@ -163,8 +163,8 @@ export type GuestForUpdate = PowerPlanGuest & {
   /** All replication jobs of the guest, including inactive ones. */
   readonly replicationJobs?: readonly { readonly target: string; readonly isRemoved: boolean }[]
   /**
-   * The error from the guest's last start or migration. The field is set for HA guests only, because their tasks are
-   * started by HA rather than by the watchdog.
+   * The error from the guest's last start or migration. It is set only for HA guests. HA starts their tasks itself, so
+   * the watchdog does not receive the task results directly.
    */
   readonly lastFailure?: string
   /** Whether the guest's requested HA state is `stopped`. HA shuts such a guest down if it is running. */

@@ -61,8 +61,8 @@ export type UpdateRun = {
   readonly by: string
   readonly startedAt: Instant
   /**
-   * The start time in Unix seconds. It is used in the names of the systemd units on the hosts. `startedAt` is
-   * unsuitable for this, because it changes when another watchdog instance converts it to its own clock.
+   * The start time in Unix seconds, which is part of the names of the systemd units on the hosts. The names cannot use
+   * `startedAt`, because that value changes when another watchdog instance takes over and converts it to its own clock.
    */
   readonly startedS: number
   readonly securityOnly: boolean
@@ -80,8 +80,8 @@ export type UpdateRun = {
   readonly turn: number
   readonly lastAction?: SentAction
   /**
-   * Set while a temporary condition blocks the run. If the wait has a timeout, it is measured from `since`. A wait
-   * during which the host may be down is limited to `BRIEF_WAIT_MS`, measured from `briefSince`.
+   * Set while a temporary condition blocks the run. The timeout of that condition, if any, is measured from `since`. If
+   * the host may be down, the run waits for at most `BRIEF_WAIT_MS`, measured from `briefSince`.
    */
   readonly waiting?: {
     readonly code: string
@@ -138,7 +138,10 @@ export type HostUpdate = {
   /** The storages that were active before the update, and must be active again after a reboot. */
   readonly storages: readonly string[]
   readonly guests: readonly GuestMove[]
-  /** The guests that are stopped but have `onboot` set. The reboot starts them, so the update shuts them down again. */
+  /**
+   * The guests that were stopped before the update but have `onboot` set. Proxmox starts them when the host reboots, so
+   * the update shuts them down again.
+   */
   readonly keptStopped?: readonly string[]
   /** Set if the reboot started a guest in `keptStopped` and the update failed to shut it down again. */
   readonly leftRunning?: true
@@ -150,8 +153,8 @@ export type HostUpdate = {
   readonly noout?: 'requested' | 'set'
   readonly trial?: 'requested' | 'set'
   /**
-   * How HA was made to release the nodes' watchdogs. This is needed in a two-node cluster without a QDevice. The field
-   * is set before the action is sent, and removed once HA has been restored.
+   * The method that was used to disarm the nodes' HA watchdogs. Disarming is needed in a two-node cluster without a
+   * QDevice. The field is set before the disarm action is sent, and removed once HA has been restored.
    */
   readonly haRelease?: HaReleaseMethod & { readonly isUndoing?: true }
   /**
@@ -159,7 +162,7 @@ export type HostUpdate = {
    * default until a newer kernel has booted.
    */
   readonly hadFallback?: boolean
-  /** Whether the host has replied to probes since the update gave up waiting for it to boot. */
+  /** True if the host came up late, after the update had timed out waiting for it to boot. */
   readonly upSinceStop?: true
   /**
    * The state of the systemd unit that runs the upgrade. The state is set to `running` before the unit starts. It stays
@@ -194,7 +197,9 @@ export type HostUpdate = {
   readonly observedBootId?: string
   /** The progress of the host's recovery test or load test, if this run includes one. */
   readonly proof?: OutletTestProgress
-  /** A problem that stops the run once this host is back in service. */
+  /**
+   * A problem that was found while updating this host. The run first puts the host back into service and then stops.
+   */
   readonly trouble?: Hold
   /** Remarks for the final report. */
   readonly notes: readonly string[]
@@ -253,8 +258,8 @@ export type SentAction = ActionAttempt & {
   /** A description of the action for use in messages, phrased as an imperative. */
   readonly what: string
   /**
-   * For a migration, the guest and its source node, such as `qemu/100 from pve1`. Attempts are counted per subject, so
-   * choosing another target node does not reset the count.
+   * For a migration, the guest and its source node, such as `qemu/100 from pve1`. Attempts are counted per value of
+   * this field, so choosing another target node does not reset the count.
    */
   readonly subject?: string
   /**
@@ -262,7 +267,7 @@ export type SentAction = ActionAttempt & {
    * result will never arrive.
    */
   readonly epoch: number
-  /** The time at which the action finished. Until there is a result, it is the time at which the action was sent. */
+  /** The time at which the action finished or, if it is still in flight, the time at which it was sent. */
   readonly at: Instant
   readonly result?: ActionResult
 }

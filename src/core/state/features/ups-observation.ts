@@ -119,7 +119,7 @@ export type PowerPlanGuest = {
   readonly tags: readonly string[]
   readonly onboot: boolean
   /**
-   * The `order` value of the guest's `startup` setting. As in Proxmox, guests without an order start last and stop
+   * The `order` value of the guest's `startup` setting. As in Proxmox, guests without this value start last and stop
    * first.
    */
   readonly order?: number
@@ -141,10 +141,13 @@ export type PowerPlanHaState = {
    * than `freeze`.
    */
   readonly quiet: boolean
-  /** The nodes on which the HA watchdog may still be armed by the local resource manager (LRM). */
+  /** The nodes whose HA local resource manager (LRM) may still have its watchdog armed. */
   readonly holding?: readonly string[]
   readonly disarmed?: boolean
-  /** How HA can be made to release the nodes' watchdogs. If the value is `none`, `why` holds the reason. */
+  /**
+   * The method that is available for disarming the nodes' HA watchdogs. If it is `none`, the `why` field gives the
+   * reason.
+   */
   readonly way: 'disarm' | 'ignore' | 'none'
   readonly why?: string
   /** The resources that HA manages, with their requested states. */

@@ -17,8 +17,8 @@ export type StoredUpsState = {
   readonly since: Instant
   readonly lastReplyAt: Instant
   /**
-   * The time at which the UPS last came back after being on battery, unreachable or switched off. Its hosts may have
-   * lost power during that period.
+   * The time at which the UPS last returned to normal after being on battery, unreachable or switched off. The hosts
+   * that it powers may have lost power before this time.
    */
   readonly restoredAt?: Instant
   readonly low: boolean
@@ -31,8 +31,8 @@ export type StoredUpsState = {
   readonly chargePercent?: number
   readonly runtimeMs?: number
   /**
-   * The sensors that have reported a non-zero value at least once. If a sensor has only ever reported zero, the
-   * watchdog assumes that the UPS does not have it.
+   * The sensors that have reported a non-zero value at least once. A sensor that always reports zero is assumed to be
+   * missing from the UPS.
    */
   readonly tells?: readonly ('charge' | 'volts')[]
 }
@@ -64,7 +64,10 @@ export type LiveUpsState = {
   )[]
 }
 
-/** A power failure, from its start until everything is restored. At most one is active, and finished ones are kept. */
+/**
+ * The record of a power failure, from the loss of mains power until the hosts and guests are restored. At most one
+ * power failure is active at a time. The records of past ones are kept.
+ */
 export type PowerOutage = {
   readonly id: string
   readonly startedAt: Instant
@@ -102,8 +105,8 @@ export type PowerOutage = {
 export type OutageBatteryUsage = {
   readonly unit: string
   /**
-   * The accumulated time on battery, excluding the current period that began at `since`. It is reset to zero if mains
-   * power fails again while hosts and guests are being restarted.
+   * The total time on battery, excluding the current period, which began at `since`. The total is reset if mains power
+   * fails again while hosts and guests are being restarted.
    */
   readonly onBatteryMs: number
   /** The time on battery that had accumulated before `onBatteryMs` was last reset. */
@@ -135,8 +138,8 @@ export type StageProgress = {
   readonly postponedToMs?: number
   readonly begunAt?: Instant
   /**
-   * The time at which the UPS last reported being on battery. It is set only if the UPS was not responding when the
-   * stage began.
+   * The time at which the UPS last reported being on battery. It is set only if the UPS had stopped responding before
+   * the stage began.
    */
   readonly lastOnBatteryAt?: Instant
   readonly why?: string
@@ -147,8 +150,8 @@ export type StageProgress = {
   readonly committedAt?: Instant
   readonly finishedAt?: Instant
   /**
-   * The reason why this stage is deferred until the last stage. This happens if HA is armed and the cluster would lose
-   * quorum without the stage's hosts.
+   * The reason why this stage is deferred. A stage is deferred if HA is armed and the cluster would lose quorum without
+   * the stage's hosts. It waits until the HA watchdogs are disarmed or the rest of the cluster shuts down.
    */
   readonly deferred?: string
 }
@@ -180,7 +183,8 @@ export type HostProgress = {
    */
   readonly stage: number
   /**
-   * The host's load before the failure, in percent of its UPS's capacity. It is undefined if no UPS reported its load.
+   * The host's power draw before the power failure, in percent of its UPS's capacity. It is undefined if no UPS
+   * reported its load.
    */
   readonly takesPercent?: number
   readonly step: OutageHostStep
@@ -207,8 +211,9 @@ export type HostProgress = {
 export type ClusterProgress = {
   readonly cluster: string
   /**
-   * The progress of disarming and rearming HA. `free` means that there was nothing to disarm. `refused` means that
-   * disarming failed. In that case, all nodes shut down together if shutting down one would break quorum.
+   * The progress of disarming and rearming HA. `free` means that there was nothing to disarm, and `refused` means that
+   * disarming failed. After a failure, the nodes shut down together if shutting them down separately would break
+   * quorum.
    */
   readonly ha: 'armed' | 'quieting' | 'quiet' | 'free' | 'refused' | 'arming' | 'rearmed'
   readonly haMethod?: 'disarm' | 'ignore'
@@ -241,7 +246,10 @@ export type GuestProgress = {
   readonly order?: number
   readonly downMs: number
   readonly upMs: number
-  /** Whether the guest is shut down to save battery, rather than because its node shuts down. */
+  /**
+   * True if the guest is shut down to save battery power. False if it is shut down only because its node is shutting
+   * down.
+   */
   readonly shed: boolean
   readonly ha: boolean
   readonly onboot: boolean
