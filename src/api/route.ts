@@ -17,9 +17,6 @@ export type Route = {
   readonly response: z.ZodType
   /** If set, the response is an endless stream of server-sent events, each of which matches the `response` schema. */
   readonly stream?: true
-  /**
-   * The HTTP status code that is returned if the request is refused. The body of a refusal has the same schema as a
-   * successful response.
-   */
+  /** The HTTP status code for a refused request. The response body still matches the `response` schema. */
   readonly refusalStatus?: number
 }

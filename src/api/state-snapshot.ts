@@ -8,8 +8,8 @@ const timestampSchema = z.looseObject({ wallMs: z.number(), bootId: z.string(), 
 const tableRowsSchema = z.record(z.string(), z.looseObject({})).default({})
 
 /**
- * The names of the numeric UPS settings. Their values are in milliseconds or percent. They are optional in a snapshot
- * if no host is powered by a UPS, because they are unused in that case.
+ * The names of the numeric UPS settings, whose values are durations in milliseconds or percentages. A snapshot may omit
+ * these settings if no host is powered by a UPS.
  */
 const UPS_NUMERIC_SETTINGS = [
   'debounceMs',

@@ -82,9 +82,11 @@ function toProbeTarget(owner: string, address: string, probe: ProbeConfiguration
 const markAsFallbackReference = (reference: ReferencePolicy): ReferencePolicy => ({ ...reference, standsIn: true })
 
 /**
- * Adds the default gateway as a reference target if the configuration has none. The watchdog pings reference targets to
- * verify its own network connection. Without one, it could not tell a local network fault from a dead host when only
- * one host is running. If the gateway ignores pings, this can block a power cycle but never cause one.
+ * Adds the default gateway as a reference target if none is configured.
+ *
+ * The watchdog pings reference targets to verify its own network connection. If only one host is running, this is how
+ * it distinguishes a local network fault from a dead host. A gateway that ignores pings can block a power cycle, but
+ * can never cause one.
  */
 export function withGatewayReference(configuration: Configuration, gateway = defaultGateway()): Configuration {
   const icmp = defaultGatewayProbe(configuration, gateway)

@@ -6,8 +6,8 @@ import type { Breadcrumb } from '../ports/journal.ts'
 import type { BreadcrumbFolder } from '../store/breadcrumbs.ts'
 
 /**
- * The maximum number of breadcrumbs (files that record an outlet left off) to process during startup. It is enough for
- * 50 hosts with two power supplies each.
+ * The maximum number of breadcrumb files to process during startup. Each file records an outlet that was left off. The
+ * limit allows for 50 hosts with two power supplies each.
  */
 const MAX_STARTUP_BREADCRUMBS = 100
 /**
@@ -16,12 +16,12 @@ const MAX_STARTUP_BREADCRUMBS = 100
  */
 const READ_BATCH_SIZE = 50
 const RESTORE_BATCH_SIZE = 20
-/** The next batch of breadcrumb files is delayed while at least this many outlets are still being turned back on. */
+/** A soft limit on the number of outlets being turned back on at once. At or above this limit, the next batch waits. */
 const MAX_IN_FLIGHT = 100
 const BATCH_PAUSE_MS = 250
 /**
- * The maximum time that a batch waits for other outlets to finish turning on. Without this limit, unresponsive outlets
- * could keep the remaining outlets off.
+ * How long a batch waits for the number of outlets being turned on to drop below `MAX_IN_FLIGHT`. Without this timeout,
+ * unresponsive devices could prevent the remaining outlets from being turned on.
  */
 const MAX_BATCH_WAIT_MS = 30_000
 const MAX_LISTED_NAMES = 8
@@ -53,10 +53,7 @@ type PendingBreadcrumb = {
 export class BreadcrumbRecovery {
   readonly #deps: BreadcrumbRecoveryDeps
   readonly #closing = new AbortController()
-  /**
-   * The breadcrumb files (records of outlets left off) that have not been processed yet. The last entry is processed
-   * first.
-   */
+  /** The outlets that still need to be turned back on. They are taken from the end of the array. */
   #pendingBreadcrumbs: PendingBreadcrumb[] = []
   /** The number of pending breadcrumbs per device, or undefined until all breadcrumbs have been read. */
   #pendingCountByDevice: Map<string, number> | undefined = new Map()

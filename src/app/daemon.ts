@@ -76,10 +76,7 @@ type PreparedReload = Result<{
   activateServices: () => Promise<void>
 }>
 
-/**
- * At startup, the daemon waits for pending power commands to be sent before it loads the alerting and optional
- * services. This is the timeout for that wait.
- */
+/** How long startup waits for pending power commands to be sent before it loads the alerting and optional services. */
 const STARTUP_COMMAND_TIMEOUT_MS = 1_000
 const PRUNE_INTERVAL_MS = 60_000
 const MAX_EVENTS = 10_000
@@ -212,8 +209,8 @@ export class RunningDaemon implements Daemon {
   }
 
   start(storeLost: string | undefined): void {
-    // With several instances, the shared state in etcd must be checked first. Until then, the local breadcrumb files
-    // (records of outlets left off) are ignored.
+    // If `pair` is configured, skip the local breadcrumb files, which record outlets that were left off. The shared
+    // state in etcd must be checked first.
     const { breadcrumbs, unreadBreadcrumbs } =
       this.pair === undefined ? this.#breadcrumbRecovery.begin() : { breadcrumbs: [] }
     this.#engine.start(breadcrumbs, storeLost, unreadBreadcrumbs)
@@ -272,7 +269,8 @@ export class RunningDaemon implements Daemon {
     })
     this.#alertService.start()
     const useServices = await this.#services.prepare(components.configuration)
-    // This call installs the services synchronously, so the API can use them without waiting for their sockets to open.
+    // The services are usable as soon as `useServices` returns. Resolve `loaded` now, so that API requests do not have
+    // to wait for the services to open their sockets.
     const started = useServices()
     this.#servicesLoaded.resolve()
     await started
@@ -285,8 +283,8 @@ export class RunningDaemon implements Daemon {
   }
 
   /**
-   * Stops the daemon gracefully. It first restores power to the outlets that the watchdog turned off, unless `signal`
-   * is aborted.
+   * Stops the daemon gracefully, after restoring power to the outlets that the watchdog turned off. Aborting `signal`
+   * stops the daemon without waiting for those outlets.
    */
   async stop(signal: AbortSignal): Promise<void> {
     clearInterval(this.#pruneTimer)

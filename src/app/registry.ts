@@ -67,7 +67,7 @@ export const REGISTRIES: Registries = {
 }
 
 /**
- * Returns the driver with the given name. It throws if the name is unknown, which configuration validation rules out.
+ * Returns the driver with the given name. Throws if there is none, which cannot happen with a validated configuration.
  */
 export function lookUpDriver<Driver>(drivers: Readonly<Record<string, Driver>>, name: string): Driver {
   const driver = drivers[name]

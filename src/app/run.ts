@@ -48,8 +48,8 @@ export async function runDaemon(options: DaemonRunOptions): Promise<ExitReason> 
   const read = () => readConfiguration(options)
   let initialLoad: LoadResult | undefined = read()
   const log = createLog(initialLoad.ok ? initialLoad.configuration.log.level : 'info')
-  // The configuration was already read above to get the log level, so the first call reuses it. That call also clears
-  // `initialLoad`, because a large configuration uses a lot of memory.
+  // The first call to `load` reuses the configuration that was read above. It then clears `initialLoad`, so that a
+  // large configuration can be garbage-collected later.
   const load = () => {
     const loaded = initialLoad ?? read()
     initialLoad = undefined
@@ -133,7 +133,10 @@ function describeOutletsLeftOff({ env, stateDirectory }: DaemonRunOptions): stri
     : warnings
 }
 
-/** Reloads on SIGHUP until `exitRequest` resolves, then stops the daemon. `forceStop` aborts the graceful stop. */
+/**
+ * Runs until `exitRequest` resolves, then stops the daemon. Meanwhile, SIGHUP reloads the configuration. Aborting
+ * `forceStop` cuts the graceful shutdown short.
+ */
 async function runUntilStopped(
   started: StartedDaemon,
   log: Log,

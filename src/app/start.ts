@@ -150,10 +150,11 @@ type StoreOpenReport = {
 }
 
 /**
- * Returns a message for the operator if any stored state was lost.
- *
- * Unreadable rows may have held power cycle counts or pinned device identities. Breadcrumb files record outlets that
- * are still off. If they exist without a database, the unfinished power operations were lost.
+ * Returns a message for the operator if any stored state was lost. This happens in three cases:
+ * - The database was corrupt.
+ * - The database is new, but breadcrumb files show that outlets were left off. The unfinished power operations
+ *   are lost.
+ * - Some rows are unreadable. They may have held power cycle counts or pinned device identities.
  */
 function describeStateLoss(
   openReport: StoreOpenReport,

@@ -37,8 +37,8 @@ function outletLabelSuffix({ label, alias }: Outlet): string {
 }
 
 /**
- * Describes what will happen to the outlet. `releaseHint` tells the user how to restore power after a power-off that
- * has no time limit.
+ * Describes what will happen to the outlet. For an indefinite power-off, the message ends with "until `releaseHint`",
+ * which tells the user how to restore power.
  */
 export function describeSwitchAction(
   goal: PowerActionKind,

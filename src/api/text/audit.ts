@@ -11,8 +11,8 @@ export function formatFindingCounts(findings: readonly AuditFinding[]): string {
 const SEVERITY_RANK: Readonly<Record<AuditFinding['severity'], number>> = { critical: 0, warning: 1, info: 2 }
 
 /**
- * Groups findings that are the same on several nodes, so that each is explained once. The most severe group comes
- * first.
+ * Groups audit findings by severity, code and explanation, so that a problem on several nodes is shown only once. The
+ * most severe group comes first.
  */
 export function groupFindings(findings: readonly AuditFinding[]): AuditFinding[][] {
   const ordered = findings.toSorted((a, b) => SEVERITY_RANK[a.severity] - SEVERITY_RANK[b.severity])

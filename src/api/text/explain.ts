@@ -57,8 +57,8 @@ export function isHostHealthy({ verdict, failures }: HostReport['host']): boolea
 }
 
 /**
- * Returns the safety guards that currently block a power cycle. For a healthy host, `GUARDS_HIDDEN_WHEN_HEALTHY` are
- * omitted unless `includeAll` is set.
+ * Returns the safety guards that currently block a power cycle. If the host is healthy, the guards in
+ * `GUARDS_HIDDEN_WHEN_HEALTHY` are omitted unless `includeAll` is set.
  */
 export function listBlockingGuards({ host, guards }: HostReport, includeAll = false): HostReport['guards'] {
   return guards.filter(

@@ -2,8 +2,8 @@ import type { NodeWatchdogStatusResponse } from '../audit.ts'
 import { formatTimeUntil } from './format.ts'
 
 /**
- * Lists the facts about a node's watchdog: which process has the device open, which clients feed it, and any request to
- * arm or disarm it.
+ * Describes a node's watchdog device as label and value pairs. They include the process that has the device open, the
+ * clients that feed it, and any request to arm or disarm it.
  */
 export function describeNodeWatchdog(status: NodeWatchdogStatusResponse): [name: string, words: string][] {
   const { inside, request, trouble } = status

@@ -61,8 +61,8 @@ export function isBeingUpdated({ step }: HostUpdateResponse, { ended }: UpdateRu
 }
 
 /**
- * Returns the status text and tone for a host in a rolling update: its current step while it is waiting or being
- * updated, and its result afterwards.
+ * Returns the status text and its severity (`tone`) for a host in a rolling update. The text shows the host's current
+ * step or, once the host has finished, its result.
  */
 export function describeHostUpdateState(
   host: HostUpdateResponse,

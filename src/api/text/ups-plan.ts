@@ -39,8 +39,9 @@ const HA_DESCRIPTIONS: Record<Exclude<ForecastCluster['ha'], 'nothing-managed'>,
 }
 
 /**
- * Describes how a power failure would affect a cluster. One line names the shutdown stage after which the remaining
- * nodes lose quorum, if there is one. Another line explains how HA is handled, if HA manages any guests.
+ * Describes how a power failure would affect a cluster, in up to two lines:
+ * - the shutdown stage that causes the cluster to lose quorum, if any;
+ * - how HA is handled, if HA manages any guests.
  */
 export function describeClusterForecast({ ha, why, stages }: ForecastCluster): string[] {
   const quorumLossStage = stages.find(({ leftVotes, neededVotes }) => leftVotes > 0 && leftVotes < neededVotes)

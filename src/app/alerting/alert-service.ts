@@ -173,7 +173,7 @@ export class AlertService {
 
   /**
    * Resolves the WatchdogDeadLetters alert for each channel that no longer has undeliverable notifications (dead
-   * letters). This method also tracks dead letters from before a restart, but it never raises the alert.
+   * letters). This also works for alerts that fired before a restart. This method never fires the alert.
    */
   #checkDeadLetters(): void {
     for (const { channel, dead } of this.path.status().channels) {

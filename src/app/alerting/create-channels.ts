@@ -9,8 +9,8 @@ import { findUrlDriver, UrlNotifier } from './url-notifier.ts'
 export type Channels = { readonly notifiers: readonly Notifier[]; readonly policies: readonly ChannelPolicy[] }
 
 /**
- * The rate limit for a channel whose URL cannot be read yet. The service behind it is unknown, so the limit is low
- * enough for any service.
+ * The rate limit for a channel whose URL cannot be read yet. Without the URL, the notification service is unknown, so
+ * this limit is low enough for any service.
  */
 const FALLBACK_RATE_LIMIT: RateLimit = { burst: 1, refillMs: 5_000 }
 

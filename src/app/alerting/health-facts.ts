@@ -18,7 +18,7 @@ export type HealthSources = {
   readonly drillsEnabledAtMs: number
 }
 
-/** Collects the facts about the watchdog's own health, with all times converted to the monotonic clock. */
+/** Collects the data for the watchdog's own health checks. All timestamps are converted to the monotonic clock. */
 export function collectHealthFacts(sources: HealthSources): HealthFacts {
   const { state, now, missedProbeRounds, storeOk, status, oldestPendingTimes, drillIntervalMs, drillsEnabledAtMs } =
     sources

@@ -32,7 +32,7 @@ export function validateChannelUrl(secret: Revealable): string | undefined {
   return parsed.ok ? undefined : parsed.sentence
 }
 
-/** Returns the channel settings that a URL encodes, or undefined if it is unusable. */
+/** Parses a channel URL into channel settings. Returns undefined if the URL is missing or invalid. */
 export function parseUrlSettings(secret: Revealable): unknown {
   const parsed = parseChannelUrl(secret)
   return parsed.ok ? parsed.settings : undefined

@@ -72,7 +72,7 @@ function hashReloadableSettings(configuration: Configuration): Digests {
   return hashSections({ ...sections, ...notifications, deadman: expectations, http: access })
 }
 
-/** Lists the secrets added since startup whose environment variable is unset or empty. */
+/** Lists the environment variables that are needed by secrets added since startup, but are unset or empty. */
 function listMissingVariables(newConfiguration: Configuration, startupConfiguration: Configuration): string[] {
   const getVariableNames = ({ hosts, ...sections }: Configuration) =>
     new Set(collectSecrets(sections).flatMap(({ secret: { source } }) => ('env' in source ? [source.env] : [])))

@@ -34,8 +34,8 @@ const NODE_FLAGS = [
 ]
 
 /**
- * Reads the configuration in a child process, so that a large or slow file never delays a probe round and the memory is
- * released afterwards. Variables from the service's environment file are added to `env`.
+ * Reads the configuration in a child process, so that a large or slow file never delays a probe round. The memory used
+ * for parsing is also freed when the child exits. Variables from the service's environment file are added to `env`.
  */
 export function readInChildProcess(
   file: string | undefined,

@@ -14,7 +14,7 @@ function raiseOomScore(): void {
 }
 
 raiseOomScore()
-// Closing a terminal sends SIGHUP to every process, but only the daemon should handle it.
+// Ignore SIGHUP. Closing a terminal sends it to the whole process group, but only the daemon should handle it.
 process.on('SIGHUP', () => undefined)
 process.on('disconnect', () => process.exit())
 

@@ -116,7 +116,7 @@ function proxmoxSection(lab: Lab, tokenFile: string): string[] {
     ? []
     : [
         'guests: { watchdogPrivileges: manage }',
-        // The default threshold of two simulated hours would take minutes of real time to reach.
+        // Report overdue backups sooner. The default of two simulated hours would take several minutes of real time.
         'thresholds: { backupOverdue: 5m }',
         'proxmox:',
         ...clusters.flatMap(({ nodes }) => {

@@ -92,9 +92,9 @@ const GROUP_OR_OTHER_WRITE = 0o022
 const STICKY_BIT = 0o1000
 
 /**
- * Checks a lab's socket before it is used. The directory name is predictable, and under /tmp any user can create it
- * first. The socket is therefore trusted only if the current user owns it, the lab directory and every directory
- * between them.
+ * Checks whether a lab's socket can be trusted. The lab directory has a predictable name, so another user could create
+ * it first under /tmp. The current user must therefore own the lab directory, the socket and every directory in
+ * between.
  */
 export function checkLabSocket({ directory }: LabPaths, socket: string): LabSocketCheck {
   const isParentWritable = isReplaceableByOthers(dirname(directory))
@@ -113,7 +113,7 @@ export function checkLabSocket({ directory }: LabPaths, socket: string): LabSock
   return { exists: true }
 }
 
-/** Reports whether other users could replace an entry of the directory. In /tmp, the sticky bit prevents that. */
+/** Reports whether other users could replace files in the directory. The sticky bit, as on /tmp, prevents this. */
 function isReplaceableByOthers(directory: string): boolean {
   const stats = lstatOrUndefined(directory)
   return stats !== undefined && (stats.mode & GROUP_OR_OTHER_WRITE) !== 0 && (stats.mode & STICKY_BIT) === 0

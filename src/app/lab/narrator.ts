@@ -79,7 +79,7 @@ export class Narrator {
     this.#startMs = options.startMs
   }
 
-  /** Combines the first `host-up` events of these hosts into one line, which is printed once all of them are up. */
+  /** Prints a single line once all of the given hosts are up, instead of the first `host-up` event of each host. */
   groupFirstHostUp(hosts: readonly string[]): void {
     this.#groupedHosts = hosts
     this.#pendingHosts = new Set(hosts)

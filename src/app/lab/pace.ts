@@ -4,8 +4,8 @@ import { once } from 'node:events'
 /** The number of simulated seconds per real second at full speed. At this speed the guided tour takes half a minute. */
 const FULL_SPEED_FACTOR = 30
 /**
- * The lab runs at full speed if a Node process with an empty script exits within this time. On an idle machine, such a
- * process takes 30 to 90 ms.
+ * The Node startup time up to which the lab runs at full speed. A slower startup slows the lab down proportionally. An
+ * idle machine starts Node and runs an empty script in 30 to 90 ms.
  */
 const BASELINE_NODE_STARTUP_MS = 100
 const MAX_SLOWDOWN = 12

@@ -118,8 +118,8 @@ export async function runLab(options: LabRunOptions): Promise<LabRunResult> {
 type OpenedLab = { readonly lab: Lab; readonly number: number; readonly paths: LabPaths }
 
 /**
- * Starts a lab on the first free loopback subnet. Only one lab can listen on a subnet, so the subnet determines the
- * lab's number and directory. A directory that belongs to another user is reported and skipped.
+ * Starts a lab on the first free loopback subnet. Each lab number has its own subnet and directory. If a lab directory
+ * belongs to another user, this function prints a warning and tries the next number.
  */
 async function openLab({ env, write, strip, pbs }: LabRunOptions, clock: PacedClock): Promise<OpenedLab> {
   let lastError = ''

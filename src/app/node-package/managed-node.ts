@@ -18,8 +18,8 @@ export type NodeFailure = Failure<{ code?: string }>
 
 export type PackageChange = {
   /**
-   * The changes, as lines that start with `+`, `-`, `~` (a replaced file) or a space (a heading). The list is empty if
-   * nothing changes.
+   * The changes as diff lines, or an empty list if nothing changes. The first character of a line is `+` (added), `-`
+   * (removed), `~` (replaced file) or a space (heading).
    */
   readonly diff: readonly string[]
   /** Applies the change and returns the output of the node. */
@@ -154,7 +154,10 @@ function removalDiff(installed: InstalledPackage): string[] {
   ]
 }
 
-/** Returns the changed settings without comments, sorted so that the old and new value of each setting are adjacent. */
+/**
+ * Returns a diff of the node's settings file, ignoring comments. The lines are sorted by setting name, so that old and
+ * new values are adjacent.
+ */
 function settingsDiff(installed: InstalledPackage, desiredSettings: string): string[] {
   const settingLines = (text: string) => text.split('\n').filter((line) => !/^\s*(?:#|$)/.test(line))
   const [before, after] = [settingLines(installed.settings.toString()), settingLines(desiredSettings)]

@@ -4,11 +4,11 @@ import { Secret } from '../../config/secret.ts'
 import { isRecord } from '../../core/json.ts'
 
 /**
- * Configuration lists up to this length are compared between instances entry by entry. Longer lists are compared as a
- * whole.
+ * When instances compare their configurations, each entry of a list gets its own digest. A list longer than this gets a
+ * single digest instead.
  */
 const MAX_ITEM_DIGESTS = 100
-/** Matches the keys, at any depth, that are allowed to differ between instances. */
+/** Matches the configuration keys that may differ between instances. It applies at every nesting level. */
 const MACHINE_SPECIFIC_KEYS = /^(?:runsHere|sender)$|File$/
 
 /**

@@ -104,8 +104,8 @@ const ADDRESS_FIELDS = new Set(['host', 'server', 'address', 'url', 'urls', 'end
 const MAX_DEPTH = 4
 
 /**
- * Extracts host names from the settings of a driver or a channel. Only address fields such as `url` are read. If such a
- * field is a secret, nothing but the host name is returned.
+ * Extracts host names from the address fields, such as `url`, in the settings of a driver or channel. Secret addresses
+ * are read too, but the result contains only their host names.
  */
 export function extractHostNames(settings: unknown): readonly string[] {
   return [...new Set(typeof settings === 'string' ? parseHost(settings) : collectHosts(settings, 0))]

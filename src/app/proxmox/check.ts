@@ -10,7 +10,7 @@ import type { ConfiguredCluster } from './configured-clusters.ts'
 
 export type FeatureCheck = {
   readonly feature: ProxmoxFeature
-  /** Whether the feature is configured, in which case missing privileges are an error. */
+  /** Whether the feature is enabled in the configuration. Missing privileges are an error only for enabled features. */
   readonly wanted: boolean
   readonly missing: readonly MissingPrivilege[]
 }

@@ -309,7 +309,7 @@ class NodeJournalEvents {
     const agoMs = Math.max(0, now.wallMs - atMs)
     const at: Instant = { wallMs: atMs, bootId: now.bootId, monoMs: now.monoMs - agoMs }
     this.#reboots.set(cluster, { ...this.#reboots.get(cluster), [node]: { at, verdict } })
-    // The node has booted, so any shutdown that it announced is over.
+    // The node has booted again, so stop treating it as shutting down.
     this.onShutdownEnded({ cluster, node })
   }
 

@@ -40,7 +40,7 @@ function toClusterSettings({
   return { cluster, endpoints, auth, tls, pollMs, timeoutMs }
 }
 
-/** Reports whether any host of the cluster is shut down through the API during a power failure. */
+/** Reports whether the UPS settings use the Proxmox API to shut down any of the cluster's hosts. */
 function usesApiShutdown({ cluster }: ProxmoxConfiguration, { hosts, ups }: Configuration): boolean {
   const names = hosts.filter((host) => host.cluster === cluster).map(({ name }) => name)
   return ups?.policy.hosts.some(({ host, shutdownBy }) => names.includes(host) && shutdownBy.includes('api')) === true

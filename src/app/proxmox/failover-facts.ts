@@ -12,8 +12,8 @@ import type { CheckSource } from '../../ports/check-source.ts'
 type Readings = ReadonlyMap<string, ReadingRecord>
 
 /**
- * The maximum number of guest configurations to refresh per request. For the remaining guests, the result of background
- * polling is used, which is at most an hour old.
+ * The maximum number of guest configurations to reread for one failover prediction. The remaining guests use cached
+ * configurations, which are at most an hour old.
  */
 const MAX_REFRESHED_GUESTS = 50
 const TIMEOUT_MS = 20_000
@@ -23,8 +23,8 @@ export function buildFailoverFactsFromCache(model: ClusterModel, readings: Readi
 }
 
 /**
- * Rereads the input data for HA failover predictions, so that an operator's fix shows up immediately. If `node` is set,
- * the configurations of guests on other nodes are not reread. If a read times out, the last polled value is used.
+ * Rereads the data for HA failover predictions, so that recent changes to the cluster are reflected immediately. If
+ * `node` is set, guests on other nodes keep their cached configurations. If a read times out, the cached value is used.
  */
 export async function readFailoverFacts(
   source: CheckSource | undefined,

@@ -86,8 +86,8 @@ async function collectClusterFacts(configured: ConfiguredCluster, sources: Audit
 }
 
 /**
- * Returns the shutdown stages of the power failure plan. Each stage lists the cluster's stopped nodes, including those
- * from earlier stages.
+ * Returns the shutdown stages of the power failure plan. Each stage lists all of the cluster's nodes that are off once
+ * that stage has finished.
  */
 function listShutdownStages({ ups }: Configuration, { nodes, ha }: PowerPlanCluster): readonly UpsStage[] | undefined {
   const stoppedNodes: string[] = []

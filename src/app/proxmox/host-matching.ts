@@ -43,8 +43,8 @@ export class HostNodeMatcher {
   }
 
   /**
-   * Returns the configured host that corresponds to a node. If the cluster has not reported that node, `node` is
-   * treated as a host name, because the power failure plan passes host names in that case.
+   * Returns the name of the configured host for a node. If `node` is not a known cluster member, it is also tried as a
+   * host name. This is needed because the power failure plan uses a host's name when its node name is unknown.
    */
   findHostName(cluster: string, node: string, views: ClusterViews | undefined): string | undefined {
     const ips = new Map<string, string | undefined>()

@@ -9,8 +9,9 @@ const LOOKBACK_MS = 14 * 86_400_000
 const MAX_CACHE_ENTRIES = 1_000
 
 /**
- * Creates a cached version of `explainDowntimeCausedByWatchdog`, which reports whether the watchdog caused a host's
- * downtime. Checks repeat the same lookup every few seconds, and past events do not change.
+ * Returns a memoized `explainDowntimeCausedByWatchdog`, which reports whether the watchdog caused a host's downtime.
+ * Caching helps because health checks repeat the same lookup every few seconds. It is safe because past events do not
+ * change.
  */
 export function createWatchdogOutageLookup(eventsSince: (wallMs: number) => readonly Event[]) {
   const cache = new Map<string, string | undefined>()

@@ -68,8 +68,8 @@ export async function discoverCluster(call: ApiCaller): Promise<Result<{ survey:
   if (status === undefined || version === undefined) {
     return failure('malformed-answer', 'The server does not appear to be Proxmox VE.')
   }
-  // The cluster status may lack a node's address, so fall back to the corosync configuration. This happens if the node
-  // has been offline ever since the responding node started.
+  // Read any missing addresses from the corosync configuration. The cluster status omits a member's address if that
+  // member has been offline since the queried node started.
   const corosync = status.members.every(({ ip }) => ip)
     ? undefined
     : await call({ method: 'GET', path: '/cluster/config/nodes' })
@@ -96,7 +96,10 @@ type NodeCertificates = {
   }
 }
 
-/** Reads a node's certificates. pveproxy prefers pveproxy-ssl.pem (PVE/Service/pveproxy.pm in pve-manager). */
+/**
+ * Reads a node's certificates. pveproxy serves pveproxy-ssl.pem if that file exists, and pve-ssl.pem otherwise (see
+ * PVE/Service/pveproxy.pm in pve-manager).
+ */
 export async function readNodeCertificates(call: ApiCaller, node: string): Promise<NodeCertificates> {
   const response = await call({ method: 'GET', path: '/nodes/{node}/certificates/info', params: { node } })
   const findFile = (name: string) =>

@@ -16,7 +16,7 @@ import {
 import { type Path, valueAt } from '../../config/path.ts'
 import { isRecord } from '../../core/json.ts'
 
-/** The common indentation styles. A file is printed in the style that leaves most of its lines unchanged. */
+/** The common YAML indentation styles. An edited file is written in whichever style changes the fewest lines. */
 const YAML_INDENT_STYLES = [2, 4].flatMap((indent) =>
   [true, false].map((indentSeq) => ({ indent, indentSeq, lineWidth: 0 })),
 )
@@ -28,7 +28,7 @@ const toPlainData = (document: Document): unknown => document.toJS({ maxAliasCou
 /** Removes all whitespace from a line, except for its indentation. */
 const stripInnerWhitespace = (line: string) => line.replaceAll(/(?<=\S)\s+/g, '')
 
-/** A valid configuration file that is being edited. Comments, other keys and the layout of unchanged lines are kept. */
+/** An editable copy of a valid configuration file. Edits preserve comments and the formatting of unchanged lines. */
 export class ConfigurationDraft {
   readonly #original: string
   /** The original file as the YAML library prints it, without any edits. */
@@ -98,7 +98,7 @@ export class ConfigurationDraft {
     for (let index = list.length - 1; index >= 0; index--) if (matches(list[index])) this.remove([...path, index])
   }
 
-  /** Returns a function that undoes all later changes. */
+  /** Saves the current state of the draft, and returns a function that restores it. */
   checkpoint(): () => void {
     const saved = this.#document.clone()
     return () => {
@@ -132,7 +132,10 @@ export class ConfigurationDraft {
     this.#document.add(new Pair(Object.assign(new Scalar(key), { spaceBefore: true }), null))
   }
 
-  /** Ensures that every parent on the path is an actual collection, and not an empty value or an alias. */
+  /**
+   * Ensures that every ancestor of `path` is a YAML map or sequence. Aliases are expanded, and missing or empty values
+   * become maps.
+   */
   #prepareParents(path: Path): void {
     for (let depth = 1; depth < path.length; depth++) {
       const parent = path.slice(0, depth)
@@ -156,9 +159,9 @@ export class ConfigurationDraft {
   }
 
   /**
-   * Replaces YAML aliases with copies of their values if they point to a node along `path`. Otherwise, editing one host
-   * would also change every host that aliases it. If `isReplaced` is true, aliases that point below `path` are expanded
-   * too.
+   * Expands the YAML aliases that refer to the node at `path` or to its ancestors. Otherwise, editing one host would
+   * also change every host that is an alias of it. If `isReplaced` is true, aliases of the node's descendants are
+   * expanded too.
    */
   #expandAliases(path: Path, isReplaced: boolean): void {
     const document = this.#document

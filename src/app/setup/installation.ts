@@ -30,7 +30,12 @@ const SYSTEMCTL_TIMEOUT_MS = 400_000
 
 export type Owner = { readonly uid: number; readonly gid: number }
 
-/** How the watchdog is run: by systemd, in a container whose user owns /etc/proxmox-watchdog, or manually. */
+/**
+ * How the watchdog is run:
+ * - `service`: by systemd.
+ * - `container`: in a container, as the user that owns /etc/proxmox-watchdog.
+ * - `manual`: started directly by the user.
+ */
 export type InstallationKind = 'service' | 'container' | 'manual'
 
 /** Runs `systemctl VERB` on the service, and reports whether it succeeded. */
@@ -133,7 +138,7 @@ export class Installation {
     return path
   }
 
-  /** Returns a function that removes all files added after this call. */
+  /** Returns a rollback function, which deletes the files that `addFile` has created since this checkpoint. */
   checkpoint(): () => void {
     const { length } = this.#addedFiles
     return () => {

@@ -17,8 +17,8 @@ const schema = z.object({
   secret: z.string(),
   cluster: z.string(),
   /**
-   * The certificate fingerprint of the node that `setup` was connected to. The next run compares it to avoid sending
-   * the token to a different server.
+   * The certificate fingerprint of the node that `setup` was connected to. The next run of `setup` checks the server
+   * against this fingerprint, so that the token is never sent to a different server.
    */
   fingerprint: z.string(),
 })

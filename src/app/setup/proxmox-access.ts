@@ -81,14 +81,12 @@ export type AccessPlan = {
    * the roles inherited from parent paths and groups.
    */
   readonly overriddenRoles: readonly string[]
-  /**
-   * The privileges that the watchdog's roles grant but no feature needs. The API calls in `revocations` remove them.
-   */
+  /** Privileges in the watchdog's roles that no feature needs. The API calls in `revocations` remove them. */
   readonly unneededPrivileges: readonly string[]
   readonly revocations: readonly ApiRequest[]
 }
 
-/** Compares the access of `id`, which is a token or a user, with the roles that it should have. */
+/** Returns the changes needed to give a user or token (`id`) the desired roles. */
 export function planAccess(state: AccessState, id: string, desiredRoles: readonly ProxmoxRole[]): AccessPlan {
   const [user = '', token] = id.split('!')
   const principals = token === undefined ? [user] : [user, id]
