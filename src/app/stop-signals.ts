@@ -1,6 +1,6 @@
 /**
- * Under `npm start`, Ctrl-C arrives twice: once from the terminal and once from npm. A signal within this time of the
- * first one is ignored as a duplicate, so that it does not abort a graceful stop.
+ * Repeated signals are ignored for this long after the first signal. Under `npm start`, Ctrl-C arrives twice: once from
+ * the terminal and once from npm. The duplicate must not abort a graceful stop.
  */
 const SIGNAL_DEBOUNCE_MS = 1_000
 

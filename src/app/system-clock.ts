@@ -12,8 +12,8 @@ function readBootId(): string {
 }
 
 /**
- * Reads the wall clock and CLOCK_MONOTONIC, which all processes of one boot share. Times are whole milliseconds, so
- * that sums and differences are exact.
+ * Reads the wall clock and CLOCK_MONOTONIC. All processes see the same monotonic time until the machine reboots. Times
+ * are whole milliseconds, so that sums and differences are exact.
  */
 export class SystemClock implements Clock {
   readonly pace: number = 1
@@ -55,8 +55,7 @@ export class PacedClock implements Clock {
     return {
       wallMs: this.#origin.wallMs + Math.floor(elapsedMs),
       bootId: real.bootId,
-      // The accelerated time is derived from the time since the machine booted, so that it stays continuous when the
-      // lab restarts.
+      // Scale the machine's uptime, so that the accelerated clock does not reset when the simulation restarts.
       monoMs: Math.floor(real.monoMs * this.pace),
     }
   }

@@ -25,8 +25,8 @@ const dependenciesCache = new WeakMap<
 >()
 
 /**
- * Predicts the effects of a failure of one host, or of each host if none is named. The list is empty if the named host
- * is not configured.
+ * Predicts what would happen if the requested host failed. If the request names no host, it returns one prediction per
+ * host. Returns an empty list if the requested host is not configured.
  */
 export async function predictFailures(
   daemon: WhatIfSources,

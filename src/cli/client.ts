@@ -159,10 +159,16 @@ function setupHint(socket: string): string {
 type StateDirectoryResult = Result<{ directory: string }, CliFailure>
 
 /**
- * Finds the watchdog's state directory. It tries `--state-directory`, the configuration file, STATE_DIRECTORY and the
- * default path, in that order. If no watchdog is there and `allowLab` is set, it falls back to this user's running lab.
+ * Finds the watchdog's state directory. The first available source is used:
+ * 1. `--state-directory`.
+ * 2. The simulation selected with `--lab`, if `allowLab` is set.
+ * 3. `stateDirectory` in the configuration file.
+ * 4. The STATE_DIRECTORY environment variable.
+ * 5. The default directory, if a configuration file was found or the directory contains a control socket.
+ * 6. This user's running simulation, if `allowLab` is set.
+ * 7. The default directory.
  *
- * An unreadable configuration file is an error only if it was named explicitly.
+ * An unreadable configuration file is ignored unless the user specified its path.
  */
 export async function resolveStateDirectory(cli: Cli, allowLab = true): Promise<StateDirectoryResult> {
   const { stateDirectory: directoryOption, config, lab } = cli.globals()

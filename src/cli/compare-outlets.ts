@@ -67,8 +67,8 @@ function formatUncheckedOutletsWarning({ name }: PowerDeviceConfiguration): stri
 }
 
 /**
- * Returns the recorded device identities and host states from the running watchdog, or else from its state file. Both
- * are empty if neither source can be read.
+ * Fetches the recorded device identities and host states from the running watchdog. If that fails, it reads them from
+ * the state file. If that fails too, it returns empty maps.
  */
 async function loadStoredOutletState(directory: string): Promise<Pick<OutletFacts, 'pins' | 'hosts'>> {
   const reply = await new Client(join(directory, SOCKET_NAME)).call('export')

@@ -45,8 +45,8 @@ export async function followNodeWatchdog(cli: Cli, client: Client, target: NodeW
 }
 
 /**
- * Returns 'ok' if the node's watchdog device is in the requested state. Otherwise it reports that the operation was
- * rolled back. If `recordedGoal` is undefined, the device is assumed to be armed.
+ * Returns 'ok' if the node's watchdog device is in the requested state. Otherwise it prints an error saying that arming
+ * or disarming was rolled back. An undefined `recordedGoal` is treated as 'armed'.
  */
 function checkFinalWatchdogState(
   cli: Cli,

@@ -84,7 +84,10 @@ const COMMAND_GROUPS: Readonly<Record<string, readonly ((cli: Cli) => Command)[]
 const EPILOGUE = `
 Most commands talk to the running watchdog over the socket in its state directory. Exit codes: docs/exit-codes.md.`
 
-/** Builds the command tree and returns the root command. `cli.globals` must return that command's options. */
+/**
+ * Builds the command tree and returns the root command. The caller must make `cli.globals` return the root command's
+ * options.
+ */
 export function buildProgram(cli: Cli): Command {
   const program = new Command('proxmox-watchdog')
     .description('Keeps a Proxmox VE cluster alive: finds dead hosts, power-cycles them safely, and explains why.')

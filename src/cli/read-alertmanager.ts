@@ -27,7 +27,10 @@ export function decodeYamlBytes(bytes: Uint8Array): string | undefined {
 /** The characters that YAML allows. Alertmanager rejects any other character, wherever it appears. */
 const VALID_YAML_CHARACTERS = /^[\t\n\r\x20-\x7e\x85\xa0-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]*$/u
 
-/** Returns the first YAML document, the only one that Alertmanager reads. A lone carriage return also ends a line. */
+/**
+ * Returns the first YAML document in `text`, because Alertmanager ignores any later documents. A carriage return
+ * without a line feed is treated as a line break.
+ */
 function firstDocument(text: string): string {
   const lines = text.replaceAll(/\r(?!\n)/g, '\n').split('\n')
   const startIndex = lines.findIndex((line) => !/^\s*(?:#.*)?$|^%/.test(line))
@@ -35,7 +38,10 @@ function firstDocument(text: string): string {
   return endIndex < 0 ? lines.join('\n') : `${lines.slice(0, endIndex).join('\n')}\n`
 }
 
-/** Parses an alertmanager.yml into data with positions, or returns the reason why it cannot be used. */
+/**
+ * Parses an alertmanager.yml file and records the source position of each value. Returns an error message if the file
+ * cannot be parsed.
+ */
 export function parseAlertmanagerYaml(fileText: string, file: string): ReadResult {
   if (!VALID_YAML_CHARACTERS.test(fileText))
     return { ok: false, sentence: `${file} contains a control character, which YAML does not allow.` }

@@ -4,8 +4,9 @@ import type { Cli } from './cli.ts'
 import type { CliFailure } from './client.ts'
 
 /**
- * Selects the running lab (simulated cluster) given by `--lab`, or the first one by default. Labs of other users only
- * cause a warning. They are never contacted, because they could impersonate the real watchdog.
+ * Selects the lab (simulated cluster) given by `--lab`, or the first running lab by default. It never connects to
+ * another user's lab, which could impersonate the real watchdog. If no lab can be selected, it prints a warning about
+ * such labs.
  */
 export async function selectLab(
   cli: Cli,

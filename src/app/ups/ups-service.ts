@@ -102,8 +102,8 @@ export class UpsService {
   }
 
   /**
-   * Keeps one NUT login open per host and UPS until the host is confirmed to be off. The primary upsmon waits for all
-   * clients to log out before it cuts the power.
+   * Logs in to NUT on behalf of each host, once per UPS, and logs out when the host is confirmed to be off. This delays
+   * the UPS shutdown, because the primary upsmon waits for all clients to log out before it cuts the power.
    */
   #syncLogins(): void {
     const { state } = this.#deps

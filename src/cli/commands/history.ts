@@ -25,7 +25,7 @@ Examples:
   proxmox-watchdog history cpu pve2 --at "yesterday 15:00"
   proxmox-watchdog history net 104 --from "monday 03:00" --to "monday 09:00"`
 
-/** Longer than the watchdog's own timeout for fetching the data from Proxmox. */
+/** The request timeout. It must exceed the watchdog's own timeout for fetching the data from Proxmox. */
 const TIMEOUT_MS = 40_000
 
 export function historyCommand(cli: Cli): Command {

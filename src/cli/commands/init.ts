@@ -42,7 +42,7 @@ export function initCommand(cli: Cli): Command {
 async function writeInitialConfiguration(cli: Cli, address: string, options: Options): Promise<ExitStatus> {
   const { existsSync } = await import('node:fs')
   const { writeNewFile } = await import('../write-new-file.ts')
-  // Check the output file before prompting for a password.
+  // Fail early if the output file exists, before the user is prompted for a password.
   if (options.output !== '-' && existsSync(options.output)) {
     return fail(cli, {
       exit: 'cannotCreate',

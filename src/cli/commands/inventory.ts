@@ -13,7 +13,10 @@ export function inventoryCommand(cli: Cli): Command {
     .action(async ({ host }: { host?: string }) => cli.setExitStatus(await printInventory(cli, host)))
 }
 
-/** Prints the inventory for ansible-core's `script` plugin. `_meta` saves Ansible from making one call per host. */
+/**
+ * Prints the inventory for ansible-core's `script` plugin. The `_meta` key holds all host variables, so that Ansible
+ * does not have to run this command again for each host.
+ */
 async function printInventory(cli: Cli, hostName: string | undefined): Promise<ExitStatus> {
   const { resolveClient } = await import('../client.ts')
   // Use a simulated cluster only if `--lab` is given. Otherwise Ansible could connect to real machines that share a

@@ -36,7 +36,7 @@ async function backUpState(cli: Cli, file: string): Promise<ExitStatus> {
 }
 
 /**
- * The files in the state directory that are not included in a backup, but are needed to restore the watchdog on a new
+ * Files in the state directory that a backup does not include. They are still needed to restore the watchdog on a new
  * machine.
  */
 const FILES_EXCLUDED_FROM_BACKUP = {

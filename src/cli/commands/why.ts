@@ -70,7 +70,8 @@ async function explainRebootFromDaemon(cli: Cli, nodeName: string, { boot, json 
     return found.client.call('reboots', { node, query, timeoutMs: TIMEOUT_MS })
   }
   const listReply = await fetchReboots({})
-  // If the reboot is not in the list, request it by number. The watchdog then explains why it is unavailable.
+  // If the requested reboot is not in the list, fetch it by number. If it is unavailable, the watchdog's error message
+  // gives the reason.
   const reply =
     listReply.ok && !listReply.value.reboots.some((entry) => entry.boot === boot)
       ? await fetchReboots({ boot })

@@ -55,8 +55,8 @@ export async function analyzeRebootFiles(
   const isLast = previous === boots.at(-1)
   const name = node ?? findHostName(previous) ?? findHostName(next ?? []) ?? 'the node'
   const isKernelOnly = previous.every(({ identifier }) => identifier === 'kernel')
-  // Kernel messages without a host name are probably dmesg output, captured after the reboot. Also treat them as the
-  // log of the new boot, because the first lines may show the cause of the reboot.
+  // Kernel messages without a host name are probably dmesg output that was captured after the reboot. Use these
+  // messages as the log of the new boot too, because early boot messages may show the cause of the reboot.
   const nextBootLines = next ?? (isKernelOnly && findHostName(previous) === undefined ? previous : undefined)
   const verdict = classifyReboot({
     node: name,
@@ -83,8 +83,8 @@ const toBootRecord = (lines: readonly JournalLine[], endMissing: boolean): BootR
 }
 
 /**
- * If the last line of a journal is more recent than this, its boot is assumed to be still running. A machine cannot
- * reboot and export its journal that quickly.
+ * If a journal's last line is younger than this, the machine is assumed not to have rebooted since that line. Rebooting
+ * and exporting the journal would take longer.
  */
 const LIVE_JOURNAL_AGE_MS = 60_000
 
@@ -92,8 +92,9 @@ function isLiveJournal(lines: readonly JournalLine[], now: Date): boolean {
   const last = lines.at(-1)
   if (last?.host === undefined) return false
   const local = new Date(now.getTime() - now.getTimezoneOffset() * 60_000)
-  // Build log lines with the current time to compare with the last line. The journal's format and time zone are
-  // unknown. Try ISO timestamps and journalctl's short format (which has no year), each in UTC and in local time.
+  // Format the current time as a log line, so that it can be compared with the journal's last line. The journal's
+  // format and time zone are unknown. Try ISO timestamps and journalctl's short format (which has no year), each in UTC
+  // and in local time.
   const referenceLines = [now, local].flatMap((date) => {
     const short = `${date.toUTCString().slice(8, 11)} ${date.toISOString().slice(8, 10)} ${date.toISOString().slice(11, 19)}`
     return [parseJournalLine(`${date.toISOString()} x y: `), parseJournalLine(`${short} x y: `)]

@@ -132,8 +132,8 @@ export class JournalEntryDecoder {
     const getField = (name: string) => fields.get(name)
     const at = Number(getField('__REALTIME_TIMESTAMP')) / 1000
     const timestamp = this.#verboseTimestamp ?? (at > 0 && at < 8e15 ? new Date(at).toISOString() : undefined)
-    // Keep only the first line of a multi-line message, to match journalctl's text formats. They print the rest as
-    // separate lines.
+    // Keep only the first line of a multi-line message. This matches journalctl's text formats, which print the rest of
+    // the message as separate lines.
     const message = getField('MESSAGE')?.split('\n', 1)[0]
     if (timestamp === undefined || message === undefined) return []
     const pid = getField('_PID') ?? getField('SYSLOG_PID')

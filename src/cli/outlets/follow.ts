@@ -10,8 +10,8 @@ import { affectsTarget, findSwitchTarget, type SwitchAction, SwitchProgress, typ
 
 const POLL_INTERVAL_MS = 500
 /**
- * How many polls to wait for a power operation to start if the outlet is already in the requested state. If none
- * starts, the command succeeds.
+ * If the outlet is already in the requested state, the command waits this many polls for a power operation to start. If
+ * no operation starts, the command succeeds.
  */
 const MIN_IDLE_POLLS = 3
 /** If no power operation has appeared after this many polls, the command reports an unknown outcome. */

@@ -30,8 +30,8 @@ export function affectsTarget(operation: Pick<Operation, 'target'>, switchTarget
 }
 
 /**
- * Reports whether `target` refers to `switchTarget`. Both the host name and the outlet name are accepted, because the
- * watchdog may use either for a host with one outlet.
+ * Reports whether the name `target` refers to the host or outlet in `switchTarget`. If a host has one outlet, the
+ * watchdog may use either the host name or the outlet name, so both match.
  */
 function matchesTarget(target: string | undefined, switchTarget: SwitchTarget): boolean {
   return (

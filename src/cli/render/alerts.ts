@@ -192,7 +192,10 @@ export function silencesTable(silences: readonly Silence[], canvas: Canvas): str
 const DELIVERY_CONFIRMATION_LABELS = { accepted: 'accepted', 'read-back': 'read back', returned: 'came back' } as const
 const MAX_DRILL_MESSAGE_LENGTH = 120
 
-/** Renders the result of a test alert for each channel, with its latency and proof of delivery. */
+/**
+ * Renders the results of a test alert, one row per channel. Each row includes the latency and how delivery was
+ * confirmed.
+ */
 export function drillResultsTable(results: readonly DrillChannelResult[], canvas: Canvas): string[] {
   const columns = [
     { title: 'CHANNEL' },

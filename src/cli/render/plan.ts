@@ -40,8 +40,8 @@ function indentedLine(label: string, text: string, canvas: Canvas): string {
 }
 
 /**
- * Renders a label followed by wrapped text. `styledLabel` is printed and may contain colour codes. `paddedLabel` is the
- * plain label with trailing spaces. Its length sets the indentation of the text.
+ * Renders a label followed by wrapped text. `styledLabel` is the label to print, and may contain colour codes.
+ * `paddedLabel` is the same label without colours, padded with spaces to the column where the text starts.
  */
 function labelledLine(styledLabel: string, paddedLabel: string, text: string, { columns }: Canvas): string {
   const padding = ' '.repeat(paddedLabel.length - paddedLabel.trimEnd().length)

@@ -82,7 +82,8 @@ function problemLines(problem: DisplayedProblem, { paint, columns }: Canvas): st
   const hiddenCount = consequences.length - MAX_SHOWN_CONSEQUENCES
   const headline = [
     `${planned === true ? 'In progress: ' : ''}${stripFinalPeriod(title)}.`,
-    // Omit the details of a host problem, because the host table already shows them. Planned work keeps its details.
+    // Omit the details of a host problem, because the host table already shows them. Details of planned work are always
+    // shown.
     ...(detail === undefined || (kind === 'host' && planned !== true) ? [] : [detail]),
     ...(doing === undefined ? [] : [formatProgressText(doing, due?.what, due?.at.inMs)]),
     ...(problem.silenced === true ? ['(silenced)'] : []),
@@ -100,8 +101,8 @@ function problemLines(problem: DisplayedProblem, { paint, columns }: Canvas): st
 }
 
 /**
- * Builds the problem list for older watchdog versions, which do not send one. It uses the plain messages in `troubles`
- * if they are present, and the host states otherwise.
+ * Builds the problem list from the status of an older watchdog version, which does not include one. It uses the
+ * messages in `troubles`. If that field is missing too, it lists the hosts that are not up.
  */
 function buildProblemsFromLegacyStatus({ troubles, hosts }: Status): DisplayedProblem[] {
   if (troubles !== undefined) return troubles.map(({ severity, sentence }) => ({ severity, title: sentence }))

@@ -3,8 +3,8 @@ import { createSessionClient } from './running-watchdog.ts'
 import type { SetupSession } from './session.ts'
 
 /**
- * Lists the gaps in protection that the running watchdog reports, then turns off dry-run mode in the draft
- * configuration. The user confirms the change later, before it is saved.
+ * Prints the unfinished setup tasks that the running watchdog reports, such as unverified outlets. Then it turns off
+ * dry-run mode in the draft configuration. The user confirms the change later, before it is saved.
  */
 export async function turnOffDryRun(session: SetupSession): Promise<{ readonly isProven: boolean }> {
   const { dialogue, draft } = session

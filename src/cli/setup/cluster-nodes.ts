@@ -194,8 +194,8 @@ function writeEndpoints(session: SetupSession, path: readonly (string | number)[
   let clusterTls = draft.get([...path, 'tls']) as TlsSettings | undefined
   const caTls =
     ca !== undefined && trustModes.includes('ca') ? { ca: ensureCaFile(session, name, ca, clusterTls) } : undefined
-  // An endpoint without its own `tls` setting inherits the cluster's setting. It trusts public CAs only if neither is
-  // set. When a new endpoint needs public CAs, the cluster's setting must therefore move to the existing endpoints.
+  // An endpoint trusts public CAs only if neither the endpoint nor its cluster has a `tls` setting. So if a new
+  // endpoint needs public CAs, remove the cluster's setting and copy it to the endpoints that inherited it.
   if (trustModes.includes('public') && clusterTls !== undefined) {
     for (const index of configured.keys()) {
       if (draft.get([...path, 'endpoints', index, 'tls']) === undefined)

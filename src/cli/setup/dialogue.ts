@@ -31,8 +31,8 @@ export interface Prompts {
 }
 
 /**
- * Aborts `setup` before anything is written. This is an exception and not a return value, because any of dozens of
- * prompts can abort the run.
+ * Thrown to abort `setup` before anything is written. Dozens of prompts can abort the run, so throwing is simpler than
+ * returning an error from each.
  */
 export class SetupAbortedError extends Error {
   readonly exit: ExitStatus
@@ -56,8 +56,8 @@ type Question<Option, Value> = {
 }
 
 /**
- * Gets the answers to setup questions from command-line flags, or prompts for them. Each flag is used only once. If its
- * value fails, the user is prompted on the next attempt.
+ * Gets the answers to setup questions from command-line flags, or prompts for them. Each flag is used only once. If a
+ * step fails with the flag's value, the retry prompts the user instead.
  */
 export class Dialogue {
   readonly #terminal: Terminal

@@ -53,7 +53,7 @@ export type SetupOptions = DeviceOptions & {
   readonly pagePort?: number
 }
 
-/** The optional steps, each with the options that enable it. */
+/** Maps each optional setup step to the command-line options that enable it. */
 export const OPTIONS_BY_OPTIONAL_STEP = {
   power: ['device', 'outlet', 'devicePasswordFile'],
   ups: ['ups', 'upsName', 'upsUser', 'upsHosts', 'upsLast', 'upsAfter', 'upsWake'],

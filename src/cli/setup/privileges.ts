@@ -18,8 +18,8 @@ import { DEFAULT_ADMINISTRATOR, logIn } from './proxmox-login.ts'
 import { type SetupResult, type SetupSession, setupFailure } from './session.ts'
 
 /**
- * Uses an administrator's session to grant the roles that `features` need. If these roles would override existing ones,
- * it asks for confirmation first, unless `--revoke-privileges` was given.
+ * Uses an administrator's session to grant the roles that `features` need. Asks for confirmation if the new roles would
+ * override inherited roles. `--revoke-privileges` skips the confirmation.
  */
 export async function grantAsAdministrator(
   { dialogue, options }: SetupSession,
@@ -42,9 +42,9 @@ export async function grantAsAdministrator(
 }
 
 /**
- * Grants the required privileges to the token of each changed cluster. Returns functions that revoke the privileges the
- * user agreed to remove. Call them only after the new configuration is in effect, because the old one may still need
- * those privileges.
+ * Grants the required privileges to the token of each new or changed cluster. The user may also agree to remove
+ * privileges, and the returned functions revoke those. Call the functions only after the new configuration is in
+ * effect, because the old one may still need the privileges.
  */
 export async function reconcilePrivileges(
   session: SetupSession,
@@ -184,9 +184,9 @@ async function grantManually({ dialogue }: SetupSession, principal: Principal): 
 }
 
 /**
- * Returns the shell commands of `proxmox role`, with `--append` added so that an existing role keeps its privileges.
- * Shell comments and the command that lists permissions are omitted. Otherwise a new token's secret would scroll off
- * the screen.
+ * Returns the shell commands that `proxmox role` prints, with `--append` added so that an existing role keeps its
+ * privileges. Shell comments and the command that lists permissions are omitted, so that a new token's secret does not
+ * scroll off the screen.
  */
 export function buildAdditiveRoleCommands(id: string, features: readonly ProxmoxFeature[], major: number): string {
   const [user = '', token] = id.split('!')

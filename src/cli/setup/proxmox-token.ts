@@ -34,8 +34,9 @@ export type ClusterAccess = {
 const toTokenAuth = ({ id, secret }: Token): ProxmoxAuth => ({ kind: 'token', id, secret: new InMemorySecret(secret) })
 
 /**
- * Returns the configured cluster that `node` belongs to, if any. Clusters are matched by the address of `node` and, if
- * `survey` is given, by the addresses of all discovered nodes.
+ * Returns the configured cluster that `node` belongs to, if any. A cluster matches if one of its endpoints has the
+ * node's address. If `survey` is given, the addresses of all discovered nodes are also compared with the cluster's
+ * endpoints and hosts.
  */
 export function findConfiguredCluster(
   session: SetupSession,

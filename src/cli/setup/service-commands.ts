@@ -7,8 +7,8 @@ import { quotePath, type SetupSession } from './session.ts'
 const SERVICE_INSTALL_DIRECTORY = '/opt/proxmox-watchdog'
 
 /**
- * Explains how to install the systemd service if the program runs from a Git clone or an npm installation. The hint
- * comes before any prompts, because the service would not read the configuration that this run writes.
+ * Prints how to install the systemd service if the program runs from a Git clone or an npm installation. Call it before
+ * the first prompt, because a service installed later would not read the configuration that this run writes.
  */
 export function suggestServiceInstall({ cli, dialogue, installation }: SetupSession): void {
   if (installation.kind !== 'manual' || cli.globals().config !== undefined || !existsSync('/run/systemd/system')) return
@@ -20,7 +20,9 @@ export function suggestServiceInstall({ cli, dialogue, installation }: SetupSess
   dialogue.print('copy', buildServiceInstallCommands(resolve(process.argv[1] ?? '', '../..')).join('\n'))
 }
 
-/** Returns the shell commands that install the program in the directory `root` as a systemd service. */
+/**
+ * Returns the shell commands that install the program as a systemd service. `root` is where the program is located.
+ */
 export function buildServiceInstallCommands(root: string): string[] {
   // The systemd unit hides home and temporary directories from the service, so a program located there must be copied.
   // Anywhere else it is symlinked, so that the service picks up upgrades.

@@ -142,8 +142,9 @@ export class SetupSession {
   }
 
   /**
-   * Returns the text that the watchdog actually parses. If a file is invalid as written, the watchdog first removes
-   * unusual line endings and invisible characters. Editing the raw text of such a file would lose settings.
+   * Returns the configuration text that the watchdog actually parses. If a file is invalid as written, the watchdog
+   * first normalizes its line endings and removes invisible characters. Setup must edit the normalized text, because
+   * editing the original would lose settings.
    */
   #normalizeText(original: string): string {
     const load = (text: string) => loadConfiguration({ file: this.installation.file, text, env: this.cli.env })

@@ -1,8 +1,8 @@
 import { displayWidth, wrap } from '../../core/layout.ts'
 
 /**
- * A line of help text that is at least this long is assumed to continue on the next line. Help texts are wrapped at 120
- * columns in the source code.
+ * Help texts are wrapped at 120 columns in the source code. When reflowing, a line of at least this length is assumed
+ * to be wrapped and is joined with the next line.
  */
 const MIN_WRAPPED_LINE_LENGTH = 90
 

@@ -9,7 +9,7 @@ export type Style = keyof typeof ANSI_STYLE_CODES
 export type Paint = (style: Style | undefined, text: string) => string
 
 /**
- * A random number that is embedded in this program's colour codes to distinguish them from escape sequences in
+ * This program embeds a random number in its own colour codes. The number distinguishes them from escape sequences in
  * untrusted text.
  */
 const COLOUR_NONCE = randomInt(1_000_000_000, 10_000_000_000)

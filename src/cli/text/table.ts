@@ -63,8 +63,8 @@ const totalWidth = (visibleColumns: readonly VisibleColumn[]) =>
   visibleColumns.reduce((sum, { width }) => sum + width, COLUMN_GAP.length * Math.max(0, visibleColumns.length - 1))
 
 /**
- * Chooses the columns to show. Free text is wrapped or moved below its row first, since no information is lost that
- * way. Then optional columns are dropped.
+ * Chooses the columns to show. If the table is too wide, free text is wrapped or moved below its row, which loses no
+ * information. If the table is still too wide, optional columns are dropped.
  */
 function chooseVisibleColumns(columns: readonly Column[], nonEmptyColumns: readonly VisibleColumn[], maxWidth: number) {
   if (maxWidth === 0 || totalWidth(nonEmptyColumns) <= maxWidth) return { shown: nonEmptyColumns, below: [] }

@@ -68,9 +68,11 @@ const createIncompatibleService = (description: string, remedy: string): Incompa
 })
 
 /**
- * Services that expect their own payload format, matched by host and path. Alertmanager posts the same format to every
- * webhook (notify/webhook/webhook.go) and does not retry after a 4xx. A path such as /api/v1/alerts is too generic to
- * identify a service.
+ * Services that cannot receive Alertmanager webhooks because they expect their own payload format. Alertmanager posts
+ * the same format to every webhook (notify/webhook/webhook.go) and does not retry after a 4xx.
+ *
+ * The patterns match both host and path, because a path such as /api/v1/alerts alone is too generic to identify a
+ * service.
  */
 const INCOMPATIBLE_SERVICES: readonly (readonly [address: RegExp, service: IncompatibleService])[] = [
   [/^[^/]*\/(?:.*\/)?api\/v2\/(?:alerts(?:\/groups)?|silences?|status|receivers)\/*$/, ALERTMANAGER_API_SERVICE],
