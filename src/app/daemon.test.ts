@@ -6,6 +6,7 @@ import type { AlertingConfiguration } from '../config/alerting.ts'
 import type { Configuration } from '../config/configuration.ts'
 import { DEFAULT_ALERTING, DEFAULT_POLICY } from '../config/testing/defaults.ts'
 import type { Policy } from '../core/state/policy.ts'
+import { toStoredBreadcrumb } from '../core/state/stored-names.ts'
 import type { Event } from '../core/state/types.ts'
 import { RoundProber } from '../engine/probe-rounds.ts'
 import type { OutletReading, PowerDevice } from '../ports/power-device.ts'
@@ -149,7 +150,7 @@ test('hundreds of breadcrumbs are all processed while monitoring continues', asy
   mkdirSync(folder)
   for (let index = 0; index < 120; index++) {
     const left = sampleBreadcrumb({ operation: `cycle-${index}`, device: 'strip', outlet: '0', offAtWallMs: index })
-    writeFileSync(join(folder, `i-cycle-${index}.x.json`), JSON.stringify(left))
+    writeFileSync(join(folder, `i-cycle-${index}.x.json`), JSON.stringify(toStoredBreadcrumb(left)))
   }
   const strip = new PromptStrip()
   strip.on = false

@@ -123,7 +123,7 @@ describe('the alert policy', () => {
     name,
     type: 'chat',
     local: false,
-    loopsBack: false,
+    forwardsToWatchdog: false,
     rate: { burst: 1, refillMs: 1 },
   })
 

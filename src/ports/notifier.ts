@@ -123,7 +123,7 @@ export interface ChannelDriver<Settings = unknown> {
    * True if the channel passes alerts to a system that sends them back to the watchdog, as Alertmanager does. A
    * delivery to such a channel does not mean that a user has been notified.
    */
-  readonly loopsBack?: boolean
+  readonly forwardsToWatchdog?: boolean
   /** The schemes of the driver's short URLs, without the colon. The list is empty if there is no short form. */
   readonly schemes: readonly string[]
   fromUrl?(url: URL): ShortUrlParseResult<Settings>

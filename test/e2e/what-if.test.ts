@@ -33,13 +33,15 @@ test('what-if, the audit and the status show a guest that HA could not restart, 
     /^If pve2 fails now The failure would be detected after .* dry-run mode\. The cluster would keep quorum\./,
   )
   expect(await textOf('what-if', 'pve2')).toContain(problem)
-  expect(await textOf('audit')).toContain(`ha-unrecoverable: If pve2 fails, ${problem}`)
+  expect(await textOf('audit')).toContain(
+    `ha-unrecoverable: If pve2 fails, ${problem.replace('cannot', 'will not be able to')}`,
+  )
   expect(await textOf('what-if')).toMatch(/ pve2 HA cannot restart db1 \(101\);/)
   expect(await textOf('what-if', 'nas')).toContain(
     'nas serves the storage nas, so web1 (100) would hang until it is back.',
   )
   const unknown = await command('what-if', 'pve9')
-  expect([unknown.code === 0, unknown.err]).toEqual([false, expect.stringContaining('No host called pve9')])
+  expect([unknown.code === 0, unknown.err]).toEqual([false, expect.stringContaining('no host named pve9')])
 
   Object.assign(lab.world.clusters[0]?.guests.find(({ name }) => name === 'db1') ?? {}, { storage: 'nas' })
   const { guests: after } = JSON.parse((await command('what-if', 'pve2', '--json')).out)

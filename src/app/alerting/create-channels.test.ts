@@ -30,7 +30,7 @@ describe('a channel written as one URL', () => {
     ['smtp://me:hunter2@mail.example.org:587/?from=me@example.org&to=you@example.org', 'email'],
   ])('the channel URL %s creates a %s channel with the rate limit of that service', async (url, type) => {
     const { notifiers, policies } = await channel(url)
-    expect(policies).toMatchObject([{ name: 'c', type, local: false, loopsBack: false }])
+    expect(policies).toMatchObject([{ name: 'c', type, local: false, forwardsToWatchdog: false }])
     expect(notifiers[0]).toMatchObject({ name: 'c', type })
     expect(validateChannelUrl(secret)).toBeUndefined()
     expect(inspect(notifiers, { depth: 9, showHidden: true }) + JSON.stringify(notifiers)).not.toContain('hunter2')

@@ -44,14 +44,14 @@ async function createUrlChannel(channel: ChannelConfiguration, url: Secret): Pro
   return { notifier: await UrlNotifier.create(channel.name, url), policy: buildChannelPolicy(channel, defaults) }
 }
 
-type DriverDefaults = Pick<ChannelDriver, 'type' | 'rate' | 'local' | 'loopsBack'>
+type DriverDefaults = Pick<ChannelDriver, 'type' | 'rate' | 'local' | 'forwardsToWatchdog'>
 
 function buildChannelPolicy(channel: ChannelConfiguration, defaults: DriverDefaults): ChannelPolicy {
   return {
     name: channel.name,
     type: defaults.type,
     local: channel.local ?? defaults.local ?? false,
-    loopsBack: defaults.loopsBack ?? false,
+    forwardsToWatchdog: defaults.forwardsToWatchdog ?? false,
     rate: channel.rate ?? defaults.rate,
   }
 }

@@ -41,7 +41,7 @@ export type ChannelPolicy = {
    * True if the channel forwards to an Alertmanager that sends the alerts back to the watchdog. Such a channel does not
    * notify a user by itself.
    */
-  readonly loopsBack: boolean
+  readonly forwardsToWatchdog: boolean
   readonly rate: RateLimit
 }
 

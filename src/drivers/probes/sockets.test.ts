@@ -294,7 +294,7 @@ describe.each([
 
   test('a connection attempt without a reply counts as not responding', async () => {
     const port = await kept(blackhole())
-    expect(await ask(any, { port })).toMatchObject(silence(/^no answer in 400ms$/))
+    expect(await ask(any, { port })).toMatchObject(silence(/^no reply within 400ms$/))
   })
 
   test('a missing reply counts as broken if the self-test also fails', async () => {

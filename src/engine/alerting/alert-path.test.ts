@@ -126,7 +126,7 @@ test('a note is added to the timelines of firing alerts about the same host and 
 
 describe('an alert that comes back through Alertmanager', () => {
   const policy = {
-    channels: [channelPolicy('alertmanager', { loopsBack: true }), channelPolicy('chat')],
+    channels: [channelPolicy('alertmanager', { forwardsToWatchdog: true }), channelPolicy('chat')],
     receivers: [receiverPolicy('all', { chain: [['alertmanager'], ['chat']] }), receiverPolicy('both')],
     routes: [
       { matchers: [], severities: [], receivers: ['all'], goOn: true },

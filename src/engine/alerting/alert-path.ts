@@ -103,7 +103,7 @@ export class AlertPath implements Alerting {
       clock,
       random,
       queueJob,
-      loopsBack: (channel) => this.#setup.loopsBack(channel),
+      forwardsToWatchdog: (channel) => this.#setup.forwardsToWatchdog(channel),
       closeSignal: this.#closing.signal,
     })
     const localMinuteOfDay = (wallMs: number) => this.#deps.minuteOfDay(wallMs, this.#deps.timeZone)

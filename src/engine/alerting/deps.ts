@@ -93,7 +93,7 @@ export type AlertingSetup = {
   readonly notifier: (name: string) => Notifier | undefined
   /** Reports whether a channel is configured and has a notifier. */
   readonly isPresent: (channel: string) => boolean
-  readonly loopsBack: (channel: string) => boolean
+  readonly forwardsToWatchdog: (channel: string) => boolean
   readonly getEditSupport: (channel: string) => Notifier['edits']
   /** Reports whether a channel expires alerts unless they are resent, as Alertmanager does. */
   readonly requiresResend: (channel: string) => boolean
@@ -132,7 +132,7 @@ export function buildAlertingSetup(
     channel: (name) => channels.get(name),
     notifier: (name) => notifiers.get(name),
     isPresent: (name) => notifiers.has(name),
-    loopsBack: (name) => channels.get(name)?.loopsBack === true,
+    forwardsToWatchdog: (name) => channels.get(name)?.forwardsToWatchdog === true,
     getEditSupport: (name) => notifiers.get(name)?.edits ?? false,
     requiresResend: (name) => notifiers.get(name)?.servers !== undefined,
     quietHoursMinuteOfDay: (nowMs) => minuteOfDay(nowMs, policy.quietHours?.timeZone ?? timeZone),

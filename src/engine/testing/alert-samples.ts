@@ -31,7 +31,14 @@ export function buildIncident(update: AlertUpdate, overrides: Partial<Incident> 
 }
 
 export function channelPolicy(name: string, overrides: Partial<ChannelPolicy> = {}): ChannelPolicy {
-  return { name, type: 'fake', local: false, loopsBack: false, rate: { burst: 100, refillMs: 10 }, ...overrides }
+  return {
+    name,
+    type: 'fake',
+    local: false,
+    forwardsToWatchdog: false,
+    rate: { burst: 100, refillMs: 10 },
+    ...overrides,
+  }
 }
 
 export function receiverPolicy(name: string, overrides: Partial<ReceiverPolicy> = {}): ReceiverPolicy {

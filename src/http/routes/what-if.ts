@@ -13,7 +13,7 @@ export function addWhatIfRoutes(app: Hono, daemon: Daemon): void {
       return errorResponse(context, 'unavailable', 'What-if analysis is not available on this watchdog instance.')
     if (host === undefined) return context.json({ hosts })
     const [found] = hosts
-    return found ? context.json(found) : errorResponse(context, 'no-such-host', `No host called ${host} is configured.`)
+    return found ? context.json(found) : errorResponse(context, 'no-such-host', `There is no host named ${host}.`)
   }
   app.get(ROUTES.whatIfAll.path, (context) => respond(context, undefined))
   app.get(ROUTES.whatIf.path, (context) => respond(context, context.req.param('host')))

@@ -67,7 +67,7 @@ class Site {
     this.clock = before?.clock ?? new SkewableClock()
     this.store = before?.store ?? new MemoryAlertStore()
     this.servers = [new Server(this.clock), new Server(this.clock)]
-    const channels = [channelPolicy('am', { loopsBack: true })]
+    const channels = [channelPolicy('am', { forwardsToWatchdog: true })]
     this.#options = { policy: { channels, receivers: [receiverPolicy('all', { chain: [['am']] })], ...policy } }
   }
 

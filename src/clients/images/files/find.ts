@@ -186,7 +186,12 @@ function scanYamlFile(path: string, text: string, read: (path: string) => string
   if (!/image|container|services|docker:|^include:/im.test(text) && !KUSTOMIZATION_FILE_PATTERN.test(name))
     return { ok: true, uses: [] }
   const readSiblingFile = (other: string) => read(join(dirname(path), other))
-  return findYamlImages({ name, text, readSiblingFile, getChartUncertainty: () => findChartOverrideReason(path, read) })
+  return findYamlImages({
+    name,
+    text,
+    readSiblingFile,
+    findChartOverrideReason: () => findChartOverrideReason(path, read),
+  })
 }
 
 /**

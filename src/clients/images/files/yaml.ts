@@ -26,7 +26,7 @@ export type YamlFile = {
    * Returns why the Helm chart in this folder might not pull the images named in this file, or undefined if no reason
    * is found.
    */
-  readonly getChartUncertainty: () => string | undefined
+  readonly findChartOverrideReason: () => string | undefined
 }
 
 export const KUSTOMIZATION_FILE_PATTERN = /^kustomization\.ya?ml$|^Kustomization$/
@@ -131,14 +131,17 @@ type ImageDefaults = {
   readonly uncertaintyReason?: string
 }
 
-function readChartDefaults(values: YamlValue, { name, readSiblingFile, getChartUncertainty }: YamlFile): ImageDefaults {
+function readChartDefaults(
+  values: YamlValue,
+  { name, readSiblingFile, findChartOverrideReason }: YamlFile,
+): ImageDefaults {
   const chart = parseYamlDocuments(readSiblingFile('Chart.yaml'))
   const version = chart.ok ? chart.documents[0]?.at('appVersion').text : undefined
   // Only values.yaml uses `appVersion` as the default tag. Other values files inherit an omitted tag from values.yaml.
   const tag = /^values\.ya?ml$/.test(name) ? version : undefined
   const global = values.at('global')
   const hasRegistry = global.at('image').at('registry').text || global.at('registry').text || global.at('hub').text
-  const uncertaintyReason = getChartUncertainty() ?? (hasRegistry ? 'the chart has a global registry' : undefined)
+  const uncertaintyReason = findChartOverrideReason() ?? (hasRegistry ? 'the chart has a global registry' : undefined)
   return { isChart: true, tag, registry: global.at('imageRegistry').text, uncertaintyReason }
 }
 

@@ -71,7 +71,7 @@ const view = (deliveries: Delivery[], more: Partial<EscalationContext> = {}): Es
   notification: notification(),
   deliveries,
   nextStep: 1,
-  loopsBack: (channel) => channel === 'alertmanager',
+  forwardsToWatchdog: (channel) => channel === 'alertmanager',
   isDeliveredElsewhere: false,
   awaitsAcknowledgement: false,
   isAcknowledged: false,

@@ -63,7 +63,7 @@ export type EscalationContext = {
    * Reports whether a channel just forwards alerts to Alertmanager. A successful delivery on such a channel does not
    * prove that a user was notified.
    */
-  readonly loopsBack: (channel: string) => boolean
+  readonly forwardsToWatchdog: (channel: string) => boolean
   /** True if a channel in the escalation chain already received the same events through another receiver. */
   readonly isDeliveredElsewhere: boolean
   /**
@@ -80,16 +80,16 @@ export type EscalationAction = 'wait' | 'confirmed' | 'next-step' | 'exhausted'
 
 /** Decides whether an open notification should wait, escalate to the next step, or be closed. */
 export function nextEscalationAction(context: EscalationContext): EscalationAction {
-  const { notification, deliveries, nextStep, loopsBack, nowMs } = context
+  const { notification, deliveries, nextStep, forwardsToWatchdog, nowMs } = context
   const isDelivered =
     context.isDeliveredElsewhere ||
-    deliveries.some((delivery) => countsAsDelivered(delivery) && !loopsBack(delivery.channel))
+    deliveries.some((delivery) => countsAsDelivered(delivery) && !forwardsToWatchdog(delivery.channel))
   if (context.isAcknowledged || (isDelivered && !context.awaitsAcknowledgement)) return 'confirmed'
   if (nextStep === undefined) return isDelivered || deliveries.some(isDeliveryPending) ? 'wait' : 'exhausted'
   if (notification.nextStepMs !== undefined && notification.nextStepMs <= nowMs) return 'next-step'
   const current = deliveries.filter(({ step }) => step === notification.step)
   const isStepUndelivered = current.every(
-    ({ state, channel }) => state === 'dead' || (loopsBack(channel) && state === 'delivered'),
+    ({ state, channel }) => state === 'dead' || (forwardsToWatchdog(channel) && state === 'delivered'),
   )
   return isStepUndelivered && current.some(({ state }) => state === 'dead') ? 'next-step' : 'wait'
 }

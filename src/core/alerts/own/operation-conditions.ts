@@ -64,11 +64,12 @@ export const operationConditions: Record<OperationAlertName, Condition> = {
       return operation !== undefined && isPowerOnOverdue(context, operation) ? 'holds' : 'over'
     },
     summary(_context, subject) {
-      if (!subject.startsWith(ORPHANED_OUTLET_PREFIX)) return `${targetDisplayName(subject)} must be turned on manually`
+      if (!subject.startsWith(ORPHANED_OUTLET_PREFIX))
+        return `${targetDisplayName(subject)} has to be turned on manually`
       const key = subject.slice(ORPHANED_OUTLET_PREFIX.length)
       return key === ''
         ? 'Check the outlets: one that the watchdog turned off may still be off'
-        : `Outlet ${key} must be turned on manually`
+        : `Outlet ${key} has to be turned on manually`
     },
     describe(context, subject, record) {
       if (subject.startsWith(ORPHANED_OUTLET_PREFIX)) return getRaisedAlertDescription(record)

@@ -75,7 +75,7 @@ export const alertmanagerDriver = {
   schema,
   // Alertmanager has no rate limit of its own, so this limit only smooths out bursts of alerts.
   rate: { burst: 100, refillMs: 100 },
-  loopsBack: true,
+  forwardsToWatchdog: true,
   schemes: ['alertmanager', 'alertmanagers'],
   fromUrl,
   async create(name, settings) {

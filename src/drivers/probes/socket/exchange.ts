@@ -151,7 +151,7 @@ class RunningExchange {
 
   #onTimeout(): void {
     const timeoutText = formatDuration(Math.round(this.#request.timeoutMs))
-    if (!this.#isConnected) this.#end({ outcome: 'silence', proves: 'none', detail: `no answer in ${timeoutText}` })
+    if (!this.#isConnected) this.#end({ outcome: 'silence', proves: 'none', detail: `no reply within ${timeoutText}` })
     else if (this.#receivedBytes)
       this.#reportKernelAlive(`it sent only ${quoteBytes(this.#receivedBytes)} in ${timeoutText}`)
     else this.#reportKernelAlive(`it accepted the connection but sent nothing in ${timeoutText}`)

@@ -189,7 +189,7 @@ export function reviewNotification(tx: AlertTransaction, id: number): void {
     notification,
     deliveries,
     nextStep,
-    loopsBack: setup.loopsBack,
+    forwardsToWatchdog: setup.forwardsToWatchdog,
     isDeliveredElsewhere:
       receiver !== undefined && wasDeliveredElsewhere(tx, notification, receiver, events, incidents, deliveries),
     awaitsAcknowledgement:
@@ -278,7 +278,7 @@ function wasDeliveredElsewhere(
   if (events.length === 0 || deliveries.some(({ state }) => state === 'delivered')) return false
   const queuedChannels = new Set(deliveries.map(({ channel }) => channel))
   const otherTargets = listEscalationTargets(receiver, 0, notification.step, setup.isPresent).filter(
-    ({ channel }) => !queuedChannels.has(channel) && !setup.loopsBack(channel),
+    ({ channel }) => !queuedChannels.has(channel) && !setup.forwardsToWatchdog(channel),
   )
   return otherTargets.some(({ channel }) =>
     incidents.every((incident) => {

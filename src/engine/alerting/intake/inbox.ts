@@ -97,7 +97,7 @@ function processItem(tx: AlertTransaction, item: InboxItem, receivedMs: number):
 
 function computeIncidentChanges(tx: AlertTransaction, receivedUpdate: AlertUpdate, receivedMs: number) {
   const { rows, setup } = tx
-  const canLoopBack = setup.policy.channels.some(({ loopsBack }) => loopsBack)
+  const canLoopBack = setup.policy.channels.some(({ forwardsToWatchdog }) => forwardsToWatchdog)
   const update = canLoopBack ? withoutAddedSeverity(rows, receivedUpdate) : receivedUpdate
   const { fingerprint, status } = update
   const unlabeledUpdate = withoutOccurrenceLabel(receivedUpdate)

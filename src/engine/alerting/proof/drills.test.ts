@@ -3,7 +3,11 @@ import { fakeSendFailure } from '../../testing/alert-channel.ts'
 import { AlertHarness } from '../../testing/alert-harness.ts'
 import { alertUpdate, channelPolicy, HOUR, MINUTE } from '../../testing/alert-samples.ts'
 
-const CHANNELS = [channelPolicy('alertmanager', { loopsBack: true }), channelPolicy('chat'), channelPolicy('mail')]
+const CHANNELS = [
+  channelPolicy('alertmanager', { forwardsToWatchdog: true }),
+  channelPolicy('chat'),
+  channelPolicy('mail'),
+]
 const DAILY = { everyMs: 24 * HOUR }
 
 /** Advances the clock by `ms` and returns the result of the promise. */

@@ -220,7 +220,7 @@ export type TestMessageSenderDeps = {
   readonly random: () => number
   /** Queues a job for a channel. Returns false if its queue is full, and undefined if there is no such channel. */
   readonly queueJob: (channel: string, job: DirectJob) => boolean | undefined
-  readonly loopsBack: (channel: string) => boolean
+  readonly forwardsToWatchdog: (channel: string) => boolean
   readonly closeSignal: AbortSignal
 }
 
@@ -253,9 +253,10 @@ export class TestMessageSender {
    * Sends a message through one channel, with up to `maxAttempts` attempts if the failure is temporary. Never rejects.
    */
   async sendToChannel(channel: string, message: Message, maxAttempts = MAX_ATTEMPTS): Promise<ChannelTestResult> {
-    const { clock, loopsBack } = this.#deps
+    const { clock, forwardsToWatchdog } = this.#deps
     const startedMs = clock.now().monoMs
-    const roundTrip = loopsBack(channel) && message.kind === 'drill' ? this.#waitForRoundTrip(message.key) : undefined
+    const roundTrip =
+      forwardsToWatchdog(channel) && message.kind === 'drill' ? this.#waitForRoundTrip(message.key) : undefined
     try {
       const attempt = await this.#send(channel, message, maxAttempts)
       if (typeof attempt === 'string') return { channel, ok: false, sentence: attempt }
