@@ -93,8 +93,10 @@ export class MissingSecretError extends Error {
 }
 
 /**
- * The kind of a secret, which determines the characters it may contain. `text` is a password, in which spaces are
- * significant. `header` is the value of an HTTP header. `token` is used in a header or URL and has no spaces.
+ * The kind of a secret, which determines the characters it may contain.
+ * - `text`: a password, in which spaces are significant.
+ * - `header`: the value of an HTTP header.
+ * - `token`: a value without spaces that is used in a header or URL.
  */
 export type SecretKind = 'text' | 'header' | 'token'
 

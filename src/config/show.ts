@@ -114,7 +114,10 @@ function keysInOrder(value: Record<string, unknown>, properties: Record<string, 
   ]
 }
 
-/** Reports whether a key's default is missing or empty. A section that has its own keys is never considered empty. */
+/**
+ * Reports whether a setting has no default, or defaults to `[]` or `{}`. A default of `{}` is not treated as empty if
+ * the schema defines nested settings.
+ */
 function hasEmptyDefault(schema: JsonSchema): boolean {
   if (schema.default === undefined) return true
   if (Array.isArray(schema.default)) return schema.default.length === 0

@@ -5,7 +5,7 @@ import { stageSchema } from './schema/ups.ts'
 
 export type UpsConfiguration = Readonly<NonNullable<ReturnType<typeof resolveUps>>>
 
-/** Returns the connection settings of each UPS and the policy for the core, or undefined if no UPS is configured. */
+/** Returns the UPS connection settings and the power failure policy, or undefined if no UPS is configured. */
 export function resolveUps(parsed: ParsedFile) {
   const { units, hosts, primary, phases, stages = phases ?? [], pollMs, ...plan } = parsed.ups
   if (units.length === 0) return undefined

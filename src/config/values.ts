@@ -54,7 +54,7 @@ const VARIABLE_NAME_PATTERN = /^[A-Za-z_.-][\w.-]*$/
 export const INVALID_VARIABLE_MESSAGE = 'expected the name of an environment variable, not the secret itself'
 
 /**
- * The schema of a secret, which is `{ env: NAME }` or `{ file: PATH }` and never the value itself. `form` determines
+ * The schema of a secret reference: `{ env: NAME }` or `{ file: PATH }`. Inline secrets are rejected. `form` determines
  * whether the secret may contain spaces.
  */
 export const secret = (form: SecretKind = 'text') =>

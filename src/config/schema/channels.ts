@@ -28,7 +28,10 @@ const commonKeys = () => ({
     .describe('The notification service’s rate limit. Default: the service’s documented limit.'),
 })
 
-/** A parsed notification channel. If `type` is `url`, the integration is unknown until the secret URL is read. */
+/**
+ * A parsed notification channel. If `type` is `url`, the URL determines which notification service is used. The URL is
+ * a secret, so it is not read during parsing.
+ */
 export type ParsedChannel = Readonly<z.output<z.ZodObject<ReturnType<typeof commonKeys>>> & { type: string }>
 
 /** Returns the schema of a channel, which combines the common keys with those of each type. */

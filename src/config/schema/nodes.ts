@@ -11,8 +11,8 @@ const MINUTE_MS = 60_000
 const MAX_BOOT_GATE_TARGETS = 32
 
 /**
- * Reports whether `text` is an HTTP or HTTPS URL without spaces or credentials. The node stores URLs in a
- * space-separated list, which rules out spaces. It also logs them, which rules out credentials.
+ * Reports whether `text` is an HTTP or HTTPS URL without spaces or credentials. Spaces are not allowed because the
+ * Proxmox node stores the URLs in a space-separated list. Credentials are not allowed because the node logs the URLs.
  */
 const isPlainUrl = (text: string) => /^https?:\/\/[!-?A-~]+$/.test(text) && URL.canParse(text)
 

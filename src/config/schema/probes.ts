@@ -37,7 +37,7 @@ function probeEntrySchema(probes: Registries['probes']): z.ZodType<ProbeEntry> {
   return z.union([nameOnlySchema, withSettingsSchema]) as unknown as z.ZodType<ProbeEntry>
 }
 
-/** Returns the schema of the probes of a host or reference. `fallback` is the default list. */
+/** Returns the schema of a `probes` list. `fallback` lists the probe kinds to use if the key is omitted. */
 export function probeListSchema(probes: Registries['probes'], fallback: readonly string[]) {
   return z
     .array(probeEntrySchema(probes))

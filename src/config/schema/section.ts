@@ -6,10 +6,11 @@ type ReadonlyList<Value> = Value extends readonly (infer Item)[] ? readonly Read
 type SectionFields<Parsed> = { readonly [Field in keyof Parsed]: ReadonlyList<Parsed[Field]> }
 
 /**
- * Returns the schema of a section of the configuration file. `shape` is keyed by internal field names. The key in the
- * file is the field name without its unit suffix (`offHoldMs` is written as `offHold: 10m`), unless `keys` gives a
- * different one. Error messages, the JSON Schema and the documentation use the keys, while the parsed value and
- * `refine` use the field names.
+ * Returns the schema of a section of the configuration file. Each setting has two names:
+ * - The field name, such as `offHoldMs`, is used in `shape`, in the parsed value and in `refine`.
+ * - The key, such as `offHold`, is used in the file, error messages, the JSON Schema and the documentation.
+ *
+ * By default, the key is the field name without its unit suffix. Use `keys` to choose a different key.
  */
 export function section<Shape extends Record<string, z.ZodType>>(
   shape: Shape,

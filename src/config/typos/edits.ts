@@ -129,7 +129,7 @@ export function closeBrackets(line: string): string {
   }
   const closers = /\{ /.test(text) && !/\s$/.test(text) ? pendingClosers.replaceAll('}', ' }') : pendingClosers
   if (quote === '' || pendingClosers === '') return text + quote + closers + comment
-  // Inside brackets, the quote most likely ends before the next comma or closing bracket.
+  // Inside brackets, the missing closing quote most likely belongs before the next comma or closing bracket.
   const rest = text.slice(quoteStart).replace(/(?=[,\]}])|$/, quote)
   return closeBrackets(text.slice(0, quoteStart) + rest + comment)
 }

@@ -13,8 +13,9 @@ export type ExplainOptions = {
 }
 
 /**
- * Returns one problem for each typo, with the corrected line. Any problems that remain after the corrections come next.
- * If the text cannot be repaired, only the first syntax error is reported, because it usually causes the later ones.
+ * Returns the problems in a configuration file. Typos are listed first, each with its corrected line, followed by any
+ * other problems. If the YAML cannot be repaired, only the first syntax error is reported, because it usually causes
+ * the later ones.
  */
 export function explainMistakes(
   text: string,

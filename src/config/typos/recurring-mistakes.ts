@@ -117,8 +117,8 @@ function replaceTabsWithSpaces(lines: readonly string[]): readonly string[] {
 }
 
 /**
- * Fixes keys in a list entry that line up with the dash instead of the first key. Indents these keys and their children
- * by two spaces.
+ * Fixes list entries whose keys are wrongly aligned with the entry's dash. These keys and their children are indented
+ * by two more spaces.
  */
 function reindentEntryKeys(lines: readonly string[]): readonly string[] {
   let dashColumn = 0

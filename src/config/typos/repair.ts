@@ -25,9 +25,11 @@ const MAX_PARSED_CHARACTERS = 150_000
 type ParseBudget = { remainingCharacters: number }
 
 /**
- * Searches for single-line edits that repair the file, because the YAML parser's error messages are rarely helpful.
- * Syntax errors are fixed first. After that, an edit must remove a problem without adding a new one. Returns no edits
- * if the text is still invalid YAML.
+ * Searches for single-line edits that repair the file. A suggested edit is usually more helpful than the YAML parser's
+ * error message.
+ *
+ * Syntax errors are fixed first. Once the YAML is valid, an edit is accepted only if it removes a problem and adds
+ * none. Returns no edits if the syntax errors cannot all be fixed.
  */
 export function repairMistakes(text: string, checker: TextChecker): RepairResult {
   const initialResult = checker.load(text)

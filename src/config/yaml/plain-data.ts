@@ -140,8 +140,7 @@ class DocumentConverter {
     if (isSeq(source)) {
       for (const item of source.items) this.#applyMergeKey(result, item, path, offset)
     } else if (isMap(source)) {
-      // Every merged key counts towards the limit on values, because checking a key takes time even if it is not
-      // copied.
+      // Count every merged key towards `MAX_VALUES`, because checking a key takes time even if it is not copied.
       if (this.#exceedsValueLimit(source.items.length)) return this.#reportLimit(TOO_MANY_VALUES_MESSAGE, offset, path)
       const missingPairs = source.items.filter(
         (pair) => isScalar(pair.key) && !Object.hasOwn(result, String(pair.key.value)),

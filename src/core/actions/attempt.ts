@@ -9,7 +9,7 @@ export type Backoff = (outcome: ActionResult['outcome'], attempts: number) => nu
 export const INITIAL_ATTEMPT: ActionAttempt = { attempts: 0 }
 
 /**
- * Actions are cancelled at their time limit. If no result arrives within this much additional time, the result is
+ * How long to keep waiting for a result after an action is cancelled at its time limit. After that, the result is
  * considered lost.
  */
 const RESULT_GRACE_MS = 30_000
@@ -55,8 +55,8 @@ export function finishActionAttempt(
 }
 
 /**
- * Reports whether the action may be sent now. If an attempt is still awaiting its result, this is true once the result
- * is considered lost (`lostAt`). Otherwise it is true once the backoff has elapsed (`nextAt`).
+ * Reports whether the action may be sent now. If the last attempt has no result yet, a retry must wait until `lostAt`,
+ * when the result is considered lost. If it has a result, a retry must wait until the backoff ends at `nextAt`.
  */
 export function mayRetry(draft: Draft, { actionId, lostAt, nextAt }: ActionAttempt): boolean {
   if (actionId !== undefined) return lostAt !== undefined && draft.hasReached(lostAt)

@@ -100,8 +100,9 @@ const REQUEST_DESCRIPTIONS = {
 type RequestOwner = keyof typeof REQUEST_DESCRIPTIONS
 
 /**
- * Returns a rule that blocks the action while the host is paused, in maintenance or being updated, depending on
- * `owner`. The rule applies only if the owner's power request blocks `blockedPurpose`.
+ * Returns a rule that blocks the action while the host is paused, in maintenance or being updated. `owner` selects
+ * which of these three cases to check. Each case is stored as a power request, whose `blocks` list must include
+ * `blockedPurpose` for the rule to apply.
  */
 export const powerCutBlockedRule = <Code extends string>(
   code: Code,
@@ -117,8 +118,8 @@ export const powerCutBlockedRule = <Code extends string>(
     if (found === undefined) return undefined
     if (owner === 'update' && activeUpdateRun(state)?.isProof)
       return `The host is being tested (${describeRequester(found)}).`
-    // An update keeps renewing its request, so the request's expiry time does not indicate how long the update will
-    // take.
+    // Do not show the remaining time. An update keeps renewing its power request, so the expiry time does not indicate
+    // when the update will finish.
     if (owner === 'update') return `The host is being updated (${describeRequester(found)}).`
     const expiresAt = getRequestExpiry(found.until)
     const remaining =
@@ -129,8 +130,8 @@ export const powerCutBlockedRule = <Code extends string>(
 })
 
 /**
- * Returns a rule that checks the power requests of every host that the action may affect. The rule applies if a request
- * from `owner` blocks `blockedPurpose`.
+ * Returns a rule that blocks the action if any affected host has a conflicting power request. A request conflicts if it
+ * comes from `owner` and its `blocks` list includes `blockedPurpose`.
  */
 export const blockingRequestRule = (
   code: string,

@@ -179,8 +179,8 @@ export const HOLD_RULES_BY_PURPOSE = {
   patching: {
     description: 'Take, roll back or remove a snapshot for guest patching',
     ...UPDATE_HOLD_RULES,
-    // Any watchdog instance may patch guests, because Ansible calls the local instance rather than the leader. The
-    // state store is not needed either, because unfinished work can be identified from the snapshots.
+    // Leadership is not required, because Ansible calls the local watchdog instance, which may not be the leader. The
+    // state store is not required either, because unfinished work can be identified from the snapshots.
     leadership: [],
     store: [],
     work: [updateInProgressRule, ...UPDATE_HOLD_RULES.work],

@@ -20,8 +20,8 @@ export type SettingOwner = {
   /** Whether this owner needs the setting to stay as it is. */
   readonly needsSetting: boolean
   /**
-   * Whether this owner is responsible for undoing the setting. This is true if it applied the setting, or shares the
-   * setting with an owner that did. If this is false for all owners, the setting was applied manually.
+   * Whether this owner must undo the setting. An owner must do so if it applied the setting, or shares it with the
+   * owner that applied it. If `mustUndo` is false for all owners, the setting was applied manually.
    */
   readonly mustUndo: boolean
   /** True if the command to undo the setting has already been sent. The setting may then be reverted at any moment. */
@@ -78,8 +78,8 @@ function listDisarmOwners({ disarms }: State, cluster: string): readonly Setting
 }
 
 /**
- * Returns the `SettingOwner` that represents the power failure plan. `needsSetting` is true until the cluster's nodes
- * are running again, even before the plan has applied the setting.
+ * Returns the `SettingOwner` that represents the power failure plan. Its `needsSetting` stays true until the cluster's
+ * nodes are running again. It can be true even if the plan has not applied the setting yet.
  */
 function findPowerPlanOwner(state: State, cluster: string, setting: SharedSetting): SettingOwner | undefined {
   const outage = activePowerOutage(state)

@@ -76,8 +76,8 @@ export type AlertRecord = {
    */
   readonly overSince?: Instant
   /**
-   * The alert as it was reported when it fired. Its resolution must carry the same labels, even if the configuration
-   * has changed since.
+   * A snapshot of the alert, taken when it fired. The alert must resolve with the same labels, even if the
+   * configuration has changed in the meantime.
    */
   readonly fired?: {
     readonly labels: Labels

@@ -12,8 +12,8 @@ export const ALERT_SOURCES = ['own', 'alertmanager', 'proxmox', 'generic', 'dead
 export type AlertSource = (typeof ALERT_SOURCES)[number]
 
 /**
- * An update about one alert, in a format common to all sources. The watchdog writes the update to the inbox before
- * responding to the sender. Times are wall-clock milliseconds, because they are exchanged with other machines.
+ * An update about one alert, in a format common to all sources. The watchdog stores the update in its inbox before
+ * responding to the sender. Timestamps are wall-clock milliseconds, because they are exchanged with other machines.
  */
 export type AlertUpdate = {
   readonly kind: 'alert'
@@ -49,7 +49,7 @@ export type AlertNote = {
   readonly atMs: number
 }
 
-/** An item in the inbox. */
+/** An alert update or note that has been received and is waiting to be processed. */
 export type InboxItem = AlertUpdate | AlertNote
 
 /** One occurrence of an alert, from firing to resolution. Incidents are stored on disk and loaded on demand. */

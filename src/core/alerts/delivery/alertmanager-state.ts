@@ -51,7 +51,10 @@ export function computeAlertmanagerState(
   return isMoment ? { isMoment, forMs: ONE_TIME_ALERT_MS } : undefined
 }
 
-/** Returns the Alertmanager state for an alert that cannot be resent later, because the state store is unavailable. */
+/**
+ * Returns how long Alertmanager should treat an alert as firing when the state store is unavailable. The watchdog
+ * cannot resend the alert in that case, so a firing alert gets a long lifetime.
+ */
 export function fallbackAlertmanagerState(status: Incident['status']): MessageAlert['state'] {
   return status === 'firing' ? { isMoment: false, forMs: UNREPEATED_ALERT_LIFETIME_MS } : undefined
 }

@@ -20,7 +20,7 @@ export type NotifiedIncident = {
 export type SenderInfo = {
   readonly sender: string
   readonly timeZone?: string
-  /** The URL of the runbook, which replaces the relative path in built-in alerts. */
+  /** The URL of the runbook. It replaces `docs/runbook.md` in the runbook links of built-in alerts. */
   readonly runbookUrl?: string
   /** The base URL of the watchdog's web interface. */
   readonly pageUrl?: string

@@ -67,8 +67,8 @@ export type EscalationContext = {
   /** True if a channel in the escalation chain already received the same events through another receiver. */
   readonly isDeliveredElsewhere: boolean
   /**
-   * True if the receiver is configured to escalate until its alerts are acknowledged, and a firing alert is still
-   * unacknowledged.
+   * True if escalation must continue because a firing alert is unacknowledged. This applies only to receivers that
+   * require an acknowledgement.
    */
   readonly awaitsAcknowledgement: boolean
   /** True if the notification has firing alerts and all of them have been acknowledged. */

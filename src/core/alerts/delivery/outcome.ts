@@ -125,17 +125,18 @@ export function toDeadLetter(delivery: Delivery, code: string, sentence: string)
 
 const FIRST_RETRY_MS = 5_000
 const MAX_RETRY_MS = 600_000
-/** The longest retry delay that is honoured when a notification service requests one, as with Retry-After. */
+/** The upper limit for a retry delay that a notification service requests, for example in a Retry-After header. */
 const MAX_RETRY_AFTER_MS = 3_600_000
 const MIN_RETRY_AFTER_MS = 250
 const JITTER = 0.25
 
 /**
  * Returns the backoff after `failures` consecutive failures. The backoff starts at 5 s and doubles up to 10 min.
- * `random` (0 to 1) adds 25 % jitter.
+ * `random` (0 to 1) adds up to 25 % jitter in either direction.
  *
- * If the notification service requested a delay, `retryAfterMs` is used instead, capped at one hour and with a little
- * jitter. A minimum delay applies and doubles with each failure, in case the service keeps requesting a delay of zero.
+ * If the notification service requested a delay (`retryAfterMs`), that delay is used instead. It is capped at one hour,
+ * and up to 250 ms of jitter is added. A service may keep requesting a delay of zero, so there is also a minimum, which
+ * doubles with each failure.
  */
 export function retryBackoffMs(failures: number, random: number, retryAfterMs?: number): number {
   const doublings = Math.min(20, Math.max(0, failures - 1))

@@ -7,8 +7,8 @@ export const HEALTH_CHECK_NAMES = ['rounds', 'store', 'outbox', 'power-devices',
 export type HealthCheckName = (typeof HEALTH_CHECK_NAMES)[number]
 
 /**
- * The inputs of the health checks. All times are in milliseconds, on the same clock as the `nowMs` they are compared
- * with. Fields for features that are not configured are omitted.
+ * The inputs of the health checks. All timestamps are in milliseconds and must use the same clock as the `nowMs`
+ * argument of `evaluateHealth`. Fields are omitted if their feature is not configured.
  */
 export type HealthFacts = {
   /** The time when this process started or resumed monitoring. Older observations are ignored. */

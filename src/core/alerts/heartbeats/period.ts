@@ -7,13 +7,13 @@ export const BURST_WINDOW_MS = 5_000
 export const MAX_STORED_INTERVALS = 20
 
 /**
- * The longest delay between replicas' copies of the same heartbeat. Each Alertmanager replica waits 15 s longer than
- * the previous replica, so the heartbeats of three replicas are spread over 30 s.
+ * The maximum delay between copies of one heartbeat from a replicated sender. For example, each Alertmanager replica
+ * sends 15 s after the previous one, so three replicas send their copies over 30 s.
  */
 const MAX_REPLICA_DELAY_MS = 45_000
 /**
- * Limits which heartbeats are treated as duplicates from a replica. A duplicate must follow the previous heartbeat
- * within this fraction of the typical interval.
+ * The maximum delay between copies of one heartbeat, as a fraction of the typical interval. For example, with a 60 s
+ * interval, a heartbeat is a duplicate if it arrives within 24 s of the previous one.
  */
 const MAX_REPLICA_DELAY_FRACTION = 0.4
 /**
@@ -22,20 +22,20 @@ const MAX_REPLICA_DELAY_FRACTION = 0.4
  */
 const MIN_LEARNING_SPAN_MS = 90_000
 /**
- * Applies when only two heartbeat intervals are known. If their ratio exceeds this value, the sender's period is not
- * estimated until another heartbeat arrives.
+ * The maximum ratio between the first two heartbeat intervals. If they differ by more, the watchdog waits for another
+ * heartbeat before it estimates the sender's period.
  */
 const MAX_INTERVAL_RATIO = 2
 
 /**
- * Estimates a sender's period in milliseconds from the intervals between its heartbeats, oldest first. Returns
- * undefined until there are at least three heartbeats that span 90 s.
+ * Estimates how often a sender sends heartbeats, and returns the period in milliseconds. `intervalsMs` holds the
+ * observed intervals, oldest first. Returns undefined until there are at least three heartbeats that span 90 s.
  *
  * Duplicates from replicas cause unusually short intervals, so each short interval is merged into the next one. The
  * function then takes the lower median, because lost heartbeats and outages make some intervals too long.
  *
- * Alertmanager repeats a notification only at multiples of `group_interval`. If `repeat_interval` equals
- * `group_interval`, the actual period is twice that value.
+ * The period can be longer than the one configured in the sender. For example, Alertmanager repeats a notification only
+ * at multiples of `group_interval`. If `repeat_interval` equals `group_interval`, the period is twice that value.
  */
 export function estimatePeriodMs(intervalsMs: readonly number[]): number | undefined {
   const sorted = intervalsMs.toSorted((a, b) => a - b)
@@ -72,8 +72,8 @@ export function appendInterval(intervalsMs: readonly number[], ms: number): read
 
 /**
  * Updates the stored intervals when a missing sender resumes after a gap of `ms`. The gap may be an outage, or the
- * sender may now have a longer period. Intervals shorter than `ms / 2` are dropped so that a longer period is learned
- * quickly. Otherwise it would be reported as an outage again and again.
+ * sender may now send less often. Intervals shorter than `ms / 2` are dropped so that a longer period is learned
+ * quickly. Otherwise, a sender that has slowed down would repeatedly be reported as missing.
  */
 export function recordIntervalAfterOutage(intervalsMs: readonly number[], ms: number): readonly number[] {
   return appendInterval(

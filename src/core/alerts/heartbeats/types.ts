@@ -38,8 +38,9 @@ export type SenderRecord = {
   readonly intervalsMs: readonly number[]
   /** The name that the sender last reported. */
   readonly sender?: string
-  /** `missing` and `ill` hold the firing alerts for missing heartbeats and for an unhealthy sender, respectively. */
+  /** The alert that is firing because the sender's heartbeats have stopped. */
   readonly missing?: AlertUpdate
+  /** The alert that is firing because the sender reports itself as unhealthy. */
   readonly ill?: AlertUpdate
   /** The alert updates that have not been submitted yet, oldest first. */
   readonly owed: readonly AlertUpdate[]

@@ -19,10 +19,7 @@ export type StoredIncidents = {
   readonly wasNotified: () => boolean
   /** True if alerts are forwarded to an Alertmanager, which may send them back. */
   readonly canLoopBack?: boolean
-  /**
-   * Loads the latest timeline entries of an incident. This is a function so that the entries are loaded only when
-   * needed.
-   */
+  /** Loads the latest timeline entries of an incident on demand. */
   readonly loadTimeline: (incident: number) => readonly TimelineEntry[]
 }
 
@@ -65,10 +62,11 @@ function isDuplicateNotice({ startsMs }: AlertUpdate, last: Incident, { wasNotif
 }
 
 /**
- * The alert sources whose resolutions can be lost in transit. If such a source sends a firing alert with a later start
- * time, the watchdog assumes that it missed a resolution and opens a new incident.
+ * The alert sources whose resolutions can be lost in transit. Such a source may report a firing alert again with a
+ * later start time. The watchdog then assumes that it missed a resolution, and opens a new incident.
  *
- * Local alerts are never lost or reordered. For the remaining sources, a later start time just repeats the same alert.
+ * Other sources update the existing incident instead. The watchdog's own alerts are never lost or reordered, and other
+ * external sources may repeat an alert with a new start time.
  */
 const LOSSY_ALERT_SOURCES: readonly AlertSource[] = ['alertmanager']
 
@@ -118,9 +116,9 @@ function openIncident(update: AlertUpdate, nowMs: number): IncidentChange {
 }
 
 /**
- * Returns a start time for a new incident that is later than the end of the previous incident. If Alertmanager briefly
- * loses an alert, it resends the alert with the old start time. Without this adjustment, the new incident would be
- * dropped as a duplicate.
+ * Returns the start time for a new incident. If necessary, `startsMs` is moved to just after the end of the previous
+ * incident. This is needed because Alertmanager reuses the old start time after it briefly loses an alert. The new
+ * incident would then be dropped as a duplicate.
  */
 function computeIncidentStartMs(last: Incident | undefined, startsMs: number): number {
   const endedMs = last?.status === 'resolved' ? last.endsMs : undefined
@@ -189,8 +187,8 @@ function applyResolvedUpdate(
 }
 
 /**
- * Reports whether a resolution arrived late and belongs to an earlier incident than `firing`. This is never true for
- * local alerts, because they arrive in order even if a clock change makes their timestamps suggest otherwise.
+ * Reports whether a resolution arrived late and belongs to an earlier incident than `firing`. Returns false for the
+ * watchdog's own alerts. They always arrive in order, although a clock change can make their timestamps go backwards.
  */
 function belongsToEarlierIncident({ source, startsMs }: AlertUpdate, endsMs: number, firing: Incident): boolean {
   if (source === 'own' || source === 'deadman') return false
@@ -198,9 +196,10 @@ function belongsToEarlierIncident({ source, startsMs }: AlertUpdate, endsMs: num
 }
 
 /**
- * Reports whether a resolution is redundant because the last incident is already resolved. A resolution is redundant if
- * it repeats an earlier one or has no start time of its own. For example, some sources send a resolution every time
- * they report success.
+ * Reports whether a resolution can be ignored as a duplicate. The last incident must already be resolved, and one of
+ * the following must be true:
+ * - The resolved alert started before the last incident ended.
+ * - The resolved alert has no duration. Some sources send such a resolution every time they report success.
  */
 function isDuplicateResolution(update: AlertUpdate, endsMs: number, last: Incident | undefined): boolean {
   if (last?.status !== 'resolved') return false
@@ -233,10 +232,11 @@ export function applyLoopedBackAlert(
 }
 
 /**
- * Reports whether an update is a forwarded alert that has come back to the watchdog. Built-in alerts are always
- * checked. Alerts from scripts and Proxmox are checked only if `mayReturn` is set.
+ * Reports whether the update is an alert that the watchdog forwarded and has now received back. Built-in alerts are
+ * always recognized. Other alerts, such as those from scripts and Proxmox, are recognized only if `mayReturn` is set.
  *
- * A forwarded alert may come back as resolved. This only means that it expired in Alertmanager.
+ * A forwarded alert may come back as resolved because it expired in Alertmanager. That does not mean that the problem
+ * is fixed.
  */
 function isLoopedBackAlert(
   update: AlertUpdate,

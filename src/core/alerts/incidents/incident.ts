@@ -108,7 +108,9 @@ export function newAlertEvent(incident: EventKeyFields, kind: AlertEventKind, at
 
 type LabelsAndAnnotations = { readonly labels: Labels; readonly annotations: Labels }
 
-/** The labels used to name an alert's subject if the alert has no summary, in order of preference. */
+/**
+ * The labels that identify what an alert is about, in order of preference. They are used to build a default summary.
+ */
 const SUBJECT_LABELS = ['host', 'node', 'instance', 'device', 'guest', 'job']
 
 /** Returns the alert's one-line summary, or its name and subject if the source provided none. */

@@ -13,7 +13,10 @@ import { listOperations } from '../../state/rows.ts'
 import type { State } from '../../state/types.ts'
 import { type Instant, isReached } from '../../time.ts'
 
-/** Defines when an alert fires and how it is described. The texts are built only when the alert is reported. */
+/**
+ * Defines when an alert fires and how it is described. The summary and description are built only when the alert is
+ * reported.
+ */
 export type Condition = {
   /**
    * Reports whether the state has changed in a way that could resolve the alert. If it returns false, `evaluate` is
@@ -102,7 +105,10 @@ export class AlertContext {
     return this.#isBooting(host) || this.#hasActivePowerOperation(host)
   }
 
-  /** Reports whether the cluster or the journal shows that the host was recently rebooted or shut down cleanly. */
+  /**
+   * Reports whether the host was recently rebooted or shut down cleanly, according to the Proxmox cluster or the host's
+   * systemd journal.
+   */
   wasStoppedCleanly(host: HostPolicy): boolean {
     const stop = getClusterFeeds(this.state).peers[host.cluster]?.cleanStops[host.name]
     if (stop === undefined) return false
@@ -112,8 +118,8 @@ export class AlertContext {
   #isBooting(host: HostPolicy): boolean {
     const until = this.state.hosts[host.name]?.bootGraceUntil
     if (until === undefined || isReached(until, this.now)) return false
-    // A deadline from before the watchdog's machine rebooted is unreliable, because the wall clock may have been set
-    // back. In that case, the host's boot grace period also ends once this process has run for `bootGraceMs`.
+    // The deadline is unreliable if the watchdog's machine has rebooted since, because the wall clock may have been set
+    // back. In that case, end the host's grace period no later than `bootGraceMs` after this process started.
     return until.bootId === this.now.bootId || processUptimeMs(this.state, this.now) < host.bootGraceMs
   }
 

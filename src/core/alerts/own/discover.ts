@@ -54,8 +54,8 @@ const UPDATE_CONDITIONS = getConditions(['UpdateStopped', 'UpdateLeftPaused'])
 const OUTAGE_CONDITIONS = getConditions(['PowerNodeNotOff', 'PowerHostNotBack'])
 
 /**
- * Opens alerts whose conditions have become true in the current draft. For speed, it examines only changed rows, and
- * skips hosts that are up or already known to be dead.
+ * Opens alerts whose conditions became true while the current input was processed. For speed, it examines only the
+ * state that changed. It also skips hosts that are up or already known to be dead.
  */
 export function openNewAlerts(context: AlertContext): void {
   const { changes } = context.draft
