@@ -49,7 +49,10 @@ export type AlertmanagerReport = {
   readonly model: AlertmanagerModel
 }
 
-/** Interprets a parsed alertmanager.yml as Alertmanager does and reports errors and risky settings. It never throws. */
+/**
+ * Checks a parsed alertmanager.yml for errors and risky settings. The file is interpreted the same way as in
+ * Alertmanager. This function never throws.
+ */
 export function checkAlertmanager(source: YamlSource, options: CheckOptions): AlertmanagerReport {
   const findings: AlertmanagerFinding[] = []
   const model = buildModel(source, options, findings)

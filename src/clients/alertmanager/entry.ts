@@ -22,7 +22,10 @@ export class UnquotedScalar {
 const YAML_TRUE = /^(?:[yY]|yes|Yes|YES|on|On|ON|true|True|TRUE)$/
 const YAML_FALSE = /^(?:[nN]|no|No|NO|off|Off|OFF|false|False|FALSE)$/
 
-/** A location in the file, which may or may not hold a value. Its accessors never throw, whatever the value is. */
+/**
+ * A path in the YAML file and the value at that path, if there is one. The accessors never throw, even if the value has
+ * an unexpected type.
+ */
 export class YamlEntry {
   readonly value: unknown
   readonly path: Path

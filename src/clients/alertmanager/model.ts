@@ -51,7 +51,7 @@ export function buildModel(
   }
 }
 
-/** Returns the labels of the always-firing alert, as commonly used Prometheus rule files define them. */
+/** Returns the labels of the always-firing alert. Widely used Prometheus rule files give it `severity: none`. */
 export function deadMansSwitchLabels({ deadMan }: CheckOptions): Labels {
   return { alertname: deadMan, severity: 'none' }
 }
@@ -71,7 +71,10 @@ export function getRouteIntegrations(
   return receivers.find(({ name }) => name === receiver)?.integrations ?? []
 }
 
-/** Returns all routes that match an alert, and the subset of them that actually send a notification. */
+/**
+ * Returns the routes that match an alert. `notifyingRoutes` omits routes that have no integration capable of accepting
+ * a notification.
+ */
 export function findMatchingRoutes(
   model: AlertmanagerModel,
   labels: Labels,

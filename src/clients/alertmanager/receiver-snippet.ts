@@ -4,7 +4,7 @@ const EXAMPLE_RELAY_URLS = ['http://relay-a.lan:8000', 'http://relay-b.lan:8000'
 const RECEIVER_NAME = 'proxmox-watchdog'
 
 /**
- * Returns a YAML snippet for alertmanager.yml: a receiver with one entry for each of two relays, and a route for the
+ * Returns a YAML snippet for alertmanager.yml. It defines a receiver that posts to both relays, and a route for the
  * always-firing alert. The snippet refers to token files and never contains a token.
  */
 export function formatRelayReceiverYaml(

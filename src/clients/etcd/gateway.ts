@@ -22,7 +22,7 @@ export const MAX_RESPONSE_BYTES = 64 * 1024 * 1024
 /** These errors are not retried on another endpoint, because every etcd member would return the same error. */
 const NON_RETRYABLE_CODES: readonly EtcdErrorCode[] = ['full', 'forbidden', 'login-refused', 'too-large', 'no-lease']
 
-/** A client for etcd's JSON gateway. It prefers the endpoint that responded last and keeps connections alive. */
+/** A client for etcd's JSON gateway. It tries the most recently working endpoint first and keeps connections alive. */
 export class EtcdGateway {
   readonly #settings: GatewaySettings
   readonly #agents = new Map<string, Agent>()

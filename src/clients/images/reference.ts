@@ -94,18 +94,23 @@ const compareVersionNumbers = (a: readonly number[], b: readonly number[]) =>
 export type TagUpdates = {
   readonly newerTag?: string
   /**
-   * Smaller updates than `newerTag`: the newest tag with the same minor version, and the newest tag with the same major
-   * version.
+   * More conservative alternatives to `newerTag`:
+   * - the newest tag of the current minor version
+   * - the newest tag of the current major version
+   * - the newest tag before the major version jumps by more than `MAX_MAJOR_VERSION_GAP`
    */
   readonly closerTags?: readonly string[]
-  /** A tag with a higher version that may or may not be an update. It is set only if there is no `newerTag`. */
+  /**
+   * A tag that has a higher version but is not clearly an update. For example, its format may differ from the current
+   * tag's. Set only if there is no `newerTag`.
+   */
   readonly possibleUpdateTag?: string
 }
 
 /**
- * Finds the tags that have a higher version than `tag` and differ from it only in their numbers. For example,
- * `1.29-alpine` is an update of `1.27-alpine`, but `1.29`, `1.29.1-alpine`, release candidates and tags for other
- * architectures are not.
+ * Finds updates for `tag`. An update has a higher version and the same format, so only the numbers differ. For example,
+ * `1.29-alpine` is an update of `1.27-alpine`. The tags `1.29` and `1.29.1-alpine` are not, nor are release candidates
+ * or tags for other architectures.
  */
 export function findTagUpdates(tag: string, tags: readonly string[]): TagUpdates {
   const [pattern, currentNumbers] = [toTagPattern(tag), extractTagNumbers(tag)]
@@ -120,7 +125,7 @@ export function findTagUpdates(tag: string, tags: readonly string[]): TagUpdates
     (candidate, index) => getMajor(candidate) - getMajor(higherTags[index - 1]) > MAX_MAJOR_VERSION_GAP,
   )
   const tagsBeforeJump = jumpIndex < 0 ? higherTags : higherTags.slice(0, jumpIndex)
-  // Ignore major versions that are more than one digit longer than the current one. Many repositories also use dates as
+  // The new major version may have at most one more digit than the current one. Many repositories also use dates as
   // tags, and 20250108 is not an update of version 3.
   const hasSimilarLength = (number: number) => String(number).length <= String(major).length + 1
   // Build numbers and dates can increase by any amount, so the limit on major version jumps does not apply to them.

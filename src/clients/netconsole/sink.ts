@@ -22,7 +22,10 @@ export type OpenNetconsoleResult = Result<{ sink: NetconsoleSink }, CodedFailure
 const RESOLVE_INTERVAL_MS = 300_000
 /** How often to flush messages that are missing a fragment. */
 const FLUSH_INTERVAL_MS = 1_000
-/** The buffer is large so that the burst from a kernel panic is not lost while the event loop is busy. */
+/**
+ * The size of the socket's receive buffer. A kernel panic sends a burst of messages, which the buffer must hold while
+ * the event loop is busy.
+ */
 const RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024
 const MAX_UNKNOWN_SENDERS = 8
 
@@ -87,7 +90,7 @@ export class NetconsoleSink {
     try {
       socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES)
     } catch {
-      // If the system does not allow a buffer of this size, the default size is used.
+      // Keep the default buffer size if the operating system rejects the requested size.
     }
     this.#resolveTimer = setInterval(() => void this.#senders.resolve(), RESOLVE_INTERVAL_MS)
     void this.#senders.resolve()

@@ -68,7 +68,10 @@ export class LineSplitter {
   }
 }
 
-/** The reasons why a request to upsd can fail. `unreachable`, `timeout`, `tls` and `broken` close the connection. */
+/**
+ * The reasons why a request to upsd can fail. The connection is closed after an `unreachable`, `timeout`, `tls` or
+ * `broken` failure.
+ */
 export type NutFailure =
   | 'unreachable'
   | 'timeout'

@@ -8,10 +8,14 @@ export type EndpointStatus = {
 }
 
 /**
- * Finds the endpoints that belong to the wrong cluster or respond as the wrong node, and returns an explanation for
- * each. The cluster with the most endpoints is assumed to be the correct one. In a tie, a named cluster wins over a
- * standalone node, and otherwise the cluster that is configured first wins. Clusters are also compared by member
- * address, because two clusters can have identical cluster and node names.
+ * Finds endpoints that belong to the wrong cluster, or whose node name differs from the configured one. Returns an
+ * explanation for each.
+ *
+ * Endpoints are grouped by cluster name and member addresses, because two clusters can have identical cluster and node
+ * names. The correct cluster is chosen by these criteria, in order:
+ * 1. It has the most endpoints.
+ * 2. It has a cluster name, unlike a standalone node.
+ * 3. It appears first in the configuration.
  */
 export function findForeignEndpoints(statuses: readonly EndpointStatus[]): ReadonlyMap<string, string> {
   const groups: EndpointStatus[][] = []
@@ -20,8 +24,8 @@ export function findForeignEndpoints(statuses: readonly EndpointStatus[]): Reado
     if (group === undefined) groups.push([entry])
     else group.push(entry)
   }
-  // If two groups of endpoints have the same size, prefer the group that reports a cluster name. A node reports no
-  // cluster name while its corosync is down. In a two-node cluster, the healthy node could otherwise be ignored.
+  // Break ties in favor of the group that reports a cluster name. A node reports no cluster name while its corosync is
+  // down. Without this rule, a two-node cluster's failed node could be chosen over the healthy one.
   const nameRank = ([first]: EndpointStatus[]) => Number(first?.status.name !== undefined)
   const [mainGroup, ...others] = groups.toSorted((a, b) => b.length - a.length || nameRank(b) - nameRank(a))
   const foreign = new Map<string, string>()

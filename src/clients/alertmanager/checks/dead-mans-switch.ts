@@ -104,8 +104,8 @@ export const checkDeadMansSwitchInhibition: AlertmanagerCheck = ({ inhibitions, 
   inhibitions
     .filter(({ target, source }) => {
       const labels = deadMansSwitchLabels(options)
-      // Skip a rule if the always-firing alert matches both its source and its target. Alertmanager does not let two
-      // such alerts inhibit each other.
+      // Skip a rule if the always-firing alert matches both the source and the target matchers. In Alertmanager, two
+      // alerts that match both sides of a rule cannot inhibit each other.
       return allMatch(target, labels) && !(source.length > 0 && allMatch(source, labels))
     })
     .map(({ entry, equal }) =>

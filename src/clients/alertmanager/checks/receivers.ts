@@ -38,7 +38,7 @@ function unquotedNullFinding(
 export const checkReceivers: AlertmanagerCheck = ({ route, receivers }) => {
   const allRoutes = flattenRoutes(route)
   return receivers.flatMap((receiver, index) => {
-    // The grammar check already reports a receiver that is not a map.
+    // If the receiver is not a YAML map, `validateGrammar` already reports the error.
     if (receiver.name === '') return receiver.entry.isMap ? [unnamedReceiverFinding(receiver)] : []
     if (receivers.findIndex(({ name }) => name === receiver.name) !== index) return [duplicateReceiverFinding(receiver)]
     const routes = allRoutes.filter((candidate) => candidate.receiver === receiver.name)

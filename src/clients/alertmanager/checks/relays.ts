@@ -11,8 +11,8 @@ import { type Webhook, webhookUrlEntry } from '../receivers.ts'
 import { matchRoutes } from '../routes.ts'
 
 /**
- * Reports whether a webhook posts to a relay. A relay URL is recognised by its hook path, or by a host that is listed
- * in `options.relays`.
+ * Reports whether a webhook posts to a relay. This is true if the URL path ends in `ALERTMANAGER_HOOK_PATH`, or if the
+ * URL has the same host as one of `options.relays`.
  */
 export function postsToRelay({ options }: Pick<AlertmanagerModel, 'options'>, { url }: Webhook): boolean {
   return (

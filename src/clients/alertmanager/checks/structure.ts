@@ -96,8 +96,8 @@ function listIntervalReferences({ entry }: AlertmanagerRoute): YamlEntry[] {
 }
 
 /**
- * Finds routes whose `repeat_interval` equals `group_interval`, which makes notifications repeat only every other
- * interval.
+ * Finds routes whose `repeat_interval` equals `group_interval`. Such a route repeats notifications half as often as
+ * configured.
  */
 export const checkRepeatInterval: AlertmanagerCheck = ({ route }) =>
   flattenRoutes(route)

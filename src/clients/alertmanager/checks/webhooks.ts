@@ -101,8 +101,8 @@ function incompatibleServiceFinding(
 
 /**
  * Finds webhooks that follow redirects, because a redirect can silently lose a notification. An explicit
- * `follow_redirects: true` is always reported. The setting also defaults to true, but the default is reported only for
- * webhooks that post to a relay.
+ * `follow_redirects: true` is always reported. If the setting is omitted, it defaults to true. That case is reported
+ * only for webhooks that post to a relay.
  */
 export const checkFollowRedirects: AlertmanagerCheck = (model) =>
   model.webhooks.flatMap((hook) => {

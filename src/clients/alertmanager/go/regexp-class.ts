@@ -83,8 +83,9 @@ function parseClassCharacter(rest: string): { readonly codePoint: number; readon
 }
 
 /**
- * Translates an escape sequence, given the text after its backslash. The result is either a single character or the
- * content of a character class. `prefixLength` is added to the returned source length.
+ * Translates a Go escape sequence to JavaScript. `rest` is the text after the backslash. The result is either a single
+ * character or a character class without its brackets. Set `prefixLength` to 1 to include the backslash in the returned
+ * length.
  */
 export function translateEscape(rest: string, prefixLength = 0): RegExpFragment {
   const letter = rest[0] ?? ''

@@ -1,8 +1,8 @@
 import type { Result } from '../../../core/result.ts'
 
 /**
- * The result of parsing a URL like Go's `url.Parse` (net/url/url.go in Go 1.22). Go and JavaScript disagree on which
- * URLs are valid. For example, Go accepts `http://host:99999/` and a space in the path.
+ * The result of parsing a URL with the rules of Go's `url.Parse` (net/url/url.go in Go 1.22). Go and JavaScript
+ * disagree on which URLs are valid. For example, Go accepts `http://host:99999/` and a space in the path.
  */
 export type GoUrl = Result<{ scheme: string; host: string }>
 

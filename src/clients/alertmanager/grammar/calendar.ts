@@ -58,8 +58,8 @@ export function parseTimeOfDay(time: string): number | undefined {
 export function isTimeZoneName(name: string): boolean {
   if (['', 'UTC', 'Local'].includes(name)) return true
   if (!/^[A-Z][A-Za-z0-9_+-]*(?:\/[A-Z][A-Za-z0-9_+-]*)*$/.test(name)) return false
-  // Reject names with the wrong case, such as Europe/BERLIN, which `Intl` would accept. A name with a slash never has
-  // three capital letters in a row, apart from the exceptions below. Names without a slash can, for example EST5EDT.
+  // `Intl` accepts names with the wrong case, such as Europe/BERLIN. Detect them by looking for three capital letters
+  // in a row, with a few exceptions such as Etc/GMT. Skip names without a slash, because EST5EDT is valid, for example.
   if (/[A-Z]{3}/.test(name) && name.includes('/') && !/\/(?:GMT|UTC|UCT|DumontDUrville)/.test(name)) return false
   try {
     new Intl.DateTimeFormat('en', { timeZone: name })

@@ -14,7 +14,7 @@ const VICTOROPS_RESERVED_FIELDS =
 const RESERVED_HEADERS =
   /^(?:authorization|host|content-(?:encoding|length|type)|user-agent|connection|keep-alive|proxy-auth(?:enticate|orization)|www-authenticate|accept-encoding|x-prometheus-(?:remote-(?:write|read)-version|scrape-timeout-seconds)|x-amz-(?:date|security-token|content-sha256))$/i
 
-/** Constraints between the keys of a structure that schemas.ts cannot express. */
+/** Validation rules that involve several keys of a structure. These rules cannot be expressed in schemas.ts. */
 export const CROSS_FIELD_RULES: Readonly<Record<string, CrossFieldRule>> = {
   file(entry, collector) {
     if (entry.get('route').value !== undefined && entry.get('route').value !== null) return

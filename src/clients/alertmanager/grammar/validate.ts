@@ -16,8 +16,8 @@ export function validateGrammar(root: YamlEntry): FindingCollector {
 }
 
 /**
- * Returns at most one finding, for the setting with the highest minimum Alertmanager version. Upgrading to that version
- * also satisfies the other requirements.
+ * Returns a finding for the setting that requires the newest Alertmanager, or an empty list if there are no
+ * requirements. One finding is enough, because upgrading to that version satisfies all other requirements.
  */
 export function buildVersionFindings(requirements: readonly VersionRequirement[]): AlertmanagerFinding[] {
   const newest = [...requirements].sort((a, b) => b.version.localeCompare(a.version, 'en', { numeric: true }))[0]

@@ -17,9 +17,8 @@ export type ComposeFile = { readonly services: readonly ComposeService[]; readon
 const MAX_DEPTH = 8
 
 /**
- * Returns the images of each Compose file, keyed by the file's path. If one file includes or extends another, its
- * variables override those of the other file. `read` must return the text of a file, or an empty string if the file
- * does not exist.
+ * Returns the images of each Compose file, keyed by the file's path. If file A includes or extends file B, A's
+ * variables override B's. `read` must return the text of a file, or an empty string if the file does not exist.
  */
 export function findComposeImages(
   files: ReadonlyMap<string, ComposeFile>,

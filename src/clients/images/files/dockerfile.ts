@@ -29,8 +29,8 @@ export function findDockerfileImages(text: string): ImageOccurrence[] {
     if (name === 'FROM') {
       const [rawText = '', , stage] = args.slice(flags.length)
       const image = expandVariables(rawText, defaults)
-      // The reference is incomplete if part of it expands to nothing. This happens with an empty default such as `ARG
-      // VERSION=""`, where the real value is passed with --build-arg.
+      // The image reference is incomplete if a variable in it expands to an empty string. For example, the file may
+      // declare `ARG VERSION=""` and expect the real value from --build-arg.
       const isIncomplete = /^$|^[/:]|:-|[:@]$/.test(image)
       if (!stages.has(image.toLowerCase()))
         baseImages.push({

@@ -23,10 +23,7 @@ const SKIPPED_DIRECTORIES = new Set(['.git', '.cache', '.terraform', '.venv', 'n
 /** Matches file types that are not parsed, but are scanned for text that looks like an image reference. */
 const SCANNED_FILE_PATTERN =
   /\.(?:json|jsonc|jsonnet|libsonnet|cue|toml|tf|tfvars|hcl|nomad|nix|sh|bash|mk|env|container|image|service|j2|jinja2?|tpl|tmpl|gotmpl|template|bu)$|^\.env|^(?:Make|Jenkins|Tilt|Earth|[Jj]ust)file$/
-/**
- * Matches a simple `image:` value in a Helm template: either a literal, or an unmodified reference to the chart's
- * values.
- */
+/** Matches an `image:` value in a Helm template that is a literal or uses the chart's values unchanged. */
 const PASSTHROUGH_IMAGE_TEMPLATE =
   /^(?:\{\{\.Values[\w.]*\.registry\}\}\/)?\{\{\.Values[\w.]*\.(?:repository|image)\}\}(?::\{\{(?:default\.Chart\.AppVersion)?\.Values[\w.]*\.(?:tag|imageTag)(?:\|default\.Chart\.AppVersion)?\}\})?$|^\w[^{]*$/
 
@@ -44,7 +41,8 @@ export function findImages(
     if (!existsSync(path)) return []
     return realpathSync(statSync(path).isDirectory() ? path : dirname(path))
   })
-  // Files outside the sources are never read, because a link or path in a clone could point to the watchdog's secrets.
+  // Never read files outside the paths being searched. A symbolic link or path in a cloned repository could point to
+  // the watchdog's secrets.
   const readWithinSources = (path: string) => {
     if (!existsSync(path) || !statSync(path).isFile()) return ''
     const realPath = realpathSync(path)
@@ -111,7 +109,10 @@ export function findImages(
   return { found: [...found, ...findUnparsedImageReferences(found, files, mentions)], readErrors }
 }
 
-/** Marks an image reference as uncertain if another file may build the image, replace it or set its variables. */
+/**
+ * Sets `uncertaintyReason` on image references that might never be pulled as written. This is the case if another file
+ * may build the image, replace it, or set a variable that the reference uses.
+ */
 function markUncertainImages(
   found: FoundImage[],
   files: ReadonlyMap<string, ParsedFile>,
@@ -195,9 +196,9 @@ function scanYamlFile(path: string, text: string, read: (path: string) => string
 }
 
 /**
- * Returns why a Helm chart might not pull the image named in the values file at `path`, or undefined if no reason is
- * found. This check does not render templates, so a template that modifies the image reference makes the image
- * uncertain.
+ * Checks whether a Helm chart might override the images in the values file at `path`. Returns the reason if so, and
+ * undefined otherwise. Templates are not rendered, so any template that modifies an image reference is treated as a
+ * possible override.
  */
 function findChartOverrideReason(path: string, read: (path: string) => string): string | undefined {
   const folder = dirname(path)
@@ -238,8 +239,8 @@ function readTextFile(path: string): string {
 }
 
 /**
- * Applies Kustomize overlays and returns the resulting image references. References that an overlay replaces are
- * omitted, because a base often contains a placeholder image.
+ * Applies Kustomize overlays and returns the resulting image references. If an overlay replaces an image, the original
+ * is omitted, because a Kustomize base often contains only a placeholder.
  */
 function applyKustomizations(files: ReadonlyMap<string, ParsedFile>): FoundImage[] {
   const resolveResources = ({ path, kustomization }: ParsedFile) =>

@@ -36,13 +36,13 @@ export function scanForImageMentions(text: string): ImageMentions {
     command = `${command.endsWith('\\') ? command.slice(0, MAX_WORD_LENGTH) : ''}${line.trimEnd()}`
     const [isRunCommand, isBuildCommand] = [CONTAINER_RUN_COMMAND.test(command), IMAGE_BUILD_COMMAND.test(command)]
     for (const { 0: rawWord, index: offset } of line.matchAll(WORD_PATTERN)) {
-      // Skip list markers and keys such as `name:` and `value:` without updating `previousWord`, because they can
-      // appear between an image key and the image reference.
+      // Skip list markers and keys such as `name:` and `value:`, and leave `previousWord` unchanged. These words can
+      // appear between a key such as `image:` and the image reference.
       if (/^(?:-|:|name:|value:|default:?)$/.test(rawWord) || rawWord.length > MAX_WORD_LENGTH) continue
       const word = rawWord.replace(/^docker:\/\//, '')
       const followsImageKey = IMAGE_KEY_PATTERN.test(previousWord) || previousWord === 'images:' || word !== rawWord
-      // In a command such as `docker run`, an argument is treated as an image only if it has a common tag. Option
-      // values are excluded. This keeps secrets such as `-e LOGIN=admin:secret` out of the report.
+      // In a command such as `docker run`, treat an argument as an image only if its tag looks typical (`:1.2`,
+      // `:latest`). Ignore option values, so that secrets such as `-e LOGIN=admin:secret` stay out of the report.
       const isArgument =
         isRunCommand &&
         line[offset - 1] !== '=' &&

@@ -23,8 +23,8 @@ export type YamlFile = {
   /** Returns the text of another file in the same folder, or an empty string if it does not exist. */
   readonly readSiblingFile: (name: string) => string
   /**
-   * Returns why the Helm chart in this folder might not pull the images named in this file, or undefined if no reason
-   * is found.
+   * Checks whether the Helm chart in the same folder might override this file's images. Returns the reason if so, and
+   * undefined otherwise.
    */
   readonly findChartOverrideReason: () => string | undefined
 }

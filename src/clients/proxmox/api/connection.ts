@@ -57,8 +57,10 @@ const SELF_SIGNED_ERRORS = /^(?:SELF_SIGNED|DEPTH_ZERO|UNABLE_TO_VERIFY|UNABLE_T
 
 /**
  * An HTTPS client for one endpoint. Each new connection is checked against the pinned certificate before any header is
- * sent. Reads reuse connections, but writes always open a new one. If the server closed a reused connection during a
- * write, the client could not know whether the write had arrived.
+ * sent.
+ *
+ * Reads reuse connections, but writes always open a new one. The server may close an idle connection just as it is
+ * reused. The client then cannot tell whether the request arrived, and a write is not safe to repeat.
  */
 export class Connection {
   readonly #base: URL

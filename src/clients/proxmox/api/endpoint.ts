@@ -27,8 +27,8 @@ export type ApiResponse = {
   /** The time at which the response arrived. */
   readonly at: Instant
   /**
-   * `clockS` is the node's time from the `Date` header. `clockOursS` is the local time halfway through the call. Both
-   * are in seconds.
+   * The node's time in seconds, from the `Date` header. For comparison, `clockOursS` is the watchdog's time at the
+   * midpoint of the call, also in seconds.
    */
   readonly clockS?: number
   readonly clockOursS: number
@@ -261,8 +261,8 @@ function withTimestamps(response: RawResponse, sentAt: Instant, at: Instant): Te
     text: response.text,
     droppedBytes: response.droppedBytes,
     at,
-    // The `Date` header is truncated to whole seconds, so half a second is added. The header is ignored if the response
-    // was slow, because the node could have read its clock at any point during the call.
+    // Add half a second, because the `Date` header is truncated to whole seconds. Ignore the header if the response was
+    // slow, because the node could have read its clock at any point during the call.
     ...(Number.isNaN(date) || at.monoMs - sentAt.monoMs > MAX_CLOCK_SAMPLE_RTT_MS ? {} : { clockS: date / 1000 + 0.5 }),
     clockOursS: (sentAt.wallMs + at.wallMs) / 2000,
   }

@@ -80,8 +80,8 @@ async function fetchPendingAndSnapshotConfigs(
 const responseCacheByBatch = new WeakMap<object, Map<string, ReturnType<ApiGetter>>>()
 
 /**
- * Wraps `get` with a cache that all guests in `batch` share. The HA rules are the same for every guest, so they are
- * fetched once per batch.
+ * Wraps `get` with a response cache. Callers that pass the same `batch` object share the cache. This avoids fetching
+ * the cluster's HA rules again for every guest.
  */
 function withBatchCache(batch: object, get: ApiGetter): ApiGetter {
   const responses = responseCacheByBatch.get(batch) ?? new Map<string, ReturnType<ApiGetter>>()

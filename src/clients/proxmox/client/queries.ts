@@ -111,8 +111,8 @@ function resolveHistoryLocation(cluster: ClusterClient, target: string): History
 }
 
 /**
- * Returns the node that hosts a guest, according to the most recent poll that lists the guest. Data from nodes with
- * quorum is preferred.
+ * Returns the node that hosts a guest, based on the guest lists polled from each node. If several lists contain the
+ * guest, it prefers lists from nodes with quorum, and among those the newest.
  */
 function findGuestNode(cluster: ClusterClient, guest: string): string | undefined {
   const now = cluster.clock.now()
@@ -171,8 +171,9 @@ export async function fetchPermissions(
 const WAKE_ON_LAN_MAC_PATTERN = /(?:^|,)(?:mac=)?([0-9a-f]{2}(?::[0-9a-f]{2}){5})(?:,|$)/i
 
 /**
- * Reads `wakeonlan` from `GET /nodes/{node}/config`. The value is `bc:24:11:00:00:01`, `mac=...,bind-interface=...` or
- * unset (PVE/NodeConfig.pm in pve-manager 9.2). The request goes to the node itself and needs Sys.Audit on /.
+ * Returns the node's Wake-on-LAN MAC address, or undefined if none is set. It reads `wakeonlan` from
+ * `GET /nodes/{node}/config`, which needs Sys.Audit on /. The setting has the form `bc:24:11:00:00:01` or
+ * `mac=...,bind-interface=...` (PVE/NodeConfig.pm in pve-manager 9.2). The request goes to the node itself.
  */
 export async function fetchWakeOnLanAddress(
   cluster: ClusterClient,

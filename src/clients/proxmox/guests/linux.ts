@@ -8,7 +8,10 @@ import type { GuestAgent } from './agent.ts'
 // test/peers/guest-watchdog.test.ts.
 
 const WATCHDOG_SYSFS_DIR = '/sys/class/watchdog'
-/** The i6300esb is not always `watchdog0`, because softdog or the q35 chipset's watchdog may be registered first. */
+/**
+ * The devices to search for the emulated i6300esb watchdog. It is not always `watchdog0`, because softdog or the q35
+ * chipset's watchdog may be registered first.
+ */
 const WATCHDOG_DEVICE_NAMES = ['watchdog0', 'watchdog1', 'watchdog2']
 /** The WDIOF_CARDRESET bit in `bootstatus`. */
 const WDIOF_CARDRESET = 32
