@@ -30,8 +30,10 @@ export type SwitchCommand = {
 }
 
 /**
- * The protocol of one kind of device. Error messages get a prefix that names the device, so they are lower-case
- * fragments such as `the device rejected the login`. Methods may throw `MissingSecretError`.
+ * The protocol of one kind of device. Methods may throw `MissingSecretError`.
+ *
+ * Error messages must be lower-case fragments, such as `the device rejected the login`, because the caller prefixes
+ * them with the device name.
  */
 export interface DeviceProtocol {
   /** Reads from the device itself, never from a cache. If `outlet` is given, the other outlets may be omitted. */
@@ -207,8 +209,8 @@ export class VerifiedDevice implements PowerDevice {
   async #readBack({ outlet, state }: SwitchCommand, call: DeviceCall): Promise<DeviceOutcome<OutletReading>> {
     const deadlineMs = performance.now() + this.#options.timing.verifyWithin
     for (;;) {
-      // Read the outlet once more after the deadline. A server such as upsd may return a cached state until the
-      // deadline.
+      // The last read must start after the deadline, because a server such as upsd may keep returning a cached state
+      // until then.
       const isLast = performance.now() >= deadlineMs
       const read = await this.#read(outlet, call)
       if (!read.ok) {

@@ -104,8 +104,8 @@ export class ActionRunner implements Actions {
   }
 
   /**
-   * Returns the reason why an action is blocked, if any. Leadership is checked before the safety rules, because the
-   * daemon's state may change while waiting for etcd to confirm the leadership.
+   * Returns the reason why an action is blocked, if any. The safety rules are checked last, because the daemon's state
+   * may change while it waits for etcd to confirm its leadership.
    */
   async #findHold({ purpose, cluster, request, target }: Action): Promise<Hold | undefined> {
     const { gate, state, findHostName, clock } = this.#deps
@@ -263,9 +263,10 @@ async function verifyStarted(watch: ClusterWatch, guest: string, outcome: Cluste
 }
 
 /**
- * Reports whether Proxmox HA has applied the action. HA is fully disarmed once the local resource manager on every node
- * has released its watchdog. A service is ignored once the HA manager has stopped managing it, which takes one manager
- * cycle. Until then, HA would restart a stopped guest.
+ * Reports whether Proxmox HA has applied the action.
+ * - Disarming HA is complete once every node's local resource manager has released its watchdog.
+ * - Setting a service to `ignored` is complete once the HA manager has stopped managing the service. This takes one
+ *   manager cycle, during which HA would still restart a stopped guest.
  */
 function isHaActionApplied(
   watch: ClusterWatch,

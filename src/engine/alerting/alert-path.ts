@@ -209,7 +209,7 @@ export class AlertPath implements Alerting {
     const { store, heartbeatsIn } = this.#deps
     const nowMs = this.#transactions.nowMs()
     this.#stormDetector.recordArrival(this.#deps.clock.now().monoMs)
-    // Alerts that serve as heartbeats are handled at once. Only the others are stored.
+    // Pass heartbeat alerts directly to the heartbeat monitor, and store all other items in the inbox.
     const itemsToStore = incoming.filter(
       (item) => item.kind === 'note' || heartbeatsIn?.consumeHeartbeatAlert(item, nowMs) !== true,
     )
@@ -408,9 +408,11 @@ function recoverState(
 }
 
 /**
- * Returns the maximum delay for each kind of scheduled work at startup. Without these limits, work would be postponed
- * if the clock was set back while the daemon was down. The limit for deliveries is 0, so they are due immediately. A
- * backoff requested by a notification service still applies, because it is stored with the channel.
+ * Returns how far in the future each kind of work may be due at startup. Without these limits, setting the clock back
+ * while the daemon is down would postpone the work.
+ *
+ * The limit for deliveries is 0, so they are due immediately. A backoff requested by a notification service still
+ * applies, because it is stored with the channel.
  */
 function computeDueTimeLimits({ setup }: AlertTransaction): DueTimeLimits {
   const { policy, relayWaitMs } = setup

@@ -10,9 +10,9 @@ import type { Notifier } from '../../ports/notifier.ts'
 import type { RelayPeer } from '../../ports/relay-peer.ts'
 
 /**
- * The codes with which the alert pipeline reports its own failures and recoveries. The core turns them into alerts.
- * `dead-letter` means that a message could not be delivered. It is reported at most once an hour per channel.
- * `dead-letter-gone` is reported once the channel has no undelivered messages left.
+ * The alert pipeline reports its own failures and recoveries with these codes, which the core turns into alerts.
+ * - `dead-letter`: a message could not be delivered. This is reported at most once an hour per channel.
+ * - `dead-letter-gone`: the channel has no undelivered messages left.
  */
 export const ALERT_OBSERVATION_CODES = [
   'channel-failing',

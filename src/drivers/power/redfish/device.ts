@@ -67,10 +67,13 @@ export function createRedfishDevice(name: string, settings: Settings): PowerDevi
 }
 
 /**
- * Controls a system over Redfish. Each request uses basic authentication instead of a session. A BMC allows only a few
- * sessions, and a crash of the watchdog would leave a session open.
+ * Controls a server over Redfish.
  *
- * The driver does not read power consumption. A sensor that reports 0 W would make a hung host appear to be shut down.
+ * Each request uses basic authentication instead of a session, because a BMC allows only a few sessions. If the
+ * watchdog crashed, its session would stay open.
+ *
+ * The driver does not read power consumption, because a sensor that reports 0 W would make a hung host appear to be
+ * shut down.
  */
 class RedfishProtocol implements DeviceProtocol {
   readonly #settings: Settings
@@ -207,8 +210,10 @@ class RedfishProtocol implements DeviceProtocol {
 
 /**
  * Returns the URL to follow for a redirect, or undefined if the redirect must not be followed. The URL always has the
- * configured scheme, address and port. For a power command, the paths may differ only by a trailing slash, which some
- * firmware adds. Any other redirect could switch the wrong system.
+ * configured scheme, address and port.
+ *
+ * A redirect of a power command may only add or remove a trailing slash, as some firmware does. Following any other
+ * redirect could switch the wrong system.
  */
 function resolveRedirect({ status, headers }: HttpResponse, url: string, isCommand: boolean): string | undefined {
   if (![301, 302, 307, 308].includes(status) || typeof headers.location !== 'string') return undefined

@@ -130,8 +130,8 @@ export const GEN_2_API: GenerationApi = {
     if (!status.ok) return status
     const relays = parseSwitchComponents(status.value, switchStatusSchema).map(
       ([outlet, { output, apower, timer_duration, errors, source }]) => {
-        // An `overtemp` error is cleared once the device has cooled down, but `source` still reports why the relay was
-        // turned off.
+        // If the relay is off, treat `source` (the cause of its last state change) as a possible error too. The device
+        // clears an `overtemp` error after cooling down, but `source` keeps that value.
         const causes = output || source === undefined ? errors : [...errors, source]
         return { outlet, on: output, errors: causes, watts: apower, hasTimer: (timer_duration ?? 0) > 0 }
       },

@@ -104,8 +104,8 @@ class TasmotaProtocol implements DeviceProtocol {
   }
 
   /**
-   * Checks that the firmware supports a power-on timer. The check sends `TimedPower` without arguments, which only
-   * clears the timer. The timer is started later, as part of the power-off command.
+   * Checks that the firmware supports a power-on timer by sending `TimedPower` without arguments. That command clears
+   * the timer and does not switch the relay. The timer is started later, as part of the power-off command.
    */
   async arm(outlet: string, seconds: number, call: DeviceCall): Promise<DeviceOutcome<void>> {
     if (seconds * 1000 >= 2 ** 31) return failed('not-supported', 'the delay is too long for the built-in timer')

@@ -32,18 +32,21 @@ const DEFAULT_INTERVAL_MS = 1
  */
 const FASTEST_INTERVAL_MS = 0.3
 /**
- * The fractions of the configured timeout to try, in order of preference. With less than half of the timeout, a missing
- * reply would not be good evidence that a host is down.
+ * The timeouts that a plan may use, as fractions of the configured timeout, in order of preference. The minimum is one
+ * half, because a missing reply after a shorter wait is not good evidence that a host is down.
  */
 const TIMEOUT_FRACTIONS = [1, 0.75, 0.5]
 
 /**
- * Plans how to ping `count` addresses within `budgetMs`, assuming that none replies. Each address gets `minTries` to
- * `maxTries` echo requests, and `timeoutMs` covers all of them. Returns undefined if `budgetMs` is too short to wait
- * for even half of `timeoutMs`.
+ * Plans how to ping `count` addresses within `budgetMs`, even if none of them replies. Each address gets `minTries` to
+ * `maxTries` echo requests, and `timeoutMs` is the total wait for those requests. Returns undefined if `budgetMs` is
+ * too short to wait for even half of `timeoutMs`.
  *
- * If time is short, the plan first raises the send rate. If that is not enough, it reduces the number of attempts and
- * then shortens the timeout by up to half. As a last resort, it skips addresses.
+ * If time is short, the plan is adjusted in this order:
+ * 1. Raise the send rate.
+ * 2. Reduce the number of attempts.
+ * 3. Shorten the timeout by up to half.
+ * 4. Skip addresses.
  */
 export function planFping(
   count: number,

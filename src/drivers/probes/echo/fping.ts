@@ -36,8 +36,8 @@ export async function runFpingRound(round: FpingRoundOptions): Promise<EchoRepor
   const pending = targets.filter((address) => !firstRun.rttMsByAddress.has(address))
   if (pending.length === 0) return { ...firstRun, waitedMs: 0, skippedAddresses }
 
-  // The loopback addresses are pinged again, because missing replies are trusted only if loopback replies in the same
-  // run.
+  // Ping the loopback addresses again as a self-test. If loopback does not reply in this run, the other missing replies
+  // cannot be trusted.
   const retryCandidates = [...targets.filter(isLoopback), ...pending.filter((address) => !isLoopback(address))]
   const retryBudgetMs = endsMs - performance.now()
   const retryPlan = planFping(

@@ -47,7 +47,6 @@ export class IcmpProbe implements Probe<IcmpSettings> {
     )
     const addresses = withLoopbackFirst(new Set(addressByName.values()))
     const getResult = await this.#pingAll(addresses, targets, endsMs, signal)
-    // `addressByName` also has entries for targets that are configured by IP address.
     return targets.map(({ id, address: name }) => {
       const address = addressByName.get(name)
       return address === undefined ? toLookupFailureResult(id, unresolved.get(name)) : { id, ...getResult(address) }

@@ -10,7 +10,10 @@ export type EchoReport = {
   readonly unanswered: ReadonlySet<string>
   /** The addresses that the program could not send to, with the system's error message. */
   readonly unsent: ReadonlyMap<string, string>
-  /** The reason why missing replies or missing output cannot be trusted, or undefined if they can. */
+  /**
+   * The reason why this run is unreliable, if it is. In an unreliable run, a missing reply does not mean that the host
+   * is down.
+   */
   readonly unreliableReason: string | undefined
   /** The time that the program waited for a reply. */
   readonly waitedMs: number

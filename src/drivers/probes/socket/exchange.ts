@@ -30,12 +30,12 @@ const MAX_READ_BYTES = 4096
 const UNREACHABLE_CODES = new Set(['EHOSTUNREACH', 'ENETUNREACH', 'EHOSTDOWN', 'ENETDOWN', 'ETIMEDOUT'])
 
 /**
- * Connects, sends the request, reads until `read` returns a result, and closes the connection. Ambiguous cases are
- * reported in the way that avoids cutting the host's power:
+ * Connects, sends the request, reads until `read` returns a result, and closes the connection. Ambiguous outcomes are
+ * classified so that they do not cause a power-off:
  * - If `read` accepts the response, userland is alive.
- * - If the connection is accepted but followed by no data, garbage, a reset, a failed handshake or a wrong certificate,
- * the kernel is alive, because something at this address completed the TCP handshake. A wrong certificate proves
- * nothing about the intended host's userland, but a host must not be powered off while its address responds.
+ * - If the TCP handshake succeeds but the exchange fails, the kernel is alive. This covers no data, invalid data, a
+ *   reset, a failed TLS handshake and a wrong certificate. A wrong certificate may come from another machine, but a
+ *   host must not be powered off while its address responds.
  * - If the connection is refused, the kernel is alive, because it sent the refusal.
  * - If there is no reply or the target is unreachable, the host is not responding.
  * - If the attempt fails locally (EMFILE, EADDRNOTAVAIL, ENOBUFS, EACCES, ...), the probe is broken.

@@ -2,8 +2,8 @@ import { isIPv6 } from 'node:net'
 import { z } from 'zod'
 
 /**
- * The result of checking the bytes received so far. `ok` is true if the bytes are the expected response. A function
- * that checks a response returns undefined instead if it needs more bytes.
+ * The result of checking the bytes received so far. `ok` is true if they are the expected response. Check functions
+ * return undefined while the response is still incomplete.
  */
 export type ResponseCheck = { readonly ok: boolean; readonly detail: string }
 

@@ -233,7 +233,7 @@ export class ChannelWorker {
         this.#pauseRequestedByService = attemptResult.isPauseRequested
         return
       }
-      // The result of the delivery attempt could not be stored. No other message is sent until storing it succeeds.
+      // The attempt's result could not be stored. Keep retrying the write, and send no other message until it succeeds.
       if (this.#closed) return
       this.#sleeper.arm()
       await this.#sleeper.sleep(STORE_RETRY_MS)

@@ -66,8 +66,11 @@ const BACKFILL_PAGE_SIZE = 50
  */
 export class FirstChannelBackfill {
   /**
-   * The start time of the current scan: 0 if the scan has not started yet, and undefined once it has finished. The
-   * start time is part of the deduplication key, so an incident with several dead letters causes only one notification.
+   * The start time of the current scan for dead letters. It is 0 before the scan starts and undefined after the scan
+   * has finished.
+   *
+   * All events from one scan use this time in their deduplication key. An incident with several dead letters therefore
+   * causes only one notification.
    */
   #scanStartMs: number | undefined = 0
   /** The pagination cursor: the next page starts below this delivery ID. */

@@ -39,7 +39,7 @@ export type DirectDeliveryDeps = {
 const MAX_ATTEMPTS = 6
 const MAX_TRACKED_DELIVERIES = 2_000
 
-/** The fields that identify an alert event before it has an incident ID. They use only data from the alert's source. */
+/** Identifies an alert event that has no incident ID yet. All fields are derived from the incoming alert. */
 export type AlertEventIdentity = Pick<Incident, 'fingerprint' | 'startsMs'> & { readonly kind: AlertEventKind }
 
 type DirectDeliveryState = 'waiting' | 'sent' | 'left'

@@ -291,8 +291,8 @@ function queueRemainingRecipients(
 }
 
 /**
- * Removes incidents from another queued delivery on the same channel, because the message that was just sent already
- * included them. If no incidents remain, that delivery is marked as merged.
+ * Removes the incidents that were just sent from another queued delivery on the same channel, so that they are not sent
+ * twice. If that delivery has no incidents left, it is marked as merged.
  */
 function removeAlreadySentIncidents(
   tx: AlertTransaction,

@@ -203,7 +203,10 @@ function prepareMessage(
   })
 }
 
-/** Formats a standalone built-in alert like any other problem notification. */
+/**
+ * Formats a single built-in alert in the style of a problem (a group of alerts with a common cause). Alerts from other
+ * sources are returned unchanged.
+ */
 function formatStandaloneAlert({ setup, nowMs }: AlertTransaction, entry: NotifiedIncident): NotifiedIncident {
   const { incident } = entry
   if (incident.source !== 'own') return entry
@@ -278,9 +281,8 @@ function isFiringAgain(rows: AlertTransaction['rows'], { id, status, fingerprint
 }
 
 /**
- * Returns the incident that identifies the message thread, which is the oldest one. The candidates are the incidents in
- * `notified` and any others that appeared in an earlier message with them. This keeps the thread stable as alerts are
- * added and resolved.
+ * Returns the incident that identifies the message thread. This is the oldest incident that is in `notified` or shared
+ * an earlier message with one of those incidents. The thread therefore stays the same as alerts are added and resolved.
  */
 function findThreadRootIncident({ rows }: AlertTransaction, channel: string, notified: readonly NotifiedIncident[]) {
   const ids = notified.flatMap(({ incident }) => [
@@ -324,14 +326,14 @@ export type OtherDeliveryPaths = {
 }
 
 /**
- * If a delivery has been queued for this long, the other relay instance is queried before it is sent. Such a delivery
- * was probably delayed by an outage, so the other instance may have sent it already.
+ * Before sending a delivery that has been queued for this long, query the other relay instance. The delivery was
+ * probably delayed by an outage, so the other instance may have sent it already.
  */
 const RELAY_RECHECK_AGE_MS = 60_000
 
 /**
- * Returns the keys of the events that must wait for a query to the other relay instance. The query determines whether
- * that instance has already delivered them.
+ * Returns the keys of the events that the other relay instance may already have delivered. These events cannot be sent
+ * until that instance has been queried.
  */
 function listRelayQueryKeys(
   tx: AlertTransaction,

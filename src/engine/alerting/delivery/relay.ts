@@ -2,8 +2,11 @@ import type { Clock } from '../../../ports/clock.ts'
 import type { EventDeliveryState, RelayPeer, RelayResponse } from '../../../ports/relay-peer.ts'
 
 /**
- * The next step for an alert event: query the other relay (`ask`), wait for its response (`asking`), skip the event
- * because the other relay has sent it (`delivered`), or send the event from this instance (`deliver`).
+ * The next step for an alert event:
+ * - `ask`: query the other relay instance.
+ * - `asking`: wait for the response to that query.
+ * - `delivered`: skip the event, because the other instance has sent it.
+ * - `deliver`: send the event from this instance.
  */
 export type RelayVerdict = 'ask' | 'asking' | 'delivered' | 'deliver'
 

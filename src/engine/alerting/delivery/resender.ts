@@ -43,8 +43,8 @@ const MAX_RESPONSE_TIME_MS = 90_000
 /** The number of alerts per request. Prometheus' notifier uses 256 (`DefaultMaxBatchSize`). */
 const ALERTS_PER_REQUEST = 200
 /**
- * The interval for reloading firing alerts from the store. A reload finds the alerts that the other relay instance
- * sent. The interval must be short enough to resend those alerts before Alertmanager expires them.
+ * How often firing alerts are reloaded from the store, to pick up alerts that the other relay instance sent. The
+ * interval must be short enough that this instance resends those alerts before Alertmanager expires them.
  */
 const RELOAD_INTERVAL_MS = 4 * ALERT_RESEND_INTERVAL_MS
 
@@ -263,10 +263,11 @@ const MAX_DELIVERIES = 100
 const COMPLETED_STATES: readonly Delivery['state'][] = ['delivered', 'merged', 'dropped']
 
 /**
- * Tracks which alerts must be resent to a stateful channel such as Alertmanager, and for how long. The content of an
- * alert is only read from the store when it is sent, so even ten thousand alerts use little memory. These reads do not
- * use a transaction, so that they still work if the disk is full. Otherwise the channel would expire alerts that are
- * still firing.
+ * Tracks which alerts must be resent to a stateful channel such as Alertmanager, and for how long.
+ *
+ * An alert's content is read from the store each time the alert is sent, so even ten thousand alerts use little memory.
+ * The reads use no transaction, so they still work if the disk is full. If they failed, the channel would expire alerts
+ * that are still firing.
  */
 class TrackedAlerts {
   readonly #channel: string
@@ -304,9 +305,9 @@ class TrackedAlerts {
   }
 
   /**
-   * Returns the current state of the alerts in `keys`, with firing alerts first. The order matters if a server has lost
-   * its state. If it received a resolved alert first, it would not yet know that others in the same group are still
-   * firing.
+   * Returns the current state of the alerts in `keys`, with firing alerts first. The order matters for a server that
+   * has lost its state. If a resolved alert arrived first, the server would not know that other alerts in the group are
+   * still firing.
    */
   read(keys: readonly string[], resolvedRetentionMs: number): readonly NotifiedIncident[] {
     const alerts = keys.flatMap((key) => this.#read(key, resolvedRetentionMs))
@@ -395,7 +396,7 @@ class TrackedAlerts {
 
   /**
    * Reports whether an incident should be resent to this channel. A new or renamed channel has no deliveries for older
-   * incidents. It still receives an incident if it is in the first step of that incident's escalation chain.
+   * incidents. Such an incident is resent if the channel is in the first step of the incident's escalation chain.
    */
   #belongsOnChannel(incident: Incident): boolean {
     if (!isResentPeriodically(incident)) return false

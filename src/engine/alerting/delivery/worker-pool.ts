@@ -108,8 +108,8 @@ export class ChannelWorkerPool {
   }
 
   /**
-   * Stops the worker of a removed channel. Its queued deliveries are only rerouted after the call in flight has
-   * finished.
+   * Stops the worker of a removed channel. The channel's queued deliveries are not rerouted until the notifier call in
+   * flight has finished.
    */
   #stopWorker(name: string, worker: ChannelWorker): void {
     this.#workers.delete(name)

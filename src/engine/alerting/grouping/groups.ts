@@ -23,8 +23,9 @@ import { openNotifications, queueMessageEdits } from './notifications.ts'
 // This file groups alert events. Each event is buffered per receiver until its group is due to be sent.
 
 /**
- * Buffers an alert event for each of its receivers until the grouping delay (`groupWaitMs`) or quiet hours end. An
- * event from a webhook is also delayed, so that the other relay instance can deliver it first.
+ * Buffers an alert event for each of its receivers. The event is due after the grouping delay (`groupWaitMs`), or when
+ * quiet hours end. Events from webhooks also wait for `relayWaitMs`, so that the other relay instance can deliver them
+ * first.
  */
 export function queueEventForReceivers(
   tx: AlertTransaction,

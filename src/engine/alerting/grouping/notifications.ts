@@ -28,9 +28,9 @@ import { formatDurationText, formatList } from '../../../core/format.ts'
 import { applyProblemAcknowledgement } from '../problems/records.ts'
 import { type AlertTransaction, addTimelineEntries } from '../transaction-runner.ts'
 
-// A notification sends a group of alert events along a receiver's escalation chain. It queues a delivery for each
-// channel of the current escalation step, and is re-evaluated whenever a delivery succeeds, a delivery fails
-// permanently, or the step times out.
+// A notification sends a group of alert events along a receiver's escalation chain. It queues one delivery for each
+// channel in the current escalation step. The notification is re-evaluated when a delivery succeeds or fails
+// permanently, and when the step times out.
 
 export type NotificationGroup = {
   readonly receiver: ReceiverPolicy
@@ -252,7 +252,7 @@ function withFinalState(notification: Notification, state: 'confirmed' | 'exhaus
   return { ...rest, state }
 }
 
-/** Returns the incidents that are reported as firing in `events`, are still firing, and are not muted. */
+/** Returns the incidents that have a firing event in `events`, except those that are now resolved or muted. */
 function stillFiringIncidents(events: readonly AlertEvent[], incidents: readonly Incident[]): readonly Incident[] {
   const firingIds = new Set(
     events.filter(({ kind }) => FIRING_EVENT_KINDS.includes(kind)).map(({ incident }) => incident),
@@ -459,8 +459,8 @@ export function moveToDeadLetters(tx: AlertTransaction, delivery: Delivery, code
   const line = hasNoChannel ? sentence : `Delivery via ${delivery.channel} failed: ${sentence}`
   addTimelineEntries(tx, listIncidentIds(tx.rows.deliveryEvents(delivery.id)), [{ kind: 'failed', sentence: line }])
   const { channel } = delivery
-  // No alert is raised if the delivery failed because no channel is configured, since that is the operator's choice and
-  // `config check` reports it.
+  // Raise no alert if no channel is configured. Running without channels is the operator's choice, and `config check`
+  // already reports it.
   if (!hasNoChannel) {
     tx.afterCommit(() =>
       tx.effects.observe({

@@ -237,7 +237,7 @@ function parseSenderMatchers({ alertMatchers = [] }: ExpectedSender): readonly M
   return matchers.length === 0 || matchers.length < alertMatchers.length ? undefined : matchers
 }
 
-/** The minimum interval between two saves of a sender's record if only the heartbeat timestamp has changed. */
+/** If only the heartbeat timestamp has changed, a sender's record is saved at most once per this interval. */
 const SAVE_INTERVAL_MS = 10_000
 
 /** Persists the state of the expected heartbeats. A failed write is retried on the next save. */

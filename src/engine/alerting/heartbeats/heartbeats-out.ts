@@ -21,15 +21,15 @@ type HeartbeatSchedulerDeps = {
   /** The name of this watchdog, which is reported as the sender. */
   readonly name: string
   /**
-   * Called when a heartbeat has failed and will not be retried, unless the same failure code was already reported. It
-   * is called with an undefined `failure` when sending succeeds again.
+   * Called when a heartbeat has failed and will not be retried. Repeated failures with the same code are reported only
+   * once. When sending succeeds again, the function is called with `failure` set to undefined.
    */
   readonly onFailureChange?: (heartbeat: string, failure: HeartbeatFailure | undefined) => void
 }
 
 /**
- * The delay between a request for a health check and the check itself. Several checks often fail at once, and the delay
- * lets one heartbeat report them all.
+ * How long `scheduleHealthCheck` waits before it checks the watchdog's health. Several checks often fail at once, and
+ * the delay lets one heartbeat report them all.
  */
 export const DEBOUNCE_MS = 250
 

@@ -25,8 +25,8 @@ export class InboxProcessor {
   readonly #clock: Clock
   readonly #skippedRowIds = new Set<number>()
   /**
-   * After a batch throws, rows are processed one at a time to find the faulty row. This counts down the rows that are
-   * left to process in that way.
+   * The number of rows left to process one at a time. After a batch throws, the processor handles rows individually to
+   * find the faulty row.
    */
   #rowsToIsolate = 0
   #currentRowId: number | undefined
@@ -58,9 +58,10 @@ export class InboxProcessor {
   }
 
   /**
-   * Handles an exception from `processBatch`. The first call switches to processing one row at a time and returns
-   * `looking`. If a single row then fails, its ID is returned and the row is skipped until the next restart. Returns
-   * undefined if no row caused the error, or if too many rows have already been skipped.
+   * Handles an exception from `processBatch`. Returns:
+   * - `looking` if a whole batch failed. Rows are then processed one at a time to find the faulty row.
+   * - The row's ID if a single row failed. That row is skipped until the next restart.
+   * - Undefined if no row caused the error, or if too many rows have already been skipped.
    */
   handleBatchFailure(): number | 'looking' | undefined {
     const rowId = this.#currentRowId
@@ -122,8 +123,8 @@ function computeIncidentChanges(tx: AlertTransaction, receivedUpdate: AlertUpdat
 }
 
 /**
- * Removes the severity label from an alert that Alertmanager has sent back, if the watchdog added that label when
- * forwarding the alert. Without the label, the returned copy matches the original alert.
+ * Removes the severity label if the watchdog itself added it when forwarding the alert to Alertmanager. Alertmanager
+ * may send such an alert back, and the copy would not match the original with the extra label.
  */
 function withoutAddedSeverity(rows: AlertTransaction['rows'], update: AlertUpdate): AlertUpdate {
   if (update.source !== 'alertmanager' || rows.lastIncident(update.fingerprint) !== undefined) return update

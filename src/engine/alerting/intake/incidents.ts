@@ -93,8 +93,8 @@ function sendReminder(tx: AlertTransaction, incident: Incident): void {
 }
 
 /**
- * Reports whether one of the incident's open notifications is still undelivered on every channel. Reminders are skipped
- * for such an incident.
+ * Reports whether the incident has an open notification that no channel has delivered yet. Reminders are skipped for
+ * such an incident.
  */
 function isStillUndelivered({ rows }: AlertTransaction, { id }: Incident): boolean {
   return rows
