@@ -56,14 +56,17 @@ export async function catchMissingSecret(send: () => Promise<SendOutcome>): Prom
   }
 }
 
-/** Changes the retry advice from `plain` to `never` if the failed attempt was already in plain text. */
+/**
+ * Prevents a plain-text attempt from being retried as plain text again, by changing its retry advice from `plain` to
+ * `never`.
+ */
 export function preventRepeatedPlainTextRetry(failure: SendFailure, plain: boolean): SendFailure {
   return plain && failure.retryAdvice === 'plain' ? { ...failure, retryAdvice: 'never' } : failure
 }
 
 /**
- * If an edit was permanently rejected, changes the retry advice to `anew` (send as a new message). The service may
- * still accept a new message.
+ * Falls back to a new message if the service permanently rejected an edit. It does so by changing the retry advice to
+ * `anew`.
  */
 export function resendIfEditRejected<Outcome extends { readonly ok: true }>(
   outcome: Outcome | SendFailure,

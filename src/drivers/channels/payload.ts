@@ -24,7 +24,7 @@ const SHORT_FORM_TEXT_LENGTH = 2000
  * With `short`, long texts are truncated, and the annotations and the timeline are empty.
  */
 export function serializePayload(message: Message, short = false): string {
-  // JSON can encode a lone surrogate, but many parsers then reject the whole document.
+  // Replace lone surrogates. JSON can encode them, but many parsers would reject the whole document.
   const replacer = (_key: string, value: unknown) => (typeof value === 'string' ? value.toWellFormed() : value)
   return JSON.stringify(buildPayload(message, short), replacer)
 }

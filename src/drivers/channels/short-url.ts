@@ -14,11 +14,13 @@ const FALSE_VALUES = new Set(['no', 'n', 'false', '0'])
 
 /**
  * Parses the query of a short URL as shoutrrr does. Parameter names are case-insensitive. `names` maps each alias to
- * its canonical name. `ignored` lists shoutrrr options that are accepted but have no effect, such as the title. Returns
- * undefined if the URL has any other parameter, because it could be a privacy setting or part of a secret.
+ * its canonical name. `ignored` lists shoutrrr options that are accepted but have no effect, such as the title.
  *
- * See pkg/format/prop_key_resolver.go and format.go in nicholas-fedor/shoutrrr 0.9.1. The names are the `key` tags of
- * each service's config.
+ * Returns undefined if the URL has an unknown parameter. Ignoring it would be unsafe, because it could be a privacy
+ * setting or part of a secret.
+ *
+ * See pkg/format/prop_key_resolver.go and format.go in nicholas-fedor/shoutrrr 0.9.1. The parameter names come from the
+ * `key` tags in each service's config.
  */
 export function parseUrlOptions(
   url: URL,

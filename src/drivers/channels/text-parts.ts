@@ -25,7 +25,7 @@ export type TextPart = {
 const TARGET_POST_COUNT = 2
 /** An alert is never shortened below this size, so that its summary stays readable. */
 const MIN_ALERT_SIZE = 200
-/** A line is dropped if it would have to be truncated to less than this size. */
+/** The minimum size of a truncated line. If less space is left, the line is dropped. */
 const MIN_LINE_SIZE = 20
 const PARAGRAPH_SEPARATOR = '\n\n'
 

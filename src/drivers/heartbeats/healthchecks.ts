@@ -72,9 +72,9 @@ const MAX_RESPONSE_LENGTH = 200
  * Sends heartbeats through the Healthchecks pinging API (https://healthchecks.io/docs/http_api/). A request to the ping
  * URL reports success. Appending `/start` reports the start of a run, and appending `/fail` reports a failure.
  *
- * Requests carry no run ID (`rid`), so any later success or failure ping finishes a run. This matters if the process
- * that started the run was killed. An unfinished run would mark the check as down after the grace time, even if other
- * pings arrive. See `Check.ping` and `Check.get_status` in hc/api/models.py, healthchecks 4.3.
+ * Requests deliberately omit the run ID (`rid`), so that any later success or failure ping finishes the run. With a run
+ * ID, a killed process would leave its run unfinished. Healthchecks would then mark the check as down after the grace
+ * time, even if other pings arrive. See `Check.ping` and `Check.get_status` in hc/api/models.py, healthchecks 4.3.
  */
 export class Healthchecks implements HeartbeatSender {
   readonly name: string

@@ -59,7 +59,8 @@ export function parseAnnouncements(datagram: Buffer, service: string, sender: st
       const addresses = addressRecords.filter(({ data }) => data.length === 4).map(({ data }) => data.join('.'))
       return {
         instance: sanitizeDeviceText(name.slice(0, -service.length - 1)) ?? '',
-        // Prefer the address in the announcement, because behind an mDNS reflector the datagram comes from the router.
+        // Prefer the announced address. If an mDNS reflector relayed the datagram, the sender is the router, not the
+        // device.
         address: addresses.includes(sender) ? sender : (addresses[0] ?? sender),
         port: srv?.data.readUInt16BE(4),
         txt: new Map(findRecords(RECORD_TYPES.txt, name).flatMap(({ data }) => parseTxtRecord(data))),

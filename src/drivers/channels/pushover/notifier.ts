@@ -21,9 +21,7 @@ const SERVER_ERROR_DELAY_MS = 5_000
 /** How often to retry while the monthly quota is exhausted. The user may buy more messages before the month ends. */
 const QUOTA_WAIT_MS = 3_600_000
 
-/**
- * Matches a receipt, which is the ID that Pushover returns for an emergency message. It does not match a request ID.
- */
+/** Distinguishes receipts from request IDs. A receipt is the ID that Pushover returns for an emergency message. */
 const RECEIPT_PATTERN = /^[A-Za-z0-9]{30}$/
 
 /**
@@ -42,8 +40,8 @@ export class PushoverNotifier implements Notifier {
   }
 
   /**
-   * Sends the message. `ref` is returned only for an emergency message, and holds the tag and the receipts needed to
-   * stop Pushover from repeating it.
+   * Sends the message. For an emergency message, the result includes a `ref` that holds the cancellation tag and the
+   * receipts. These are needed later to stop Pushover from repeating the message.
    */
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     return catchMissingSecret(async () => {
@@ -131,7 +129,8 @@ function quotaRetryDelayMs({ headers, retryAfterMs }: HttpResponse): number {
 }
 
 /**
- * Pushover's limits are in characters. Measuring UTF-16 code units is safe, because every character takes at least one.
+ * Pushover's limits are in characters, but `text.length` counts UTF-16 code units. This is safe because it can only
+ * overestimate the number of characters.
  */
 const TEXT_LIMITS: TextLimits = { maxTitle: 250, maxText: 1024, measure: (text) => text.length }
 

@@ -48,7 +48,9 @@ export const slackDriver = {
   },
 } satisfies ChannelDriver<SlackSettings>
 
-/** The name and icon are ignored because a webhook always uses those of its app. */
+/**
+ * These shoutrrr options have no effect. For example, a webhook always posts with the name and icon of its Slack app.
+ */
 const IGNORED_URL_PARAMETERS = ['botname', 'username', 'icon', 'icon_emoji', 'icon_url', 'color', 'title']
 
 /**

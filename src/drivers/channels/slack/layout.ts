@@ -31,8 +31,8 @@ export type LayoutOptions = {
 }
 
 /**
- * Splits the alerts into posts, starting at `startIndex`. No alert is omitted, but each gets less space if there are
- * many. A retry that resumes partway through groups the remaining alerts as the first attempt did.
+ * Splits the alerts into posts, starting at `startIndex`. If there are many alerts, each is shortened, but none is
+ * omitted. A retry can resume at the first unsent alert, and the remaining posts will be the same.
  */
 export function splitIntoSlackPosts(startIndex: number, layout: LayoutOptions): Iterable<MessagePart<Post>> {
   return layout.isPlainText ? buildPlainTextPosts(startIndex, layout) : buildBlockPosts(startIndex, layout)
@@ -148,7 +148,7 @@ export function markupSection(text: string): Block {
 
 function linksBlock(links: readonly { readonly label: string; readonly address: string }[]): Block {
   const elements = links.map(({ label, address }) => {
-    // `&` is the only special character that an encoded URL can contain.
+    // Only `&` needs escaping, because `<` and `>` are already percent-encoded in the URL.
     return { type: 'mrkdwn', text: `<${address.replaceAll('&', '&amp;')}|${label}>`, verbatim: true } as const
   })
   return { type: 'context', elements }

@@ -77,7 +77,7 @@ const escapeMention: EscapeFunction = (character, index, text) => {
   return `@${WORD_JOINER}`
 }
 
-/** Matches an `@` that would start a mention inside a URL, where it can be percent-encoded instead. */
+/** Matches an `@` in a URL that Telegram would treat as a mention. In a URL, the `@` can be percent-encoded. */
 const MENTION_IN_URL = /(?<!\w)@(?=[A-Za-z])/g
 
 type TextFormat = {

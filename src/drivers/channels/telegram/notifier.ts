@@ -42,7 +42,7 @@ export class TelegramNotifier implements Notifier {
   readonly #settings: TelegramSettings
   readonly #client: TelegramClient
   readonly #now: () => number
-  /** The time until which each chat is rate-limited. */
+  /** Maps each chat to the time when its rate limit expires. */
   readonly #rateLimitedUntil = new Map<string, number>()
 
   constructor(name: string, settings: TelegramSettings, now = () => performance.now()) {
@@ -240,8 +240,8 @@ type TelegramResponse = {
 const CHAT_NOT_FOUND_PATTERN =
   /chat not found|message thread not found|group is deactivated|PEER_ID_INVALID|TOPIC_(?:CLOSED|DELETED)/i
 /**
- * Matches the errors that mean a message can never be edited. The upper-case codes come from Telegram's servers, and
- * the Bot API forwards them.
+ * Matches errors for messages that can no longer be edited. The Bot API forwards the upper-case error codes from
+ * Telegram's servers.
  */
 const NOT_EDITABLE_PATTERN =
   /message to edit not found|message can't be edited|no text in the message to edit|MESSAGE_(?:ID_INVALID|EDIT_TIME_EXPIRED|AUTHOR_REQUIRED)/i

@@ -58,8 +58,8 @@ export type WebhookMethod = (typeof METHODS)[number]
 /** The format of the request body, as configured by a shoutrrr-style `generic://` URL. */
 export type BodyFormat = {
   /**
-   * Whether to omit the standard payload and send only the title, the message and the extra fields, as shoutrrr does
-   * with `template=json`.
+   * If true, the body contains only the title, the message and the extra fields, instead of the standard payload. This
+   * matches `template=json` in shoutrrr.
    */
   readonly omitsStandardPayload: boolean
   readonly titleKey?: string | undefined

@@ -39,7 +39,7 @@ export class WebhookNotifier implements Notifier {
       const reveal = (value: string | Revealable) => {
         if (typeof value === 'string') return value
         const secret = value.reveal()
-        // A response may echo only the token from a value such as `Bearer T0KEN`.
+        // Redact the individual words too. For `Bearer T0KEN`, a response might echo just `T0KEN`.
         secrets.push(secret, ...secret.split(' ').filter((part) => part.length >= MIN_SECRET_LENGTH))
         return secret
       }

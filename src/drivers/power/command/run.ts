@@ -18,7 +18,8 @@ const KILL_GRACE_MS = 1000
 const ERROR_BY_EXIT_CODE: Readonly<Record<number, DeviceErrorCode>> = { 69: 'unreachable', 77: 'credentials-refused' }
 
 /**
- * Runs the program for one action. Once an on or off command has started, it may have taken effect even if it fails.
+ * Runs the program for one action. If an on or off command starts and then fails, it may still have switched the
+ * outlet.
  */
 export async function runCommand(
   device: string,

@@ -17,8 +17,8 @@ import { type AgentRun, parseOutletList, parseOutletState, parseUnknownOptions, 
 const MAX_OUTPUT_BYTES = 256 * 1024
 const KILL_GRACE_MS = 1000
 /**
- * The time limit for `identify` to query the outlets one by one. The limit is short because `identify` blocks a power
- * cycle or a waiting user.
+ * How long `identify` may spend querying individual outlets. The limit is short because a power cycle or a user is
+ * waiting for the result.
  */
 const IDENTIFY_TIME_LIMIT_MS = 8000
 /**
@@ -42,7 +42,7 @@ export class FenceDevice implements PowerDevice {
   readonly name: string
   readonly driver = 'fence'
   readonly #settings: FenceSettings
-  /** The outlets that the fence agent last listed without their states. Empty if the agent's list includes states. */
+  /** The outlets from the fence agent's most recent list, if that list had no outlet states. Otherwise empty. */
   #outletsWithoutState: readonly OutletReading[] = []
   /** The outlet states that `identify` has just read. They are discarded the next time the fence agent runs. */
   #recentReadings: { readonly outlets: readonly OutletReading[]; readonly atMs: number } | undefined

@@ -73,7 +73,7 @@ const ERROR_BY_MESSAGE: readonly {
   readonly hint?: string
 }[] = [
   { pattern: /have to set login password|correct privileges/i, code: 'credentials-refused' },
-  // The SNMP agents print Net-SNMP's error, followed by the usage hint.
+  // SNMP-based agents print the error from Net-SNMP, followed by a generic usage hint.
   {
     pattern: /Returned \d+: .*(?:Timeout|Unknown host)/,
     code: 'unreachable',

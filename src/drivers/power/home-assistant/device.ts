@@ -21,14 +21,14 @@ import {
 import type { HomeAssistantSettings } from './driver.ts'
 
 /**
- * The number of new power readings needed to confirm that a switch command took effect. One is not enough, because the
- * device may have sent that reading before the command arrived.
+ * The number of new power readings needed to confirm that a switch command took effect. A single reading is not enough,
+ * because the device may have sent it before the command arrived.
  */
 const READINGS_NEEDED_TO_CONFIRM = 2
 const MIN_LOAD_WATTS = 1
 /**
- * The power draw at or above which a host is assumed to be running. A running host's draw fluctuates, so its sensor is
- * expected to report new values. A lower draw may stay constant.
+ * A host that draws at least this many watts is assumed to be running. A running host's power draw fluctuates, so its
+ * sensor should keep reporting new values. Below this threshold, a constant value is normal.
  */
 const MIN_RUNNING_WATTS = 10
 

@@ -29,8 +29,8 @@ async function replaceRule(
 }
 
 /**
- * Verifies that the presence of a turn-on rule for the outlet matches `shouldExist`. Returns success if the firmware
- * cannot list its rules, because there is then no way to check.
+ * Verifies that the outlet has a turn-on rule, or that it has none if `shouldExist` is false. Returns success if the
+ * firmware cannot list its rules, because there is then no way to check.
  */
 async function verifyTimerRule(
   { queue, timers, target }: OutletTimerHandle,
@@ -51,9 +51,9 @@ async function verifyTimerRule(
 }
 
 /**
- * Arms the device's countdown timer to turn the outlet on after `seconds`. An outlet can have only one countdown rule.
- * If the device reports that a rule already exists, the rule is replaced once more. This can happen if an earlier
- * attempt succeeded but its response was lost.
+ * Arms the device's countdown timer to turn the outlet on after `seconds`. An outlet can have only one countdown rule,
+ * so existing rules are deleted first. If the device still reports an existing rule, both steps are retried once. This
+ * can happen if an earlier attempt added the rule but its response was lost.
  */
 export async function armTimer(
   countdown: OutletTimerHandle,

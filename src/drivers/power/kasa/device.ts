@@ -66,8 +66,8 @@ export class KasaDevice implements PowerDevice {
   readonly #closeController = new AbortController()
   readonly #reader: DeviceReader
   /**
-   * The armed timers that still need to be checked, by outlet. Turning an outlet off can cancel its timer, so the timer
-   * is checked after the outlet is off.
+   * The countdown timers that have been armed but not yet rechecked, keyed by outlet. Each is rechecked after its
+   * outlet is turned off, because turning an outlet off can cancel its timer.
    */
   readonly #unconfirmedTimers = new Map<string, { readonly deviceId: string; readonly dueMonoMs: number }>()
   /**

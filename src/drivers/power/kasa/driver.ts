@@ -45,7 +45,7 @@ export const schema = z
 
 export type KasaSettings = z.output<typeof schema>
 
-/** A margin on top of the call timeout, which allows for an aborted call to finish and for event loop delays. */
+/** Extra time added to the call timeout. It covers event loop delays and lets an aborted call finish. */
 const TIMEOUT_MARGIN_MS = 1000
 
 /**

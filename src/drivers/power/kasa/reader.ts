@@ -28,8 +28,8 @@ export const toOutletReading = ({ outlet, state, alias, faults }: KasaOutlet, wa
 export class DeviceReader {
   readonly #queue: RequestQueue
   /**
-   * The JSON protocol to use with each transport. Each transport starts with its most common protocol. The entry is
-   * updated if the device replies in a different protocol.
+   * The JSON protocol to use with each transport. Each entry defaults to the most common protocol for that transport,
+   * and is updated if the device uses a different one.
    */
   readonly #dialects: Record<TransportKind, Dialect> = {
     klap: iotDialect,

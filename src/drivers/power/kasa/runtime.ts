@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 
-/** The clock and random source, which tests replace to avoid waiting and to replay known responses. */
+/** The clock and the source of random bytes. Tests replace them to avoid waiting and to replay known responses. */
 export type KasaRuntime = {
   /** Returns the monotonic time in milliseconds. */
   monoMs(): number

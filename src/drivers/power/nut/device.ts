@@ -116,8 +116,8 @@ class NutProtocol implements DeviceProtocol {
 
   async #loadVariablesAndCommands(upsd: NutConnection, shouldLogIn: boolean): Promise<DeviceOutcome<void>> {
     const { upsName } = this.#settings
-    // upsd checks the password only when a command requires it. LOGIN is the only such command that does not affect the
-    // device.
+    // Use LOGIN to verify the password. upsd checks passwords only for commands that require authentication, and all
+    // other such commands affect the device.
     const login = shouldLogIn ? await upsd.sendCommand('LOGIN', upsName) : undefined
     if (login?.ok === false && login.code === 'access-denied') {
       return failed(

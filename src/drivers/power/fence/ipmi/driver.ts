@@ -4,7 +4,7 @@ import type { PowerDriver } from '../../../../ports/power-device.ts'
 import { maxCommandDurationMs, timingSchemaFields } from '../../timing.ts'
 
 /**
- * Paths must not contain spaces or quotes, because the fence agent uses those to split its command line into arguments.
+ * Paths must not contain spaces or quotes, because the fence agent would misparse them when it splits its command line.
  */
 const programPathSchema = () => z.string().regex(/^\/[^\s'"\\\0]+$/, 'expected a full path without spaces or quotes')
 

@@ -37,8 +37,8 @@ const KNOWN_ERRORS: readonly (readonly [RegExp, DeviceErrorCode, string])[] = [
     'no reply: check the address and make sure IPMI over LAN is enabled in the BMC',
   ],
   [/Unable to send RAW command .*rsp=0x(?:c1|d4)/, 'not-supported', 'the command is not supported'],
-  // This error is not a connectivity problem. If the BMC had not responded at all, the "no reply" entry above would
-  // have matched first.
+  // This error means that the BMC responded but no session could be opened. An unreachable BMC matches the "no reply"
+  // entry above first.
   [
     /Unable to establish IPMI v2/,
     'protocol-unsupported',

@@ -64,7 +64,7 @@ export type Sysinfo = {
   readonly model: string
   readonly firmware?: string
   readonly alias?: string
-  /** Whether the device has an energy meter. It is assumed to have one if it does not list its features. */
+  /** Whether the device has an energy meter. Defaults to true if the device does not list its features. */
   readonly hasEnergyMeter: boolean
   readonly outlets: readonly KasaOutlet[]
 }

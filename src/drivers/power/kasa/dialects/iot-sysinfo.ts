@@ -44,8 +44,9 @@ type RawSysinfo = z.infer<typeof sysinfoSchema>
 const toRelayState = (value: unknown): OutletReading['state'] => (value === 1 ? 'on' : value === 0 ? 'off' : 'unknown')
 
 /**
- * Parses the reply to `system.get_sysinfo`. It is strict about the fields that commands rely on (the device ID and a
- * complete list of distinct children) and lenient about the rest. Outlets are numbered from 0.
+ * Parses the reply to `system.get_sysinfo`. Commands rely on the device ID and the outlet list, so these are validated
+ * strictly. The list must be complete and have no duplicates. Other fields are parsed leniently. Outlets are numbered
+ * from 0.
  */
 export function parseSysinfo(response: unknown): ParsedSysinfo {
   const parsed = sysinfoSchema.safeParse(response)

@@ -56,8 +56,8 @@ function buildMessage(target: OutletTarget | 'device', method: string, params?: 
     isWrite,
     read(reply) {
       const parsed = parseReply(reply, method)
-      // The outer result only says whether the power strip forwarded the call to the outlet. The outlet's own result is
-      // nested inside and must be checked too.
+      // The outer result shows whether the power strip forwarded the call, not whether the call succeeded. Check the
+      // outlet's nested result too.
       return isChild && parsed.kind === 'answer' ? parseReply(parsed.value.responseData, method) : parsed
     },
   }

@@ -15,8 +15,8 @@ const DEFAULT_ACCOUNTS: readonly KasaCredentials[] = [
 ]
 
 /**
- * Limits how many words of the username are tried with different capitalization. Three variants per word give at most
- * 243 candidates, which take a few milliseconds to hash.
+ * The maximum number of words in the username whose capitalization is varied. Three variants per word give at most 243
+ * candidates, which take a few milliseconds to hash.
  */
 const MAX_RECAPITALIZED_WORDS = 5
 

@@ -100,8 +100,8 @@ export class TransportDetector {
   }
 
   /**
-   * Combines the failures of all attempted transports into one. Failures that only mean "protocol not supported" are
-   * omitted unless the device supports none of the protocols.
+   * Combines the failures of all attempted transports into one. "Protocol not supported" failures are included only if
+   * the device supports none of the protocols.
    */
   #combineFailures(failures: readonly ExchangeFailure[]): ExchangeFailure {
     const others = failures.filter(({ cause }) => cause !== 'foreign')
@@ -141,8 +141,8 @@ async function exchangeJson(
 }
 
 /**
- * Reports whether the failure suggests trying another transport. A failure after a successful handshake never does,
- * because the handshake proves that the device supports this transport.
+ * Reports whether another transport should be tried after this failure. Returns false if the handshake succeeded,
+ * because that proves that the device supports the current transport.
  */
 function suggestsOtherTransport(transport: Transport, failure: ExchangeFailure): boolean {
   if (failure.cause === 'aborted' || failure.cause === 'late' || failure.cause === 'unreachable') return false
@@ -153,8 +153,8 @@ function suggestsOtherTransport(transport: Transport, failure: ExchangeFailure):
 function mergeFailures(previous: ExchangeFailure, latest: ExchangeFailure): ExchangeFailure {
   const isLatestMoreRelevant = CAUSES_BY_RELEVANCE.indexOf(latest.cause) < CAUSES_BY_RELEVANCE.indexOf(previous.cause)
   const [first, second] = isLatestMoreRelevant ? [latest, previous] : [previous, latest]
-  // If one transport failed on the login or the protocol, omit the other's "connection refused" error. The closed port
-  // is not the cause, so mentioning it would mislead the user.
+  // If one transport failed with a login or protocol error, omit "connection refused" errors from other transports. A
+  // closed port is not the real problem here, so mentioning it would mislead the user.
   const isNoise = second.cause === 'refused' && ['mismatch', 'denied', 'unsupported'].includes(first.cause)
   return {
     ...first,

@@ -1,6 +1,6 @@
 /**
- * The maximum number of callers that may wait for the lock, which is enough for normal use of one power strip. A longer
- * queue means that calls are piling up because the device does not respond.
+ * The maximum number of callers that may wait for the lock. Normal use of one power strip stays below this limit. A
+ * longer queue means that calls are piling up because the device is not responding.
  */
 const MAX_WAITERS = 64
 

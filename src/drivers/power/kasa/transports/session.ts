@@ -19,8 +19,8 @@ const EXPIRY_MARGIN_SECONDS = 1200
 /** These failures indicate that the firmware has dropped the session. */
 const SESSION_DROP_CAUSES: readonly FailureCause[] = ['session-lost', 'garbage', 'disconnected']
 /**
- * If the device drops this many sessions in a row, its firmware is assumed to allow only one request per session. A
- * single drop proves nothing, because TP-Link's phone app can also cause one.
+ * If the device drops this many sessions in a row, its firmware is assumed to allow only one request per session. One
+ * dropped session is not enough, because TP-Link's phone app can also cause a session to be dropped.
  */
 const SESSION_DROP_THRESHOLD = 2
 
@@ -58,8 +58,8 @@ export const requestFailure = (cause: FailureCause, description: string, wasSent
 })
 
 /**
- * Parses the JSON reply to a protocol's first handshake message. An invalid reply or a disconnect is treated as
- * "protocol not supported". Firmware that lacks the protocol can cause either one.
+ * Parses the JSON reply to a protocol's first handshake message. Firmware that lacks the protocol may send an invalid
+ * reply or disconnect, so both are treated as "protocol not supported".
  */
 export function parseFirstReply(reply: HttpReply, protocol: string): StepResult<Readonly<Record<string, unknown>>> {
   if (!reply.ok && !SESSION_DROP_CAUSES.includes(reply.cause)) return handshakeFailure(reply.cause, reply.description)

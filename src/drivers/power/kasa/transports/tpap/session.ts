@@ -20,8 +20,8 @@ import { prove } from './spake2plus.ts'
 
 /*
  * TP-Link has not documented TPAP. This implementation follows python-kasa's pull request 1592 at e708447
- * (transports/tpaptransport.py) and the reports of device owners in that pull request, such as the lockout after 15
- * failed logins.
+ * (transports/tpaptransport.py). Some details, such as the lockout after 15 failed logins, were reported by device
+ * owners in that pull request.
  */
 
 const SUITE_P256_SHA256 = 1
