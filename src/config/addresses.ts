@@ -27,9 +27,14 @@ export function isOwnAddress(address: string, ownAddresses: readonly string[]): 
 }
 
 /**
- * Returns the ICMP probe to use for the default gateway. If `references` is empty, the watchdog pings the gateway to
- * test its own network connection. Returns undefined if `references` is not empty, or if the gateway is unknown or is a
- * monitored host. Also returns undefined if no host uses ICMP, or if all hosts have loopback addresses.
+ * Returns the ICMP probe for the default gateway. If `references` is empty, the watchdog pings the gateway to test its
+ * own network connection.
+ *
+ * Returns undefined in any of these cases:
+ * - `references` is not empty.
+ * - The gateway is unknown or is a monitored host.
+ * - No host uses ICMP.
+ * - All hosts have loopback addresses.
  */
 export function defaultGatewayProbe(
   { references, hosts }: Configuration,

@@ -227,8 +227,8 @@ function toDeviceConfiguration(parsed: unknown, { drivers }: Registries) {
 }
 
 /**
- * A validated configuration in internal units, such as milliseconds. Its fields are declared in `schema/`, and
- * this file adds the derived ones. Secrets are held as references (`Secret`), never as values.
+ * A validated configuration in internal units, such as milliseconds. Its fields are declared in `schema/`, except for
+ * the derived fields that this file adds. Secrets are stored as references (`Secret`), never as values.
  */
 export type Configuration = ReturnType<typeof buildConfiguration>
 

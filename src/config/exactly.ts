@@ -1,4 +1,7 @@
-/** A type that equals `Value` only if every field of `Value`, at any depth, also exists in `Type`. */
+/**
+ * A copy of `Value` in which every field that `Type` does not declare, at any depth, has the type
+ * `UnexpectedFieldMarker`.
+ */
 type Exact<Value, Type> = Value extends readonly (infer Item)[]
   ? readonly Exact<Item, Type extends readonly (infer ExpectedItem)[] ? ExpectedItem : never>[]
   : Value extends object
@@ -16,9 +19,9 @@ type Exact<Value, Type> = Value extends readonly (infer Item)[]
 type UnexpectedFieldMarker = { readonly notInThePolicyType: never }
 
 /**
- * Returns an identity function that fails to compile if its argument has a field that `Type` does not declare.
- * TypeScript normally allows such fields if they come from a spread. `state export` writes the policy to a file, so
- * configuration fields must not be copied into the policy by accident.
+ * Returns an identity function that rejects extra fields at compile time. A field is extra if `Type` does not declare
+ * it. TypeScript normally allows such fields if they come from a spread. The check keeps configuration fields from
+ * leaking into the policy, which `state export` writes to a file.
  */
 export function exactTypeChecker<Type>() {
   return <Value extends Type>(value: Value & Exact<Value, Type>): Type => value

@@ -33,8 +33,9 @@ export type InitialConfiguration = {
 }
 
 /**
- * Renders a commented `mode: dry-run` configuration for the discovered devices. The result is valid without editing,
- * because unknown values are commented out. Text reported by a device appears only in quotes or comments.
+ * Renders a `mode: dry-run` configuration with explanatory comments for the discovered devices. The result is valid
+ * without editing, because unknown values are commented out. Text from a device is always quoted or placed in a
+ * comment.
  */
 export function renderInitialConfiguration(initial: InitialConfiguration): string {
   const guesses = initial.devices.flatMap(({ name, outlets }) =>

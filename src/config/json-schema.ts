@@ -26,8 +26,8 @@ export type JsonSchema = {
 }
 
 /**
- * Returns the JSON Schema of the configuration file. It is used by editors, for the generated documentation and to
- * suggest corrections.
+ * Returns the JSON Schema of the configuration file. Editors and the documentation generator use it. The loader also
+ * uses it to suggest corrections.
  */
 export function configurationJsonSchema(registries: Registries): JsonSchema {
   const schema = z.toJSONSchema(configurationSchema(registries), {

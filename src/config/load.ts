@@ -49,11 +49,11 @@ export type ConfigurationSource = {
 const MAX_TYPO_CHECK_LENGTH = 64 * 1024
 
 /**
- * Loads a configuration, and returns either the whole configuration or all of its problems. It does no I/O, does not
- * read secrets, and never throws on bad input.
+ * Parses and validates a configuration. Returns either the whole configuration or all of its problems. It does no I/O,
+ * does not read secrets, and never throws on bad input.
  *
- * A file that is valid as written is never reinterpreted. An invalid file is first normalized (invisible characters,
- * code fences) and, if it is still invalid, searched for typing mistakes.
+ * A valid file is used exactly as written. If the file is invalid, copy-and-paste artifacts such as invisible
+ * characters and code fences are removed. If it is still invalid, it is checked for typos.
  */
 export function parseConfiguration(source: ConfigurationSource, registries: Registries): LoadResult {
   const { text, file = 'configuration' } = source

@@ -31,9 +31,8 @@ export function locateConfigFile(
 }
 
 /**
- * Returns where the configuration comes from, without validating it. If there is no file, it returns `environment` when
- * at least one configuration variable is set. The `start` command runs the simulated cluster only if the result is
- * `none`.
+ * Returns the source of the configuration without validating it. The result is `environment` if there is no file but at
+ * least one configuration variable is set. The `start` command runs the simulated cluster only if the result is `none`.
  */
 export function detectConfigurationSource(
   env: Environment,

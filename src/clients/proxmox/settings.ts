@@ -2,7 +2,10 @@ import type { Revealable } from '../../config/secret.ts'
 import type { TlsSettings } from '../../io/tls/pinning.ts'
 
 export type ProxmoxEndpoint = {
-  /** The address of a single node, such as `https://10.0.0.1:8006`. It must not be shared by several nodes. */
+  /**
+   * The URL of a single node, such as `https://10.0.0.1:8006`. It must not point to a load balancer or any other
+   * address shared by several nodes.
+   */
   readonly url: string
   /** The expected node name. If a different node responds, the mismatch is reported and that node's data is ignored. */
   readonly node?: string
@@ -24,7 +27,7 @@ export type ProxmoxAuth =
  * method still lists all cluster members.
  */
 export type ProxmoxSettings = {
-  /** The name by which hosts refer to the cluster in the configuration. */
+  /** The cluster's name in the configuration. Hosts refer to the cluster by this name. */
   readonly cluster: string
   readonly endpoints: readonly ProxmoxEndpoint[]
   readonly auth: ProxmoxAuth

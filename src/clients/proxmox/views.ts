@@ -5,7 +5,7 @@ import { findForeignEndpoints } from './foreign-endpoints.ts'
 import type { EndpointPoller } from './polling/endpoint-poller.ts'
 
 export type EndpointRoles = {
-  /** The endpoints that belong to a different cluster, each with the reason. */
+  /** Maps each endpoint that belongs to a different cluster to an error that describes the mismatch. */
   readonly foreignEndpoints: ReadonlyMap<EndpointPoller, ReadError>
   /**
    * The active endpoint of each node. If a node has several endpoints, the others are used only when the active one

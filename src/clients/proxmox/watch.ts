@@ -49,8 +49,8 @@ export type ClusterWatchDeps = {
 }
 
 /**
- * Each endpoint adds this many slots to the cluster-wide concurrency limit. This keeps calls to unresponsive endpoints
- * from using up all the slots.
+ * The cluster-wide limit on concurrent calls is this number times the number of endpoints. The limit grows with the
+ * cluster, so that calls to unresponsive endpoints cannot block all other calls.
  */
 const CALLS_PER_ENDPOINT = 5
 /**
@@ -186,8 +186,8 @@ class PollingClusterWatch implements WritableCluster {
   }
 
   /**
-   * Sends a GET request to the preferred endpoint only. If the request hangs on a node, retrying it through another
-   * endpoint would tie up a second worker on that node.
+   * Sends a GET request to the preferred endpoint, without retrying on other endpoints. A request that hangs ties up an
+   * API worker process on the target node, and a retry would tie up another.
    */
   async #read(request: ReadRequest, { section, node, isSlow, signal }: ReadOptions): Promise<ReadResponse> {
     const [endpoint] = this.#endpointsByPreference(node)

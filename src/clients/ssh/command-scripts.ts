@@ -51,8 +51,8 @@ echo done
 systemctl unmask watchdog-mux.service >/dev/null 2>&1 || refuse 'systemd could not unmask watchdog-mux'
 echo done
 `,
-  // The script first checks for /run/watchdog-mux.active, which a crashed watchdog-mux can leave behind. A new instance
-  // exits immediately if that path exists.
+  // A crashed watchdog-mux can leave /run/watchdog-mux.active behind. watchdog-mux cannot start while that path exists,
+  // so the script checks for it first.
   'start-mux': `${SCRIPT_PRELUDE}
 pid=$(systemctl show -p MainPID --value watchdog-mux.service 2>/dev/null)
 [ "\${pid:-0}" -gt 0 ] && { echo done; exit 0; }

@@ -1,7 +1,7 @@
 /**
- * This script reports everything that could reset a node. It must not open /dev/watchdog, because closing that device
- * without first writing the magic character "V" resets the node. It therefore uses `find -lname` and `[ -e ]`, which do
- * not open files.
+ * This script inspects a node for anything that could trigger a reset. It must not open /dev/watchdog, because closing
+ * that device without first writing the magic character "V" resets the node. The script therefore uses `find -lname`
+ * and `[ -e ]`, which do not open files.
  */
 export const INSPECT_NODE_SCRIPT = `set -u
 LC_ALL=C

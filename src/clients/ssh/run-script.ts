@@ -14,7 +14,8 @@ export type ScriptOptions = {
   readonly program?: string
   readonly maxOutputBytes?: number
   /**
-   * The local user to run the SSH client as. Commands that run as root set this to test the service user's SSH access.
+   * The local user that runs the SSH client. CLI commands running as root set it to test whether the service user can
+   * log in to the nodes.
    */
   readonly user?: { readonly uid: number; readonly gid: number }
 }

@@ -1,6 +1,6 @@
 /** The SSH settings for the nodes of one cluster. */
 export type SshSettings = {
-  /** The login user. It must be root to change or update a node, and must be able to log in without a prompt. */
+  /** The SSH user, which must be able to log in without a prompt. Modifying or updating a node requires root. */
   readonly user: string
   readonly port: number
   /** The absolute path of a private key that has no passphrase and is readable only by the watchdog. */

@@ -34,7 +34,7 @@ function findDuplicateNames(entries: readonly NamedEntry[], kind: string, field 
 
 /**
  * Finds entries of `references` that have the same name as a host. The names must differ, because events and probe
- * results identify hosts and reference targets by name alone.
+ * results refer to their target by name only.
  */
 function checkReferenceNameClashes({ hosts, references }: ConfigOutline): ConfigFinding[] {
   return references.flatMap(({ name, path }) => {

@@ -2,8 +2,8 @@ import { isRecord } from '../../core/json.ts'
 import { arrayOrEmpty, type Path } from '../path.ts'
 
 /**
- * The names and cross-references in a configuration, extracted before schema validation. This allows conflicts, such as
- * two hosts on one outlet, to be reported even if the file has other errors.
+ * The names and cross-references in a configuration. They are extracted before schema validation, so that conflicts can
+ * be reported even if the file has other errors. An example of a conflict is two hosts on one outlet.
  */
 export type ConfigOutline = {
   readonly hosts: readonly HostOutline[]

@@ -46,7 +46,7 @@ function checkUpsStages({ ups }: ParsedFile, poweredHosts: readonly string[]): C
   return findings
 }
 
-/** Maps each kind of name to the configuration section in which such names are defined. */
+/** The configuration section that defines each kind of name. For example, UPS names are defined in `ups.units`. */
 const CONFIG_PATH_BY_KIND = { host: 'hosts', UPS: 'ups.units', 'UPS-powered host': 'ups.hosts' } as const
 
 function checkKnownName(

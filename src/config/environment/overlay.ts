@@ -30,9 +30,9 @@ const KASA_VARIABLES = Object.keys(KASA_KEYS) as (keyof typeof KASA_KEYS)[]
 const DEFAULT_STRIP_NAME = 'strip'
 
 /**
- * Applies the environment variables on top of the data from the file. If `data` is undefined, there is no file and the
- * environment must be complete. The result is validated like a file, and `origins` records which variable set which
- * value.
+ * Overrides the data from the configuration file with environment variables. If there is no file, `data` is undefined
+ * and the variables must supply every required setting. The merged data is later validated like a file. The returned
+ * `origins` records which variable set each value.
  */
 export function overlayEnvironment(data: unknown, env: Environment): OverlayResult {
   const overlay = new EnvironmentOverlay(data, env)
@@ -66,12 +66,12 @@ class EnvironmentOverlay {
   }
 
   /**
-   * Handles the case in which there is no configuration file. Sets the mode and reports any required environment
-   * variables that are missing, since an incomplete configuration would leave hosts unprotected.
+   * Sets the mode and checks for required environment variables when there is no configuration file. Missing variables
+   * are errors, because an incomplete configuration would leave hosts unprotected.
    */
   configureWithoutFile(definedNames: readonly VariableName[]): void {
-    // The schema validates the mode later. The MODE variable is ignored when there is a file, because it may have been
-    // set for another program.
+    // MODE is read only when there is no configuration file, because it may have been set for another program. The
+    // schema validates its value later.
     const mode = readVariable(this.#env, 'MODE')
     this.root.mode = mode ?? 'act'
     this.#origins.set(['mode'], mode === undefined ? ENVIRONMENT_SOURCE : 'MODE')

@@ -153,8 +153,8 @@ function firstUpsName(data: unknown): unknown {
 }
 
 /**
- * Suggests a fix for a host whose name was used as a key, as in `- pve1: 192.168.1.105` or `- pve1:` with settings
- * below it.
+ * Suggests a fix for a host entry that uses the host name as a key. Examples are `- pve1: 192.168.1.105`, and `- pve1:`
+ * followed by nested settings.
  */
 export function suggestHostEntry(
   path: Path,

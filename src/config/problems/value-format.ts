@@ -14,8 +14,8 @@ export function formatValueForMessage(value: unknown): string | undefined {
   if (value === null || value === undefined) return undefined
   if (Array.isArray(value)) return 'a list'
   if (typeof value === 'object') return 'a map'
-  // Hide values that contain a word such as "password". After a missing colon, YAML can merge the next line into this
-  // value, and that line may hold a password.
+  // Hide values that contain a word such as "password". If the file lacks a colon, YAML can merge the next line into
+  // this value, and that line may hold a password.
   if (typeof value === 'string' && SECRET_WORD_PATTERN.test(value)) return undefined
   const text = String(value)
     .replaceAll(/\/\/[^/@\s]*@/g, '//***@')

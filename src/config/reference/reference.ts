@@ -52,8 +52,8 @@ function renderKeySections(
 ): string[] {
   // Probes are skipped here because they are documented once, in a section of their own.
   const variants = path.at(-1) === 'probes' ? [] : findObjectSchemas(schema)
-  // If every member of a union has a single key, as with `tls`, do not render a separate section. The parent table
-  // describes the union instead.
+  // Do not render a separate section for a union such as `tls`, whose members each have a single key. The parent table
+  // describes such a union.
   const isInline =
     variants.length > 1 && variants.every((variant) => Object.keys(variant.properties ?? {}).length === 1)
   if (variants.length === 0 || isInline) return []

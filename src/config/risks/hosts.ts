@@ -224,7 +224,7 @@ function isEndpointOf(
  */
 function missingReferenceRisks(configuration: Configuration, { gateway }: MachineFacts): Risk[] {
   const { references, hosts } = configuration
-  // If it is unknown whether this machine has a default gateway, assume that it does.
+  // Assume that this machine has a default gateway unless it is known to have none.
   const hasNoProbeTarget =
     references.length === 0 && !defaultGatewayProbe(configuration, gateway === 'none' ? undefined : (gateway ?? ''))
   const unrecoverableHosts = hosts.filter((host) => {

@@ -5,12 +5,12 @@ import { MissingSecretError, Secret } from '../secret.ts'
 import { configuredComponents, joinNames, type MachineFacts, type Risk, type RiskRule } from './risk.ts'
 
 const LOOPBACK = /^(?:127(?:\.\d+){3}|\[?::1\]?|\[?::ffff:(?:127\.|7f)[\d.a-f:]*\]?|(?:.+\.)?localhost\.?)$/i
-/** The configuration keys for addresses that the watchdog may send secrets to. */
+/** The configuration keys that hold addresses to which the watchdog may send secrets. */
 const ADDRESS_KEYS = ['url', 'failUrl', 'webhook', 'server', 'servers', 'base', 'apiUrl', 'peer']
 
 /**
- * Warns about secrets that are sent unencrypted. Power drivers declare this in `secretInClear`. Proxmox and mail need
- * no check, because their credentials are always sent over TLS.
+ * Warns about secrets that are sent unencrypted. A power driver reports unencrypted credentials in its `secretInClear`
+ * field. Proxmox and mail need no check, because their credentials are always sent over TLS.
  */
 export const plaintextSecretRisk: RiskRule = (configuration, machine) => {
   const devices = configuration.powerDevices.map(({ name, secretInClear: transport }) => {

@@ -58,13 +58,13 @@ export type MachineFacts = {
   /** The addresses of this machine's network interfaces. */
   readonly ownAddresses?: readonly string[]
   readonly hostName?: string
-  /** The kind of guest that this machine is, or undefined if it appears to be physical. */
+  /** Whether this machine is a container or a VM. Undefined if it appears to be a physical machine. */
   readonly guest?: 'container' | 'virtual machine'
   /** The address of the default gateway, or `none` if there is no gateway. */
   readonly gateway?: string
   /** Returns the permission bits of a file, or undefined if they cannot be read. */
   readonly fileMode?: (file: string) => number | undefined
-  /** Reports whether a file is known not to exist. */
+  /** Returns true if a file does not exist, and false if it exists or its status is unknown. */
   readonly isMissing?: (file: string) => boolean
   /** Reports whether the service user may read a file. Returns undefined if there is no such user. */
   readonly canServiceUserRead?: (file: string) => boolean | undefined

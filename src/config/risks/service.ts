@@ -10,8 +10,8 @@ const HIDDEN_DIRECTORIES = ['/home', '/root', '/run/user', '/tmp', '/var/tmp']
 const isWithin = (path: string, folder: string) => path === folder || path.startsWith(folder + sep)
 
 /**
- * Warns about a state directory that works when the watchdog is run by hand, but that the systemd service cannot write
- * to.
+ * Warns if the systemd service cannot write to the state directory. The same directory may be writable when the
+ * watchdog is started from a shell.
  */
 export const unwritableStateRisk: RiskRule = ({ file, stateDirectory }) => {
   const isInConfigDirectory = file !== undefined && isWithin(stateDirectory, resolve(dirname(file)))
@@ -59,7 +59,7 @@ export const missingFileRisk: RiskRule = (configuration, { isMissing }) =>
 
 const listSshKeyFiles = ({ proxmox }: Configuration) => proxmox.flatMap(({ ssh }) => ssh?.keyFile ?? [])
 
-/** Returns the files that the configuration names, except for secrets. */
+/** Returns the paths of the files that the configuration refers to, except for secret files. */
 function listNonSecretFiles(configuration: Configuration): string[] {
   const { http, pair, images } = configuration
   const certificates = [http.tls, pair?.tls].flatMap((tls) => Object.values(tls ?? {}))

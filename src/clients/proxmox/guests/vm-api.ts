@@ -12,9 +12,13 @@ import { buildKernelPanicScript, INSPECT_SCRIPT, parseGuestInspection, readGuest
 
 const TASK_TIMEOUT_MS = 60_000
 
-/** Wraps the watchdog, reset and resume calls of PVE/API2/Qemu.pm (qemu-server 9.2.6). `signal` aborts all of them. */
+/**
+ * Creates a client that can read a VM's status, configure its watchdog device, reset or resume it, and call its guest
+ * agent. Proxmox implements the VM calls in PVE/API2/Qemu.pm (qemu-server 9.2.6). `signal` aborts all calls.
+ */
 export function createVmApi(cluster: ClusterClient, signal: AbortSignal): WritableVmApi {
-  // Send all calls as writes to avoid retries on other endpoints, which would only forward them to the same node.
+  // Treat every call as a write, so that it is not retried on another endpoint. A retry would not help, because every
+  // endpoint forwards the call to the same node.
   const send = async (node: string, request: ApiRequest): Promise<VmOutcome> => {
     const outcome = await cluster.request('write', node, (endpoint) =>
       endpoint.call(request, { section: 'vms', signal }),

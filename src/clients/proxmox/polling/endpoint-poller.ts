@@ -48,7 +48,7 @@ export type PollerDeps = {
   /** Returns a random number from 0 to 1. */
   readonly random: () => number
   readonly pollMs: number
-  /** The task logs that all endpoints of the cluster share. They can be omitted if there is only one endpoint. */
+  /** The task log cache, which all endpoints of the cluster share. It can be omitted if there is only one endpoint. */
   readonly logs?: TaskLogCache
   /** The most recently listed guests, keyed by ID. All endpoints of the cluster share this map. */
   readonly guests?: Map<string, GuestResource>
@@ -152,8 +152,7 @@ export class EndpointPoller {
         await this.#sleeps.sleep(waitMs)
         continue
       }
-      // Jitter keeps the endpoints from being polled in lockstep. The factor never exceeds 1, so it can only shorten
-      // the interval.
+      // Shorten each poll interval by a random amount, so that the endpoints are not all polled at the same time.
       const jitterFactor = 1 - BATCH_WINDOW_RATIO * this.#deps.random()
       let changed = false
       for (const task of this.#dueTasks(tasks)) {
@@ -191,7 +190,7 @@ export class EndpointPoller {
       const scope = this.#deps.getPollScope(this)
       if (!scope.includesNodeData || (isClusterWide(section) && !scope.pollsClusterData)) {
         task.dueMs = startedMs + pollMs
-        // This endpoint no longer polls this kind of data, so the last error for that data is cleared.
+        // This endpoint is not responsible for the section, so clear any error left from an earlier poll.
         return this.#clearError(section)
       }
     }

@@ -31,7 +31,7 @@ export class GuestsSection implements SectionReader<'guests'> {
   readonly #random: () => number
   readonly #cachedGuests = new Map<string, CachedGuest>()
   /**
-   * The time at which a guest agent request last failed with a permission error. Agent requests resume an hour later.
+   * The time of the last permission error from a guest agent request. Agent requests are paused for an hour after it.
    */
   #agentForbiddenAt: Instant | undefined
 
@@ -60,7 +60,7 @@ export class GuestsSection implements SectionReader<'guests'> {
       if (cached.key !== guestCacheKey(guest)) return [{ guest, urgency: HOUR_MS + overdueMs }]
       return overdueMs >= 0 ? [{ guest, urgency: overdueMs }] : []
     })
-    // Guests that have changed are read before those whose data has merely expired.
+    // Read changed guests first, then guests whose cache entry has expired.
     dueGuests.sort((a, b) => (a.urgency === b.urgency ? 0 : b.urgency - a.urgency))
     return dueGuests
       .slice(0, Math.max(MIN_GUESTS_PER_POLL, Math.ceil(guests.length / POLLS_PER_FULL_SCAN)))

@@ -8,8 +8,8 @@ import { type PollContext, type SectionOutcome, type SectionReader, unexpectedFo
 
 const NODE_STATUS_PATH = '/nodes/{node}/status'
 /**
- * The node is assumed to have rebooted if its computed boot time changes by more than this between polls. Small changes
- * are normal, because the uptime is in whole seconds and API calls take time.
+ * The maximum change in a node's computed boot time between polls. A larger change is treated as a reboot. Small
+ * changes are normal, because the uptime is in whole seconds and API calls take time.
  */
 const BOOT_TIME_TOLERANCE_S = 30
 /**

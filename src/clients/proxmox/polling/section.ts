@@ -3,7 +3,7 @@ import type { Instant } from '../../../core/time.ts'
 import type { ApiResponse, CallFailure, CallOutcome } from '../api/endpoint.ts'
 import type { ApiRequest } from '../api/request.ts'
 
-/** The context that a section reader needs to make its requests. */
+/** The context passed to a `SectionReader` on each poll. */
 export type PollContext = {
   /** The name of the polled node. It is empty if no name is configured and the node has not responded yet. */
   readonly node: string

@@ -45,7 +45,7 @@ export function createSectionReaders(
 
 /**
  * Parses `GET /cluster/resources` and stores the guests in `guestCache`. Proxmox omits some fields for guests on
- * unreachable nodes, so the next poll fills them in from the cache.
+ * unreachable nodes. Those fields are filled in with the values cached by earlier polls.
  */
 function parseResourcesAndCacheGuests(data: unknown, guestCache: Map<string, GuestResource>): Resources | undefined {
   const resources = readResources(data, guestCache)

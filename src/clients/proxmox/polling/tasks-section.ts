@@ -37,7 +37,10 @@ export class TaskLogCache {
   readonly #unreachableSince = new Map<string, Instant>()
   #isReadingLogs = false
 
-  /** Returns the listed tasks with their parsed logs, followed by the cached tasks that Proxmox no longer lists. */
+  /**
+   * Returns a copy of `listedTasks` with the parsed logs attached. The result also includes finished tasks that are
+   * still cached but that Proxmox no longer lists.
+   */
   async addLogsAndPastTasks(listedTasks: readonly Task[], context: PollContext): Promise<readonly Task[]> {
     const upids = new Set(listedTasks.map(({ upid }) => upid))
     for (const task of listedTasks) if (isTracked(task)) this.#track(task)
@@ -115,8 +118,8 @@ export class TaskLogCache {
     if (task.endS !== undefined) {
       tracked.log = log
     } else if (log.end === undefined) {
-      // The log has no result line, so the task is still running. The task list came from a node that does not know
-      // about the task yet.
+      // The log has no result line, so the task is still running. It is missing from the task list because the polled
+      // node has not learned of it yet.
       tracked.tries += 1
     } else {
       tracked.log = log
@@ -134,8 +137,8 @@ export class TaskLogCache {
 }
 
 /**
- * Reports whether a task's log should be read. The logs of backups are needed because the target storage appears
- * nowhere else. The logs of `startall`, which starts the guests when a node boots, are also read.
+ * Reports whether a task's log should be read. This applies to backups and to `startall`, the task that starts the
+ * guests at boot. A backup's log is the only record of its target storage.
  */
 function isTracked({ type }: Task): boolean {
   return type === 'vzdump' || type === 'startall'

@@ -45,7 +45,10 @@ const DISK_KEY_PATTERN = /^(?:ide|sata|scsi|virtio|efidisk|tpmstate|mp)\d+$|^roo
  */
 const VOLUME_STORAGE_PATTERN = /^(?:(?:file|volume)=)?([A-Za-z][A-Za-z0-9._-]*):/
 
-/** Returns the storages of a guest's disks and CD image. The guest cannot start if any of them is missing. */
+/**
+ * Returns the names of the storages that hold a guest's disks and CD image. The guest cannot start if one of these
+ * storages is missing.
+ */
 function listConfiguredStorages(config: Row): readonly string[] {
   const found = Object.entries(config).flatMap(([name, value]) => {
     const storage = DISK_KEY_PATTERN.test(name) ? VOLUME_STORAGE_PATTERN.exec(asText(value))?.[1] : undefined

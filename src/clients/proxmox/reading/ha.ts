@@ -13,9 +13,9 @@ import {
 const HA_ARMED_STATES = ['armed', 'standby', 'disarming', 'disarmed'] as const
 
 /**
- * Parses `GET /cluster/ha/status/current` and, if available, `GET /cluster/ha/status/manager_status`. The manager
- * status adds the HA state of each node. It also has structured data on the local resource managers (LRMs), for which
- * the current status has only display text.
+ * Parses `GET /cluster/ha/status/current` and, if available, `GET /cluster/ha/status/manager_status`. The second
+ * response adds the HA state of each node. It also describes the local resource managers (LRMs) in structured form,
+ * whereas the first response has only display text.
  */
 export function readHa(current: unknown, manager: unknown): HaStatus | undefined {
   const items = asRows(current)

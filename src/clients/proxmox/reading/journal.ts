@@ -40,8 +40,7 @@ function parseTruncatedList(body: string): readonly string[] | undefined {
     try {
       return filterStrings(JSON.parse(`[${body.slice(separator.index + separator[0].length, end + 1)}]`))
     } catch {
-      // This match was not a separator. It was an escaped quote that lost its backslash in the truncation. Try the next
-      // match.
+      // The match was an escaped quote whose backslash was cut off, not a separator. Try the next match.
     }
   }
   return []

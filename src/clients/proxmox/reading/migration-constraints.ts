@@ -98,9 +98,9 @@ function listDiskBlockers(disk: Row): readonly string[] {
 }
 
 /**
- * Lists the reasons why a guest cannot migrate to a node. Node affinity conflicts are left out, because Proxmox's
- * migration precheck is too strict about them. It rejects lower-priority nodes, although HA uses those nodes during
- * maintenance. Node affinity is evaluated separately.
+ * Lists the reasons why a guest cannot migrate to a node. Node affinity conflicts are left out and evaluated
+ * separately, because Proxmox's migration precheck is too strict. The precheck rejects lower-priority nodes, although
+ * HA uses those nodes during maintenance.
  */
 function listTargetNodeBlockers(reasons: Row): readonly string[] {
   const conflictingResources = (asRows(reasons['blocking-ha-resources']) ?? []).filter(

@@ -1,8 +1,8 @@
 import { asBoolean, asRow } from '../../../core/lenient-parse.ts'
 
 /**
- * Parses `GET /access/permissions`. Every listed privilege is granted, even if its value is 0. The value indicates
- * whether the privilege propagates to child paths.
+ * Parses `GET /access/permissions`. Each privilege in the response has a flag that indicates whether it propagates to
+ * child paths. A privilege is granted even if this flag is 0.
  */
 export function readPermissions(data: unknown): Readonly<Record<string, readonly string[]>> | undefined {
   const privilegesByPath = asRow(data)

@@ -2,8 +2,8 @@ import { asRow, maybeText, optional } from '../../../core/lenient-parse.ts'
 import type { QDevice } from '../../../core/state/features/update-observation.ts'
 
 /**
- * Parses `GET /cluster/config/qdevice`, which has the fields of `corosync-qdevice-tool -s`, or is `{}` without a
- * QDevice.
+ * Parses `GET /cluster/config/qdevice`. The response has the fields that `corosync-qdevice-tool -s` prints. It is `{}`
+ * if the cluster has no QDevice.
  */
 export function readQDevice(data: unknown): QDevice | undefined {
   const fields = asRow(data)

@@ -2,8 +2,9 @@ import type { ReplicationStatus } from '../../../core/cluster/types.ts'
 import { asBoolean, asRows, asText, maybeText, numberOrZero, optional, type Row } from '../../../core/lenient-parse.ts'
 
 /**
- * Parses `GET /nodes/{node}/replication`, which lists the jobs whose source is that node. Times are 0 before the first
- * run. Disabled jobs are included with their last results (PVE/API2/Replication.pm, pve-manager 7.4 to 9.2).
+ * Parses `GET /nodes/{node}/replication`, which lists the jobs that replicate from that node. A job's timestamps are 0
+ * until its first run. Disabled jobs are included with their last results (PVE/API2/Replication.pm, pve-manager 7.4 to
+ * 9.2).
  */
 export function readReplication(data: unknown): readonly ReplicationStatus[] | undefined {
   return asRows(data)?.flatMap((row) => {

@@ -4,8 +4,8 @@ import { recordedData, recordedText } from './recorded.ts'
 type Row = Record<string, unknown>
 
 /**
- * Returns a script that responds like the given node (pve1, pve2 or pve3) of the recorded cluster. All nodes reuse the
- * responses recorded on pve1.
+ * Returns a response script that simulates one node (pve1, pve2 or pve3). The responses were recorded on pve1 of a real
+ * cluster and are reused for all three nodes.
  */
 export function pveNodeScript(
   node: string,

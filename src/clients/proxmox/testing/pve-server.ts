@@ -30,10 +30,16 @@ export type ScriptedResponse = {
   readonly disconnect?: boolean
 }
 
-/** Returns the response to a request, or undefined to respond as pveproxy does to an unknown call. */
+/**
+ * Returns the response to a request. If it returns undefined, the server sends pveproxy's error for an unknown API
+ * call.
+ */
 export type ResponseScript = (received: ReceivedRequest) => ScriptedResponse | undefined
 
-/** A scripted Proxmox API server that records every request that violates the API schema. */
+/**
+ * A fake Proxmox API server with scripted responses. It validates each request against the API schema and records any
+ * violations.
+ */
 export class PveServer {
   readonly receivedRequests: ReceivedRequest[] = []
   readonly violations: string[] = []

@@ -2,7 +2,9 @@ import { readFileSync } from 'node:fs'
 
 const RESPONSES_DIR = new URL('../../../../test/fixtures/pve/responses/', import.meta.url)
 
-/** Returns a response that was recorded on a real cluster, by a file name such as `healthy/cluster_status`. */
+/**
+ * Returns a response that was recorded on a real cluster. `name` identifies the file, such as `healthy/cluster_status`.
+ */
 export function recordedText(name: string): string {
   return readFileSync(new URL(`${name}.json`, RESPONSES_DIR), 'utf8')
 }

@@ -42,8 +42,8 @@ echo "settings $(base64 -w 0 ${NODE_SETTINGS_FILE} 2>/dev/null)"
 dpkg-query -L ${NODE_PACKAGE_NAME} 2>/dev/null | xargs -r -d '\\n' md5sum 2>/dev/null | sed 's/^/sum /'`
 
 /**
- * Shell code that starts every script that changes the package. It defines `step`, which runs a command and redirects
- * its output to a file. This lets dpkg keep running if the SSH connection drops.
+ * The shell code at the start of the scripts that modify the package. It defines `step`, which runs a command and
+ * redirects its output to a file. This lets dpkg keep running if the SSH connection drops.
  */
 const DPKG_SCRIPT_PRELUDE = `trap '' HUP
 work=$(mktemp -d)
@@ -127,8 +127,8 @@ export class RemotePackage {
   }
 
   /**
-   * Runs a script on the node. The script is wrapped in braces, so that the shell does not run any of it unless it
-   * arrives completely.
+   * Runs a script on the node. The script is wrapped in braces, so that the shell runs nothing if the script is
+   * truncated in transit.
    */
   async #run(body: string, timeoutMs: number): Promise<ScriptOutputResult> {
     const script = `{

@@ -88,7 +88,7 @@ export class FakeNode {
     else rmSync(join(this.root, 'run/watchdog-mux.active'), { recursive: true, force: true })
   }
 
-  /** The commands that the fake systemctl and modprobe recorded. On a real node, they would have changed its state. */
+  /** The systemctl and modprobe commands that the scripts ran and that would have modified a real node. */
   get commands(): readonly string[] {
     const file = join(this.root, 'commands')
     return existsSync(file) ? readFileSync(file, 'utf8').trimEnd().split('\n') : []

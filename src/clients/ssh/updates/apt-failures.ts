@@ -34,7 +34,10 @@ export function explainAptFailure(node: string, lines: readonly string[]): strin
   return `apt-get failed on ${node}: ${error}. Run 'apt-get update && apt-get -s dist-upgrade' there for details.`
 }
 
-/** Explains why the simulated upgrade must not run unattended, or returns undefined if it is safe. */
+/**
+ * Checks the result of apt's upgrade simulation. Returns the reason why an unattended upgrade is unsafe, or undefined
+ * if it is safe.
+ */
 export function explainUnsafeUpgrade(node: string, report: ScriptReport): string | undefined {
   const hazards = report.rows('hazard')
   if (hazards.length === 0) return undefined

@@ -48,8 +48,8 @@ const STORAGE_SERVICE_BY_PORT = new Map([
 ])
 
 /**
- * Returns the storages that this host serves to other machines. For the remaining storages, it returns their server
- * addresses.
+ * Determines which storages this host serves to other machines. Also returns the server addresses of all other
+ * storages.
  */
 function readStorageRoles(report: ScriptReport): Pick<HostFacts, 'servedStorages' | 'storageServers'> {
   const localAddresses = new Set(report.all('own-address'))
@@ -57,8 +57,7 @@ function readStorageRoles(report: ScriptReport): Pick<HostFacts, 'servedStorages
   const servers: [string, string[]][] = []
   for (const line of report.all('storage-server')) {
     const [storage = '', ...addresses] = line.trim().split(/\s+/)
-    // Ignore loopback addresses. If a storage's server is a loopback address, each node serves that storage only to
-    // itself.
+    // A loopback address does not make this host a storage server, because other nodes cannot reach it at that address.
     if (addresses.some((address) => localAddresses.has(address) && !/^(?:127\.|::1$)/.test(address)))
       serves.add(storage)
     else servers.push([storage, [...new Set(addresses)]])

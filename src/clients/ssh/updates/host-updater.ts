@@ -32,8 +32,8 @@ const MAX_OUTPUT_BYTES = 1024 * 1024
 const SAFE_NAME_PATTERN = /^[A-Za-z0-9][\w.+~-]{0,199}$/
 
 /**
- * The shell functions in host-scripts/. They are read at load time, because updating the watchdog's own host may
- * replace the files.
+ * The source code of the shell functions in host-scripts/. The files are read when this module loads, because they may
+ * be replaced while the watchdog updates its own host.
  */
 export const HOST_SHELL_FUNCTIONS = ['prelude', 'apt', 'upgrade', 'boot', 'proof', 'inspect']
   .map((name) => readFileSync(join(import.meta.dirname, 'host-scripts', `${name}.sh`), 'utf8'))
