@@ -12,8 +12,8 @@ const MAX_BUFFERED_ALERTS = 1_000
 export type CommitResult = {
   readonly outcome: CommitOutcome
   /**
-   * If the commit succeeded, all alerts that it stored, including those buffered earlier. If it failed, only the new
-   * alerts from this decision.
+   * After a successful commit, this lists every alert that was stored, including previously buffered alerts. After a
+   * failed commit, it lists only the alerts that the current decision added.
    */
   readonly incoming: readonly InboxItem[]
 }
@@ -112,9 +112,9 @@ function rowKey({ collection, key }: Change): string {
 const OPERATOR_COMMAND_COLLECTIONS: ReadonlySet<string> = new Set(['updateRuns', 'hosts', 'pins', 'meta'])
 
 /**
- * Reports whether a row may be saved to the reserve file, which holds operator commands while the database is not
- * writable. Requests to switch power are excluded, because they must not be restored after a restart without their
- * power operation.
+ * Reports whether a row may be saved to the reserve file. That file holds operator commands while the database is not
+ * writable. Requests to switch power are excluded, because a restart would restore the request but not its power
+ * operation.
  */
 function isOperatorCommandRow(change: Change): boolean {
   if (change.collection !== 'requests') return OPERATOR_COMMAND_COLLECTIONS.has(change.collection)

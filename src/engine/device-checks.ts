@@ -87,7 +87,7 @@ export class PeriodicDeviceChecker {
   }
 
   #inUse(device: string): boolean {
-    // While there is no leader, power operations make no progress, so the device must be checked anyway.
+    // Power operations make no progress while there is no leader. Treat the device as idle so that it is still checked.
     if (this.#engine.state.liveRound.now?.pair?.role === 'detached') return false
     return Object.values(this.#engine.state.operations).some(({ outlets }) =>
       outlets.some(({ ref }) => ref.device === device),

@@ -58,8 +58,8 @@ export class DeviceQueues {
   }
 
   /**
-   * Runs one command and returns its result. `permit` is called when the command reaches the front of the queue. Never
-   * rejects.
+   * Runs one command and returns its result. Never rejects. When the command reaches the front of the queue, `permit`
+   * is called to check leadership. The command is not sent if that check fails.
    */
   run(
     command: Command,

@@ -42,11 +42,11 @@ export type EngineDeps = {
   /** The leader election. Undefined on a standalone instance. */
   readonly leadership?: Leadership
   readonly state: State
-  /** Called with each event after the attempt to store it, even if that failed. */
+  /** Called for each event after the engine has tried to store it, whether or not the write succeeded. */
   readonly onEvents: (event: Event) => void
   /**
-   * Called with new alerts after the attempt to store them in the inbox. If the attempt failed, `committed` is false,
-   * and the alerts are passed again once they have been stored. The callback must not throw.
+   * Called with new alerts after the engine has tried to store them in the inbox. If the write failed, `committed` is
+   * false, and the alerts are passed again once they have been stored. The callback must not throw.
    */
   readonly onIncoming?: (incoming: readonly InboxItem[], committed: boolean) => void
 }

@@ -65,7 +65,7 @@ export class RoundProber implements HostProber {
         ? this.#targetsByKind
         : groupByKind(this.#targets.filter(({ owner }) => requestedHosts.has(owner)))
     const evidence = await Promise.all(groups.map((kind) => this.#probeKind(kind, round, deadlineMs, signal)))
-    // `concat` is used because `flat` is many times slower.
+    // `concat` is many times faster than `flat`.
     return ([] as Evidence[]).concat(...evidence)
   }
 

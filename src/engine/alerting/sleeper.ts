@@ -3,8 +3,8 @@ import type { Clock } from '../../ports/clock.ts'
 /** The longest delay that a Node timer supports, rounded down. */
 const MAX_TIMER_DELAY_MS = 2_000_000_000
 /**
- * The abort reason that is used to wake the sleeper. Without an explicit reason Node creates an exception object, which
- * costs more than the rest of the wake-up.
+ * The abort reason for waking the sleeper. Passing a reason keeps Node from creating an expensive exception object on
+ * every wake-up.
  */
 const WAKE_REASON = 'awake'
 

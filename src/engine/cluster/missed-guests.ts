@@ -14,7 +14,9 @@ import type { Instant } from '../../core/time.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { ClusterMonitorDeps } from './deps.ts'
 
-/** Starts the guests of one cluster that failed to start when their node booted, one at a time. */
+/**
+ * Retries guests that failed to start when their node booted. It handles one cluster and starts one guest at a time.
+ */
 export class GuestAutostartRetrier {
   readonly #feed: ClusterMonitorDeps['dispatch']
   readonly #actions: ClusterMonitorDeps['actions']

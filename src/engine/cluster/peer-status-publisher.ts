@@ -2,7 +2,7 @@ import type { ClusterPeerStatus } from '../../core/state/types.ts'
 import { elapsedMs, type Instant } from '../../core/time.ts'
 import type { ClusterMonitorDeps } from './deps.ts'
 
-/** How often unchanged cluster data is sent to the core again, because the safety guards reject stale data. */
+/** The interval for resending unchanged cluster data to the core. The safety guards reject stale data. */
 const REFRESH_INTERVAL_MS = 10_000
 
 /**

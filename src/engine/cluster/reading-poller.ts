@@ -22,9 +22,9 @@ const MAX_SLEEP_MS = 15_000
 const RETRY_MS = 2 * MINUTE_MS
 const LONG_RETRY_DELAY_MS = 10 * MINUTE_MS
 /**
- * The retry delays after the first, second and any further consecutive hung request for a reading. The delays are long
- * because a hung request may still occupy one of pvedaemon's three workers. There is no way to tell when the worker is
- * free again.
+ * The backoff delays for a reading whose requests keep hanging. The last delay repeats. The delays are long because a
+ * hung request may still occupy one of pvedaemon's three workers. There is no way to tell when the worker is free
+ * again.
  */
 const HUNG_REQUEST_RETRY_DELAYS_MS = [15 * MINUTE_MS, 2 * HOUR_MS, 24 * HOUR_MS]
 /**

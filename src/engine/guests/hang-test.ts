@@ -20,7 +20,7 @@ const FALLBACK_REBOOT_DELAY_S = 120
 const BOOT_TIMEOUT_MS = 300_000
 const POLL_MS = 2_000
 /**
- * The failure codes which guarantee that the command to hang the VM did not run. After any other failure, it may have
+ * These failure codes guarantee that the command to hang the VM did not run. With any other code, the command may have
  * run.
  */
 const COMMAND_NOT_RUN_ERROR_CODES: readonly string[] = [

@@ -29,8 +29,8 @@ export class GuestMonitor {
   readonly guestStates: GuestTracker
   #recovery: GuestRecovery
   /**
-   * The IDs of the VMs on which an operator command found a watchdog device. The polled cluster data can take an hour
-   * to show a new device, so these VMs are tracked separately.
+   * The IDs of VMs whose watchdog device was detected during an operator command. They are tracked here because the
+   * polled cluster data can take an hour to show a new device.
    */
   readonly #vmsWithWatchdog = new Set<string>()
   readonly #unreadableNodes = new Set<string>()

@@ -92,7 +92,8 @@ export class GuestOrderService implements GuestOrders {
     const target = { cluster, ...toHoldTarget(guest, model) }
     const hold = listActiveHolds(state(), 'guest-order', target, clock.now())[0] ?? checkGuestOrder(order, guest, model)
     if (hold !== undefined) return { hold }
-    // The `start-missed` feature requires VM.PowerMgmt, which is also the privilege needed to start or resume a guest.
+    // Starting or resuming a guest requires VM.PowerMgmt. Reuse the check for the `start-missed` feature, which needs
+    // the same privilege.
     if (!permissions.ok || hasPrivilegesOnGuest('start-missed', guest.vmid, permissions.value)) return { guest, target }
     const command = `${guest.type === 'qemu' ? 'qm' : 'pct'} ${order} ${guest.vmid}`
     const sentence = `The watchdog’s API token lacks the privilege VM.PowerMgmt on /vms/${guest.vmid}. Grant it, or run \`${command}\` on ${guest.node}.`

@@ -153,7 +153,7 @@ export class DisarmService implements NodeWatchdogs {
     if ('code' in existing) return existing
     const now = this.#clock.now()
     const { settledAt: _, askedAt: __, ...rest } = existing
-    // An explicit request from an operator also arms HA if it was disarmed outside this program.
+    // If HA is disarmed, rearm it even if this program did not disarm it, because the operator explicitly asked to arm.
     const isDisarmed = buildClusterModel(found.watch.views(), now).ha?.value.armed === 'disarmed'
     const mustRearmHa = rest.mustRearmHa || isDisarmed
     const row = { ...rest, mustRearmHa, goal: 'armed' as const, by, since: now, note: 'Arming has started.' }
@@ -169,8 +169,8 @@ export class DisarmService implements NodeWatchdogs {
   }
 
   /**
-   * Builds a disarm record so that a watchdog can be rearmed even though it was disarmed outside this program. Returns
-   * a response for the operator instead if there is nothing to arm or the cluster's status is unknown.
+   * Builds a disarm record for a watchdog that was disarmed outside this program, so that it can be rearmed. If there
+   * is nothing to arm or the cluster's status is unknown, returns a response for the operator instead.
    */
   async #recordForExternalDisarm(
     node: string,

@@ -15,10 +15,11 @@ export type NodeFactsDeps = {
 }
 
 /**
- * The boot log consists of the journal entries up to this many seconds after boot. It covers the startup messages of
- * watchdog-mux and softdog. HA also logs when it acquires or releases the watchdog.
+ * How many seconds of the journal to read, starting at boot. This window covers the startup messages of watchdog-mux
+ * and softdog.
  */
 const BOOT_LOG_WINDOW_S = 600
+/** How many recent journal lines to read. HA logs a message whenever it acquires or releases the watchdog. */
 const TAIL_LINES = 2_000
 const MAX_BYTES = 1024 * 1024
 

@@ -96,8 +96,8 @@ export class DisarmRun {
       if (before === undefined) return
       const row = rearmIfExpired(before, { now: this.#deps.clock.now() })
       if (row !== before) {
-        // Rearm even if this write fails. After a restart, the old record's deadline would have expired too, so
-        // rearming would resume.
+        // Rearm even if this write fails. The old record contains the same expired deadline, so rearming would still
+        // resume after a restart.
         this.#saveRow(row)
         this.#addProgress(row.note)
         // If the deadline passed before disarming finished, report the cancellation, because an operator may still be
@@ -177,7 +177,7 @@ export class DisarmRun {
     // Ignore a failure if the operator sent a new request for this node during the API call.
     if (result.outcome === 'done' || this.#row !== requestedRow) return
     this.#addProgress(result.sentence)
-    // If HA refused the request, it changed nothing. Restore the previous `mustRearmHa` instead of clearing it, because
+    // A refused request does not change HA's state. Restore the previous `mustRearmHa` instead of clearing it, because
     // an earlier request may have disarmed HA.
     if (PERMANENT_FAILURES.has(result.code))
       this.#cancelDisarm({ ...requestedRow, mustRearmHa: row.mustRearmHa }, result.sentence)
@@ -258,8 +258,8 @@ export class DisarmRun {
   }
 
   /**
-   * Sleeps until the next poll. Once the watchdog is disarmed, polling is unnecessary, so this sleeps until the rearm
-   * deadline instead, for at most `MAX_SLEEP_MS`.
+   * Sleeps until the next poll. A disarmed watchdog needs no polling, so in that case it sleeps until the rearm
+   * deadline. The sleep never exceeds `MAX_SLEEP_MS`.
    */
   async #sleep(row: DisarmRow): Promise<void> {
     const { clock } = this.#deps

@@ -47,7 +47,7 @@ export class Election {
   #stateLossReason: string | undefined
   /** When this instance last saw a leader in etcd, either another instance or itself. */
   #leaderSeenMs: number
-  /** When this instance was last at least as healthy as every other instance. */
+  /** The last time that no other instance was healthier than this one. */
   #lastHealthiestMs: number
   #isSyncedWithLeader = false
   #tickWaiters: (() => void)[] = []
@@ -302,8 +302,8 @@ export class Election {
   }
 
   /**
-   * Steps down after the etcd lease was lost. If no etcd error preceded the loss, this machine must have been frozen
-   * along with its clocks, so a stall is reported to the core.
+   * Steps down after the etcd lease was lost. If there was no etcd error, this machine and its clocks must have been
+   * frozen. In that case, it also reports a stall to the core.
    */
   #handleLostLease(sentence: string): void {
     const wasStalled = this.etcdError === undefined

@@ -26,7 +26,7 @@ export type ElectionView = {
 }
 
 /**
- * Tracks the outlets that this instance switched off while it was the leader, and switches each one on again unless the
+ * Tracks the outlets that this instance switched off while it was the leader. It switches them back on, unless the
  * current leader is going to do so.
  */
 export class PendingPowerOns {

@@ -61,8 +61,8 @@ export class Replica {
   }
 
   /**
-   * Estimates the offset to the leader's clock from the timestamp in the `head` record. `requestedAt` is the time at
-   * which this follower sent the request that read the record from etcd.
+   * Estimates the offset to the leader's clock from the timestamp in `head`. `requestedAt` is when this follower
+   * requested `head` from etcd.
    */
   syncClock(head: HeadRecord | undefined, requestedAt: Instant): void {
     const now = this.#deps.clock.now()
@@ -85,7 +85,7 @@ export class Replica {
     return this.#adoptedRows?.rowsAt === head.rowsAt
   }
 
-  /** Marks the local rows as modified, so that the next copy from etcd replaces all of them. */
+  /** Marks the local rows as out of sync with etcd, so that the next `adopt` call reloads all of them. */
   discard(): void {
     this.#adoptedRows = undefined
   }

@@ -48,7 +48,7 @@ export type RebootReport = NodeKey & {
   readonly host?: string
   readonly verdict: RebootVerdict
   readonly severity: Severity
-  /** The start of the new boot on the watchdog's wall clock. */
+  /** When the node booted, according to the watchdog's wall clock. */
   readonly atMs: number
 }
 
@@ -75,8 +75,8 @@ export type RebootCallbacks = {
     isGuess?: true,
   ) => void
   /**
-   * Called when a node that was assumed to be shutting down rejoins the cluster without a reboot. This can happen
-   * because, to the other nodes, stopping corosync looks like a shutdown. If this callback is not set, leaving the
+   * Called when a presumed shutdown turns out to be wrong: the node has rejoined the cluster without rebooting. For
+   * example, stopping corosync looks like a shutdown to the other nodes. If this callback is not set, leaving the
    * cluster is never treated as a shutdown.
    */
   readonly onShutdownEnded?: (node: NodeKey, host: string | undefined) => void

@@ -175,8 +175,8 @@ const PEER_LOG_TOLERANCE_MS = 600_000
 const MAX_PEER_LINES = 20
 
 /**
- * Returns the lines that the HA managers of other nodes logged about this node in the given time window. The lines are
- * read from the local copies of those nodes' journals.
+ * Searches the local copies of the other nodes' journals for HA manager messages about `node`. Returns the lines from
+ * around the given time window.
  */
 function findPeerHaLogLines(
   tails: JournalTailStore,

@@ -83,7 +83,7 @@ export class FenceDetector {
   }
 
   #raiseWarning({ sentence, isCertain }: FenceWarning): void {
-    // Once fencing is certain, later HA messages do not change the warning.
+    // Once fencing is known to be unavoidable, do not replace the warning with a less certain one.
     if (this.#isCertain && isCertain !== true) return
     this.#isCertain = isCertain === true
     this.#warningSince = this.#clock.now()

@@ -12,12 +12,12 @@ import type { ProblemMember } from '../../../core/problems/types.ts'
 import type { AlertTransaction } from '../transaction-runner.ts'
 import { getProblemRecord, saveChannelRecord } from './records.ts'
 
-// This file builds the messages that each notification channel receives about a problem (a group of alerts with a
-// common cause), and records which messages were sent.
+// This file builds the notification messages for problems and records which ones were sent to each channel. A problem
+// is a group of alerts with a common cause.
 
 export type LoadedProblemMember = ProblemMember & { readonly incident: Incident; readonly hasLeft: boolean }
 
-/** The send options of a message about a problem, together with the key of that problem's record. */
+/** The options for sending a problem notification. `key` identifies the problem's record. */
 export type SentProblemMessage = ProblemSendOptions & { readonly key: number }
 
 const MAX_TIMELINE_ENTRIES = 20

@@ -127,8 +127,8 @@ export function assignIncidentToProblem(tx: AlertTransaction, incident: Incident
   const { context, causes } = snapshot
   const alert = toProblemAlert(incident, context)
   const openRecords = listProblemRecords(tx).filter(isProblemOpen)
-  // Alerts that report progress (such as a power cycle) or a reboot reason can arrive after the root cause has cleared.
-  // Match them against the causes of all open problems as well as the current causes.
+  // Some alerts can arrive after the root cause has cleared, such as those that report a power cycle or a reboot
+  // reason. For these alerts, also consider the causes that are stored with open problems.
   const mayBeLate = ['step', 'why'].includes(findCorrelationRule(alert.name)?.role ?? '')
   const placement = assignAlertToCause(
     context,
@@ -188,8 +188,8 @@ export function listRelatedIncidentIds(tx: AlertTransaction, incident: Incident)
 }
 
 /**
- * If `incident` belongs to a group of alerts of the same kind (`cause.isGroup`), returns the other members that are
- * firing and unacknowledged. Otherwise returns an empty list.
+ * Returns the other firing, unacknowledged incidents in the same problem as `incident`. Returns an empty list unless
+ * the problem is a group of similar alerts (`cause.isGroup`).
  */
 export function listSiblingIncidents(tx: AlertTransaction, incident: Incident): readonly Incident[] {
   if (findIncidentProblem(tx, incident)?.cause.isGroup !== true) return []
@@ -200,9 +200,11 @@ export function listSiblingIncidents(tx: AlertTransaction, incident: Incident): 
 }
 
 /**
- * Copies a problem's acknowledgement to those of `incidents` that belong to the problem. The acknowledgement comes from
- * a primary or urgent alert that is still firing and is routed to `receiver`. Urgent alerts do not inherit it and must
- * be acknowledged separately.
+ * Returns `incidents` with the problem's acknowledgement copied to the problem's members. Urgent alerts are left
+ * unchanged, because they must be acknowledged separately.
+ *
+ * A problem is acknowledged if one of its primary or urgent alerts is acknowledged. That alert must still be firing and
+ * be routed to `receiver`.
  */
 export function applyProblemAcknowledgement(
   tx: AlertTransaction,

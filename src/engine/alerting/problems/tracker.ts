@@ -169,8 +169,8 @@ function detachAlertFromProblem(
     { kind: 'note', sentence: `This alert is no longer part of the problem “${cause.title}”.` },
   ])
   const next = assignIncidentToProblem(tx, incident)
-  // Skip the reminder for an urgent alert if the problem did not end cleanly. The alert had its own notification, and
-  // the problem's closing summary sends a second one. This does not apply if the alert has joined a new problem.
+  // An urgent alert has its own notification. If the problem did not end cleanly, its closing summary sends a second
+  // notification. A reminder would be redundant in that case, unless the alert has joined a new problem.
   const isAlreadyReported = isUrgentRole(member) && next === undefined && ending?.isClean === false
   if (!incident.told || incident.muted !== undefined || isAlreadyReported) return
   if (incident.acknowledged === undefined) queueEventForReceivers(tx, incident, 'reminder', tx.nowMs)

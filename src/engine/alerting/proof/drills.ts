@@ -132,8 +132,8 @@ export class DrillRunner {
 
   #nextDrillMs({ everyMs, atMinute }: DrillSettings, nowMs: number): number {
     if (atMinute === undefined) return nowMs + everyMs
-    // The drill runs at a fixed time of day. Start searching half a day early, to find the occurrence of that time that
-    // is closest to `nowMs + everyMs`.
+    // The drill runs at a fixed time of day. Pick the day on which that time is closest to `nowMs + everyMs`, by
+    // starting the search half a day early.
     const earliestMs = nowMs + Math.max(0, everyMs - DAY_MS / 2)
     return nextTimeOfDayMs(atMinute, this.#deps.localMinuteOfDay(earliestMs), earliestMs)
   }
@@ -329,9 +329,7 @@ async function sendAndReadBack(message: Message, sender: DirectSender): Promise<
   return { outcome, found: ref === undefined ? undefined : await sender.readBack?.(ref) }
 }
 
-/**
- * Appends `note`, which describes a partial delivery, to the text of a test result. Does nothing if it is undefined.
- */
+/** Appends a note about a partial delivery, if there is one, to the text of a test result. */
 function withPartialDeliveryNote(result: ChannelTestResult, note: string | undefined): ChannelTestResult {
   return note === undefined ? result : { ...result, sentence: `${result.sentence} However, ${note}.` }
 }
