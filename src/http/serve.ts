@@ -23,15 +23,12 @@ export type HttpOptions = {
   /** If this is set, the port serves HTTPS. The port is not opened until the certificate and key files are usable. */
   readonly tls?: TlsFiles
   readonly access: Access
-  /**
-   * Returns the current webhook credentials and limits. It is called for each request. If it is not set, all hooks are
-   * disabled.
-   */
+  /** Called on each request to get the current webhook credentials and limits. If unset, all webhooks are disabled. */
   readonly getWebhookAuth?: () => WebhookAuth
   /** Called with each internal error that caused an HTTP 500 response. */
   readonly onInternalError?: (error: unknown) => void
   /**
-   * Called with a log message when a client is rejected, or when one client prevents other clients from being served.
+   * Called with a warning to log, for example when a webhook request is rejected or the connection limit is reached.
    */
   readonly onNotice?: (sentence: string) => void
 }

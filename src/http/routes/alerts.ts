@@ -125,8 +125,8 @@ export function addAlertWriteRoutes(app: Hono, daemon: Daemon): void {
 }
 
 /**
- * Returns the JSON response for a route that modifies alerting state. A refused request gets the HTTP status that is
- * defined for the `acknowledge` route, because all of these routes share that status.
+ * Returns the JSON response for a route that modifies alerting state. All such routes use the same HTTP status for a
+ * refused request, so it is taken from the `acknowledge` route.
  */
 function alertMutationResponse(context: Context, result: AlertingResponse): Response {
   return context.json(result, result.ok ? 200 : ROUTES.acknowledge.refusalStatus)

@@ -73,9 +73,9 @@ export function addRebootRoutes(app: Hono, daemon: Daemon): void {
 const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 
 /**
- * Adds `GET /pve?target=` with the parameters of prometheus-pve-exporter. `cluster=0` and `node=0` each omit a group of
- * metrics. `module` is ignored, because the credentials come from the configuration. The route serves the last poll and
- * never queries Proxmox.
+ * Adds `GET /pve?target=`, which accepts the same parameters as prometheus-pve-exporter. `cluster=0` omits the cluster
+ * metrics, and `node=0` omits the node metrics. `module` is ignored, because the credentials come from the
+ * configuration. The route serves data from the last poll and never queries Proxmox.
  */
 export function addPveExporterRoute(app: Hono, daemon: Daemon): void {
   app.get('/pve', (context) => {

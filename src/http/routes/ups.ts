@@ -11,7 +11,7 @@ export function addUpsReadRoutes(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.ups.path, (context) => routeResponse(context, 'ups', buildUpsStatus(daemon.state(), daemon.now())))
 }
 
-/** Adds the socket routes that poll or control a UPS. One of their callers is the NOTIFYCMD of upsmon. */
+/** Adds the control socket routes that poll or control a UPS. Callers include upsmon's NOTIFYCMD hook. */
 export function addUpsControlRoutes(app: Hono, daemon: Daemon): void {
   const getControl = () => daemon.upsControl?.()
   const notConfiguredResponse = (context: Context) => errorResponse(context, 'not-found', 'No UPS is configured.')

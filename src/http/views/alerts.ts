@@ -136,7 +136,7 @@ export function toAlertingSummary(status: AlertingStatus, now: Instant): Alertin
   }
 }
 
-/** Returns the start time of the last successful drill, which may be the most recent drill or an earlier one. */
+/** Returns the start time of the last successful alerting drill, even if a later drill failed. */
 export function lastSuccessfulDrillMs({ drill, lastSuccessfulDrillMs: drillOkMs }: AlertingStatus): number | undefined {
   return drill?.ok === true ? drill.startedMs : drillOkMs
 }

@@ -227,9 +227,8 @@ export function summarizeGuestCounts(model: ClusterModel): GuestCountSummary {
 /** The maximum number of names listed in a message. The remaining names are summarized as a count. */
 const MAX_LISTED_NAMES = 4
 /**
- * A finding is normally listed as a problem immediately, without waiting for its alert to fire. Alerts with a `forMs`
- * delay above this value are the exception. Their findings are often harmless, so they are listed only once the alert
- * fires.
+ * If an alert's `forMs` delay exceeds this threshold, its findings are listed as problems only after the alert fires.
+ * Such findings are often harmless. Findings of other alerts are listed immediately.
  */
 const SHORT_ALERT_DELAY_THRESHOLD_MS = 300_000
 

@@ -77,8 +77,8 @@ function buildHistory({ target, query, members, fromS, toS, timeframe, coversRan
   const inRange = downsampled.map((points) => pointsInRange(points, fromS, toS, stepS ?? 0))
   const definitions = getSeriesDefinitions(target.subject, query.metric) ?? []
   const lines = definitions.map((definition) => combineSeries(definition, inRange))
-  // Find the earliest sample before filtering by time, to detect whether the data covers the start of the requested
-  // range.
+  // Use the unfiltered data to find the earliest sample. This shows whether the history goes back to the start of the
+  // requested range.
   const firstDataS = earliestSampleTime(definitions.map((definition) => combineSeries(definition, downsampled)))
   return {
     cluster: model.cluster,
@@ -134,8 +134,8 @@ type HistoryTarget = {
 export type TargetLookupResult = Result<{ target: HistoryTarget }, CodedFailure<'no-such-target' | 'bad-request'>>
 
 /**
- * Finds a target by node name, by guest number, ID or name, or by `storage/NODE/NAME`. Without a name it returns the
- * whole cluster.
+ * Finds the node, guest or storage to query. `requestedName` can be a node name, a guest's VMID, ID (`qemu/100`) or
+ * name, or `storage/NODE/NAME`. If it is undefined, the target is the whole cluster.
  */
 function findTarget(model: ClusterModel, requestedName: string | undefined): TargetLookupResult {
   if (requestedName === undefined) return clusterTargetResult(model)
@@ -186,8 +186,8 @@ const MAX_CACHE_ENTRIES = 64
 const MAX_CONCURRENT_QUERIES = 16
 
 /**
- * Protects the Proxmox API from bursts of history requests to the watchdog. It caches query results for 15 seconds and
- * limits the number of queries in flight.
+ * Caches history query results for 15 seconds and limits the number of queries in flight. This keeps a burst of client
+ * requests from overloading the Proxmox API.
  */
 export class HistoryQueryCache {
   readonly #cache = new Map<string, CacheEntry>()

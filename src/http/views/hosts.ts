@@ -100,8 +100,8 @@ const getOperationTargets = memoizeByCollection(
 )
 
 /**
- * Reports whether a host is up with no failed probes, open outage or running power operation. The status response omits
- * the explanation for such hosts, because evaluating every safety guard is too slow for thousands of hosts.
+ * Reports whether a host is up and has no failed probes, ongoing outage or running power operation. The status response
+ * skips `daemon.explain` for healthy hosts, because evaluating every safety guard is too slow for thousands of hosts.
  */
 export function isHealthy(host: string, { state }: ViewContext): boolean {
   const liveState = state.liveHosts[host]
@@ -118,8 +118,8 @@ function toProbeView(host: string, probe: HostPolicy['channels'][number], contex
   const stat = context.stats.get(probeStatKey('host', host, probe.name))
   return {
     name: probe.name,
-    // `proves` tells which part of the host a reply shows to be alive. Prefer the last reply's value to the probe's
-    // configured one, because some replies only show that the kernel is running.
+    // `proves` names the part of the host that is known to be alive. The value from the last reply overrides the
+    // configured value, because some replies prove only that the kernel is running.
     proves: evidence?.says === 'life' ? evidence.proves : probe.proves,
     says: evidence?.says,
     detail: evidence?.detail,

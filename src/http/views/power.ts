@@ -13,8 +13,8 @@ import { addMs, type Instant } from '../../core/time.ts'
 import { mapDefined, msUntilDue, toFutureTime, toPastTime } from './timestamps.ts'
 
 /**
- * Compares outlet names in natural order. Most names are plain numbers, so they are compared numerically first, which
- * avoids loading the collation data that `localeCompare` needs.
+ * Compares outlet names in natural order. Most names are plain numbers, so a numeric comparison is tried first. This
+ * avoids loading the collation data for `localeCompare`.
  */
 const compareOutletNames = (a: string, b: string) =>
   Number(a) - Number(b) || a.localeCompare(b, 'en', { numeric: true })
@@ -175,8 +175,8 @@ function armedTimerDeadline(progress: OutletProgress): Instant | undefined {
 }
 
 /**
- * Returns when the outlets are due to be turned on again. The off period starts at the power-off or when this process
- * first saw the outlets off, whichever is earlier.
+ * Returns when the outlets are due to be turned on again, which is `holdMs` after they were all turned off. State saved
+ * by older versions may have a second start time, `holdSeenAt`. In that case the earlier deadline is used.
  */
 function computePowerOnDueTime(operation: PowerOperation, now: Instant): Instant | undefined {
   const ends = [operation.allOffAt, operation.holdSeenAt]

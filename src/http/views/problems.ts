@@ -5,8 +5,8 @@ import { currentClusters } from './cluster-models.ts'
 import { futureTimeFromWallMs, mapDefined, pastTimeFromWallMs } from './timestamps.ts'
 
 /**
- * The maximum number of firing alerts to read, newest first. This limit cannot hide the watchdog's own alerts, because
- * they are also read from the state.
+ * The maximum number of firing alerts to read, newest first. The watchdog's own alerts are also read from the daemon
+ * state, so this limit does not affect them.
  */
 const MAX_ALERTS = 200
 
@@ -24,9 +24,7 @@ export function listProblemViews(daemon: Daemon): Problem[] {
   }))
 }
 
-/**
- * Reads the firing alerts. If that fails, the problem list still shows the problems that are derived from the state.
- */
+/** Returns the firing alerts, or an empty list on error, so that problems from the daemon state are still listed. */
 function readAlerts({ alerting }: Daemon) {
   try {
     const firing = alerting?.list({ status: 'firing', limit: MAX_ALERTS }) ?? []

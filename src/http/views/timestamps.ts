@@ -20,8 +20,8 @@ export function toPastTime(at: Instant, now: Instant): PastTime {
 }
 
 /**
- * Returns the time until `due`, which is negative if it is overdue. It uses the monotonic clock within one boot, and
- * the wall clock otherwise.
+ * Returns the milliseconds until `due`, or a negative number if `due` has passed. Uses the monotonic clock if both
+ * instants are from the same boot, and the wall clock otherwise.
  */
 export function msUntilDue(due: Instant, now: Instant): number {
   return due.bootId === now.bootId ? due.monoMs - now.monoMs : due.wallMs - now.wallMs

@@ -20,9 +20,9 @@ export type HttpCall = {
   /** The maximum size of the response body, 256 KiB by default. A larger response is a failure. */
   readonly maxResponseBytes?: number
   /**
-   * A last-moment check for requests that must not arrive late. It is called once the connection is established, and
-   * nothing is sent if it returns false. If this option is set and the request fails, the TCP connection is reset so
-   * that the kernel stops retransmitting the request.
+   * Called after connecting, just before the request is sent. If it returns false, nothing is sent. Use it for requests
+   * that must not arrive late. With this option, a failed request also resets the TCP connection, so that the kernel
+   * stops retransmitting the request.
    */
   readonly canSend?: () => boolean
 }

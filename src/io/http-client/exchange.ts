@@ -37,11 +37,12 @@ export type ExchangeError = {
    * returned false, and `truncated` means that the response body was cut off.
    */
   readonly cause: 'invalid' | 'connection' | 'untrusted' | 'late' | 'timeout' | 'aborted' | 'truncated' | 'too-large'
-  /** Node's error code, such as `ECONNRESET`, or the reason why the certificate was rejected. Otherwise it is empty. */
+  /** Node's error code (such as `ECONNRESET`) or the reason for rejecting the certificate. Empty if neither applies. */
   readonly detail: string
   readonly wasSent: boolean
   /**
-   * Whether the server had already closed the reused connection, in which case the request may succeed on a new one.
+   * Whether the request used a keep-alive connection that the server had already closed. If so, a retry on a new
+   * connection may succeed.
    */
   readonly isStaleConnection: boolean
   readonly wireBytes: number

@@ -84,16 +84,15 @@ function extractUrlSecrets(address: string): string[] {
 }
 
 /**
- * Matches the device IDs used until version 0.1, such as `command ["/usr/local/bin/outlet","--password","hunter2"]`. If
- * such an ID was truncated, it is removed together with all the text after it.
+ * Matches the device IDs used until version 0.1, such as `command ["/usr/local/bin/outlet","--password","hunter2"]`.
+ * Truncated IDs are matched by `TRUNCATED_COMMAND_ID`, which also consumes the rest of the text.
  */
 const LEGACY_COMMAND_ID = /command (\["(?:[^"\\]|\\.)*"(?:,"(?:[^"\\]|\\.)*")*\])/g
 const TRUNCATED_COMMAND_ID = /command \[(?:\\*"|&quot;|&#34;)[\s\S]*$/
 const FENCE_DEVICE_ID = /\bfence_\w+(?: \w+=\S+)*/g
 
 /**
- * Converts device IDs in the legacy format, which may contain secrets, to the current format. `text` may have been
- * written by an earlier version.
+ * Replaces legacy device IDs in `text` with the current format. Earlier versions wrote IDs that may contain secrets.
  */
 export function redactLegacyDeviceIds(text: string): string {
   return text

@@ -28,8 +28,8 @@ export function redactSecretEncodings(text: string, secrets: readonly string[]):
 }
 
 /**
- * Splits output into lines. If the output was truncated, the last line is dropped, because it could end in the middle
- * of a secret, which redaction would then fail to match.
+ * Splits output into lines, and drops the last line if the output was truncated. That line could end with part of a
+ * secret, and redaction does not recognize partial secrets.
  */
 function splitCompleteLines(text: string, isTruncated: boolean): string[] {
   return text.split('\n').slice(0, isTruncated ? -1 : undefined)

@@ -4,9 +4,10 @@ const CHUNK_BYTES = 64 * 1024
 const POLL_INTERVAL_MS = 20
 
 /**
- * Reads a whole file without blocking indefinitely, even if it is a device or a pipe. Throws EFBIG if the file is
- * larger than `maxBytes` (the error's `bytes` field holds the size, if known), and ETIMEDOUT if it is still waiting for
- * data after `waitMs`. System errors are passed through.
+ * Reads a whole file without blocking indefinitely, even if it is a device or a pipe. It throws:
+ * - EFBIG if the file is larger than `maxBytes`. The error's `bytes` field holds the size, if known.
+ * - ETIMEDOUT if the read is still waiting for data after `waitMs`.
+ * - Any system error, unchanged.
  */
 export function readFileBounded(file: string, maxBytes: number, waitMs = 0): Buffer {
   // Without O_NONBLOCK, opening a pipe that has no writer would block forever.

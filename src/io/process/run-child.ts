@@ -26,9 +26,10 @@ export type ChildRequest = {
 }
 
 /**
- * How a child process terminated. `not-started` guarantees that the program never ran, and its `code` is a system error
- * (`ENOENT`, `EACCES`, `EMFILE`, ...) or `ABORTED`. `unkillable` means that the process did not exit after SIGKILL
- * because it is stuck in the kernel, so it may still have side effects later.
+ * How a child process terminated.
+ * - `not-started`: the program never ran. `code` is a system error (`ENOENT`, `EACCES`, `EMFILE`, ...) or `ABORTED`.
+ * - `unkillable`: the process is stuck in the kernel and did not exit after SIGKILL. It may still have side effects
+ *   later.
  */
 export type ChildTermination =
   | { readonly kind: 'exited'; readonly exitCode: number }

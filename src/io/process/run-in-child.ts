@@ -8,8 +8,8 @@ export type SubprocessLimits = { readonly timeoutMs: number; readonly heapMib: n
 
 /**
  * Sends one request to a new subprocess and returns its response. Using a subprocess keeps heavy work from blocking the
- * probes, and frees the memory afterwards. Error messages are sentence fragments such as "took longer than 1 min", to
- * which the caller prepends the name of the task.
+ * probes, and frees the memory afterwards. Error messages have no subject, as in "took longer than 1 min". The caller
+ * prepends the name of the task.
  */
 export function runInSubprocess<Reply>(
   program: URL,

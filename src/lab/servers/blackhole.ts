@@ -4,8 +4,8 @@ import { setImmediate, setTimeout } from 'node:timers/promises'
 import { LabError } from './lab-error.ts'
 
 /**
- * The backlog of the lab's listening sockets. It is small so that a few connections fill the accept queue, whose
- * capacity is the backlog plus one.
+ * The backlog of the lab's listening sockets. The accept queue holds backlog + 1 connections. A small backlog lets the
+ * lab fill the queue with only a few connections.
  */
 export const LISTEN_BACKLOG = 3
 const MAX_FILLER_CONNECTIONS = LISTEN_BACKLOG + 4

@@ -109,8 +109,8 @@ export class IpmiServer extends SwitchServer implements Bmc {
 const parseCommand = (message: Buffer): number => ((message.readUInt8(1) >> 2) << 8) | message.readUInt8(5)
 
 /**
- * Handles a request that is sent outside a session. Only Get Channel Authentication Capabilities is supported, and the
- * response reports that channel 1 accepts IPMI 2.0 logins with a username.
+ * Handles a request that is sent outside a session. The only supported command is "Get Channel Authentication
+ * Capabilities". The response reports that channel 1 accepts IPMI 2.0 logins with a username.
  */
 function respondWithoutSession(message: Buffer): Buffer | undefined {
   if (parseCommand(message) !== COMMAND.capabilities) return undefined

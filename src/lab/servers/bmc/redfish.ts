@@ -17,9 +17,9 @@ function errorResponse(status: number, message: string): SwitchResponse {
 }
 
 /**
- * Emulates a BMC with the power-related resources of DMTF's mockup public-rackmount1 (Redfish 1.15). Each system is
- * backed by an outlet of a simulated power strip. Unlike the mockup, it requires a login, actually switches power, and
- * rejects a request for the power state that is already in effect.
+ * Emulates a Redfish BMC. Its power-related resources follow DMTF's public-rackmount1 mockup (Redfish 1.15). Each
+ * system is backed by an outlet of a simulated power strip. Unlike the mockup, the emulator requires a login and
+ * switches the power. It also rejects redundant requests, such as turning on a system that is already on.
  */
 export class RedfishServer extends HttpSwitchServer {
   systemCount = 1

@@ -138,9 +138,10 @@ export class AlertmanagerEmulator implements ChannelEmulator {
  * Merges a newly pushed alert with its stored version, like `Alerts.Put` in provider/mem/mem.go and `Alert.Merge` in
  * types/types.go.
  *
- * If the time ranges do not overlap, the new alert replaces the old one. Otherwise the earlier start time is kept. If
- * the new end time is in the past, the alert is resolved. If both end times are in the future, the later one is used.
- * However, an old end time that came from `resolve_timeout` is replaced even if it is later.
+ * If the time ranges do not overlap, the new alert replaces the old one. Otherwise the merged alert gets the earlier
+ * start time and the later end time, with two exceptions:
+ * - If only the new alert has ended, its end time is used, which resolves the alert.
+ * - If the new alert is still firing and the old end time came from `resolve_timeout`, the new end time is used.
  */
 function mergeAlert(old: StoredAlert | undefined, posted: StoredAlert): StoredAlert {
   if (old === undefined) return posted

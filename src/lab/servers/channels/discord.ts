@@ -87,8 +87,9 @@ export class DiscordEmulator implements ChannelEmulator {
   }
 
   /**
-   * Makes edits of a message fail. The reason `foreign` simulates a message that another webhook posted, and `old`
-   * simulates one that is more than an hour old and has been edited too often.
+   * Makes edits of a message fail. `reason` selects the cause to simulate:
+   * - `foreign`: another webhook posted the message.
+   * - `old`: the message is more than an hour old and has been edited too often.
    */
   blockEdits(id: string, reason: EditRejectionReason): void {
     this.#uneditableMessages.set(id, reason)

@@ -9,8 +9,8 @@ const ALLOWED_BLOCK_KEYS: Readonly<Record<string, readonly string[]>> = {
 }
 
 /**
- * The maximum combined length of the text in all blocks of a message. The limit is undocumented, but Slack rejects
- * slightly longer messages with `msg_blocks_too_long`.
+ * The maximum combined length of the text in all blocks of a message. Slack does not document its limit, but it starts
+ * returning `msg_blocks_too_long` slightly above this length.
  */
 const MAX_TOTAL_TEXT = 13_000
 

@@ -18,7 +18,7 @@ export type DeviceEnvironment = {
   onChange(): void
 }
 
-/** The device's response. With `cut`, the connection is reset; with `silence`, it stays open and nothing is sent. */
+/** The device's response to a request. `cut` resets the connection. `silence` leaves it open and sends nothing. */
 export type DeviceResponse =
   | { readonly kind: 'answer'; readonly text: string; readonly isDuplicated: boolean }
   | { readonly kind: 'garbage'; readonly garbage: MalformedResponseKind; readonly text: string }
@@ -29,8 +29,8 @@ const MAX_LOG_ENTRIES = 500
 const MAX_SCHEDULED_FAULTS = 100
 
 /**
- * Holds the state that all transports of an emulated device share: the injected faults, the request log and the JSON
- * protocol. The device serves one query at a time.
+ * An emulated device. It holds the injected faults, the request log and the JSON protocol, which all transports share.
+ * The device serves one query at a time.
  */
 export class Device {
   readonly strip: Strip

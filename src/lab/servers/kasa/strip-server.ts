@@ -170,8 +170,8 @@ export class StripServer {
   /** Updates the sockets to match the simulated world. */
   async follow(): Promise<void> {
     if (this.#strip.bootCount !== this.#lastBootCount) {
-      // The power strip has rebooted, which invalidates all sessions. A real strip also closes the legacy port that was
-      // enabled in the account settings, so revert to the default transport.
+      // The power strip has rebooted, which invalidates all sessions. On a real strip, a reboot also closes the legacy
+      // port, even if the user enabled it in the account settings. Revert to the default transport to emulate this.
       this.#lastBootCount = this.#strip.bootCount
       this.#awaitsDiscovery = this.faults.httpClosedUntilDiscovery
       if (this.#transport === 'legacy-xor') this.#transport = this.#defaultTransport

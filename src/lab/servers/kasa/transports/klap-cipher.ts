@@ -21,15 +21,15 @@ export function authHash(version: KlapVersion, { username, password }: Credentia
 }
 
 /**
- * Returns the hash that proves that the device knows the credentials. The device sends it after its seed in the first
- * handshake response.
+ * Returns the device's proof of knowing the credentials. This hash follows the device's seed in the first handshake
+ * response.
  */
 export function deviceProof(version: KlapVersion, localSeed: Buffer, remoteSeed: Buffer, auth: Buffer): Buffer {
   return version === 'klap-v1' ? hash('sha256', localSeed, auth) : hash('sha256', localSeed, remoteSeed, auth)
 }
 
 /**
- * Returns the hash that the client must send in the second handshake request to prove that it knows the credentials.
+ * Returns the client's proof of knowing the credentials. The client sends this hash in the second handshake request.
  */
 export function clientProof(version: KlapVersion, localSeed: Buffer, remoteSeed: Buffer, auth: Buffer): Buffer {
   return version === 'klap-v1' ? hash('sha256', remoteSeed, auth) : hash('sha256', remoteSeed, localSeed, auth)
