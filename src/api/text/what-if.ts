@@ -8,5 +8,5 @@ import type { Quorum } from '../cluster.ts'
 export function describeUnrecoverableGuests({ unrecoverableGuests: names = [] }: Quorum): string | undefined {
   const [first] = names
   if (first === undefined) return undefined
-  return `HA could not restart ${names.length === 1 ? sanitizeLine(first) : `${names.length} guests`}`
+  return `HA would be unable to restart ${names.length === 1 ? sanitizeLine(first) : `${names.length} guests`}`
 }

@@ -335,7 +335,7 @@ describe.each([
   test('a missing reply does not count if the deadline left less than half of the timeout', async () => {
     const port = await kept(blackhole())
     const answer = await ask(any, { port, timeout: '5s' }, { deadlineMs: 600 })
-    expect(answer).toMatchObject(broken(/not enough time was left in the probe interval \(no answer in \d+ms\)/))
+    expect(answer).toMatchObject(broken(/not enough time was left in the probe interval \(no reply within \d+ms\)/))
   })
 })
 
