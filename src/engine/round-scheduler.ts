@@ -12,7 +12,7 @@ export type RoundHealth = {
 
 /** After this many consecutive skipped rounds, the process exits so that its supervisor restarts it. */
 export const MAX_SKIPPED_ROUNDS = 3
-/** The fraction of the probe interval within which every target must be probed. */
+/** The deadline for a probe round, as a fraction of the probe interval. */
 const ROUND_DEADLINE_RATIO = 0.9
 /** A probe round is considered late if its start is delayed by more than this fraction of the probe interval. */
 const MAX_START_DELAY_RATIO = 0.5

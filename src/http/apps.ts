@@ -143,8 +143,8 @@ export function createSocketApp(deps: AppOptions & { readonly closeSignal: Abort
 }
 
 /**
- * Adds middleware that rejects direct writes to replicated state unless this instance is the leader. The leader
- * responds only after etcd has stored the change.
+ * Adds middleware to the routes that write directly to replicated state. Only the leader accepts these requests, and it
+ * waits for etcd to store the change before it reports success.
  */
 function restrictRoutesToLeader(app: Hono, pair: PairControl): void {
   for (const name of ['silence', 'endSilence', 'disarmNodeWatchdog', 'armNodeWatchdog'] as const) {

@@ -123,8 +123,8 @@ export class ConnectionLimiter {
   }
 
   /**
-   * Closes the oldest connection in `from`, unless its timestamp is later than `sinceMs`. Returns true if a connection
-   * was closed.
+   * Closes the oldest connection in `from` if it has been idle or busy since `sinceMs` or earlier. Returns true if a
+   * connection was closed.
    */
   #evictOldest(from: ReadonlyMap<Socket, number>, sinceMs: number): boolean {
     const [oldest] = from

@@ -62,8 +62,8 @@ function createAppServer(
 }
 
 /**
- * Resolves when the server is listening, or with the error that prevented it. Later server errors do not crash the
- * process.
+ * Waits until the server is listening. If it fails to start, the promise resolves with the error. Later server errors
+ * do not crash the process.
  */
 export function waitUntilListening(
   server: Server,

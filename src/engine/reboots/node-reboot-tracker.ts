@@ -121,7 +121,7 @@ export class NodeRebootTracker {
     })
   }
 
-  /** Records that the peers saw this node leave the cluster cleanly. */
+  /** Records that other nodes saw this node leave the cluster cleanly. */
   recordCleanLeave(): void {
     this.#fenceDetector.recordCleanLeave()
   }

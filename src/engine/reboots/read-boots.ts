@@ -12,13 +12,13 @@ export type BootLogs = {
 }
 
 export type BootLogsQuery = {
-  /** The start of the current boot on the node's clock. */
+  /** The node's boot time in Unix seconds, according to its own clock. */
   readonly bootedAtS: number
   /** The ID of the current boot, if it is known. */
   readonly bootId?: string
   /** The time between the last observation of the node and the current boot. */
   readonly gapS: number
-  /** The journal position that was reached in the previous boot. */
+  /** The cursor of the last journal line that the watchdog read before the reboot. */
   readonly cursor?: string
 }
 

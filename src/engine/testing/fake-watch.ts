@@ -16,11 +16,9 @@ export class FakeNode {
   #bootCount = 0
   /** The offset of the node's clock from the true time. */
   clockOffsetMs = 0
-  /**
-   * Whether the node's status includes its boot ID. `emitsRebootMarkers` controls whether the journal has a separator line
-   * between boots.
-   */
+  /** Whether the node's status includes its boot ID. */
   reportsBootId = true
+  /** Whether the journal has a separator line between boots. */
   emitsRebootMarkers = true
   kernel = '6.14.8-2-pve'
   haActive = false

@@ -4,7 +4,7 @@ import type { Clock } from '../../ports/clock.ts'
 
 type Sleeper = { readonly dueMs: number; readonly wake: () => void }
 
-/** A virtual clock for tests, which only advances when the test tells it to. */
+/** A virtual clock that tests advance manually. */
 export class ManualClock implements Clock {
   readonly pace = 1
   #monoMs = 1_000_000

@@ -182,8 +182,8 @@ async function checkShutdownMethod(
 }
 
 /**
- * Checks one method of starting a host after a power failure. Returns no result for problems that are already reported
- * as risks of the power failure plan.
+ * Checks one method of starting a host after a power failure, such as Wake-on-LAN. Problems are skipped if the power
+ * failure plan already lists them as risks.
  */
 function checkStartMethod(
   state: State,

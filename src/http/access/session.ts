@@ -80,7 +80,7 @@ function buildSessionInfo(context: Context, auth: AuthContext, session: string |
 function addOpenIdRoutes(app: Hono, { access, logins }: AuthContext): void {
   const redirectToLogin = (context: Context, problem: LoginProblem) => {
     new Cookies(context, access).set('problem', problem, LOGIN_ATTEMPT_TIMEOUT_MS)
-    // Use a relative redirect. The outage that broke the identity provider may also have made `http.url` unreachable.
+    // Use a relative redirect. If the login failed because of an outage, `http.url` may be unreachable too.
     return context.redirect(`${'../'.repeat(context.req.path.split('/').length - 2)}#/login`)
   }
   app.get(OPENID_START_PATH, async (context) => {

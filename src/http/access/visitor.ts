@@ -24,8 +24,8 @@ export type Visitor = AuthenticationResult & {
 export type AuthContext = { readonly access: Access; readonly logins: LoginManager }
 
 /**
- * Returns the client that the authentication middleware identified for a web UI API request. The middleware has already
- * checked that the client has read access.
+ * Returns the client that sent a request to the web UI's API. The authentication middleware has already identified the
+ * client and checked its read access.
  */
 export function getVisitor(context: Context): Visitor {
   return context.env.visitor
@@ -87,17 +87,18 @@ export function isFromThisMachine({ socket, headers, httpVersion }: IncomingMess
 }
 
 /**
- * Reports whether `http.url` names a non-loopback host, which suggests that the watchdog is behind a reverse proxy. A
- * proxy on this machine cannot always be detected from the request: with a bare `proxy_pass`, nginx 1.29.7 and later
- * uses HTTP/1.1, rewrites Host and adds no header.
+ * Reports whether `http.url` names a non-loopback host, which suggests that the watchdog is behind a reverse proxy.
+ *
+ * A request does not always reveal that it passed through a local proxy. For example, with a bare `proxy_pass`, nginx
+ * 1.29.7 and later uses HTTP/1.1, rewrites the Host header and adds no forwarding header.
  */
 function isNonLocalUrl(url: string | undefined): boolean {
   return url !== undefined && !LOOPBACK_HOST.test(new URL(url).host)
 }
 
 /**
- * Reports whether another site triggered the request. `Sec-Fetch-Site: same-site` is also treated as another site,
- * because browsers send the watchdog's cookies with requests from another port or subdomain.
+ * Reports whether a page on another origin triggered the request. This includes pages on another port or subdomain
+ * (`Sec-Fetch-Site: same-site`), because browsers send the watchdog's cookies with their requests.
  */
 export function isFromOtherSite(context: Context): boolean {
   return ['cross-site', 'same-site'].includes(context.req.header('sec-fetch-site') ?? '')

@@ -23,14 +23,12 @@ import {
 type AlertHookName = UnreadableRequest['hook']
 
 const MAX_REASONS = 6
-/**
- * The maximum number of rejected alerts to keep from one payload. This is already more than a notification can show.
- */
+/** The maximum number of rejected alerts to keep from one payload. A notification cannot show even this many. */
 const MAX_UNPARSED_ALERTS = 100
 
 /**
- * Returns a webhook that parses alerts with `convert`. A body that cannot be parsed is forwarded as text in an alert.
- * `senderRetries` is true if the sender retries rejected requests.
+ * Returns a webhook that parses alerts with `convert`. If a body cannot be parsed, the webhook raises an alert that
+ * contains the body as text. `senderRetries` is true if the sender retries rejected requests.
  */
 export function createAlertHook(
   source: AlertHookName,

@@ -3,9 +3,10 @@ import { isRecord } from '../../core/json.ts'
 import { formatThousands } from '../responses.ts'
 
 /**
- * The result of converting one payload. `reasons` lists the invalid fields, including those of accepted alerts, and
- * never quotes their values. `rejectedAlerts` holds the individually rejected alerts. It is undefined if the payload
- * was rejected as a whole.
+ * The result of converting one payload.
+ *
+ * `reasons` describes the invalid fields of both accepted and rejected alerts. It never includes field values.
+ * `rejectedAlerts` holds the alerts that were rejected, or is undefined if the whole payload was rejected.
  */
 export type ConvertedPayload = {
   readonly incoming: readonly InboxItem[]
@@ -39,8 +40,7 @@ export function coerceToString(value: unknown): string {
 export function toStringMap(value: unknown): Labels | undefined {
   if (value === undefined || value === null) return {}
   if (!isRecord(value)) return undefined
-  // Copy the object only if it has a non-string value, because Alertmanager can send thousands of requests per second
-  // in a burst.
+  // Avoid copying the object if all values are already strings. Alertmanager can send thousands of requests per second.
   for (const name of Object.keys(value)) if (typeof value[name] !== 'string') return stringifyValues(value)
   return value as Labels
 }
@@ -82,14 +82,14 @@ function severityAliases(severity: AlertSeverity, list: readonly string[]): [str
   return list.map((name) => [name, severity])
 }
 
-/** Returns the severity that a name stands for, or undefined if the name is unknown. */
+/** Maps a severity name to one of the watchdog's severities. Returns undefined if the name is unknown. */
 export function lookupSeverity(name: string): AlertSeverity | undefined {
   return SEVERITY_BY_NAME.get(name) ?? SEVERITY_BY_NAME.get(name.trim().toLowerCase())
 }
 
 /**
- * Returns the severity that a name stands for. An unknown name yields `warning`, so that the alert is neither dropped
- * nor treated as critical.
+ * Maps a severity name to one of the watchdog's severities. Unknown names map to `warning`, so that the alert is
+ * neither dropped nor treated as critical.
  */
 export function parseSeverityOrDefault(name: unknown): AlertSeverity {
   return (typeof name === 'string' ? lookupSeverity(name) : undefined) ?? 'warning'

@@ -44,8 +44,8 @@ const BODYLESS_METHODS = ['HEAD', 'OPTIONS']
 const AUTH_CHALLENGE = 'Bearer realm="proxmox-watchdog", Basic realm="proxmox-watchdog"'
 
 /**
- * Serves the webhooks directly on Node's HTTP server. Alertmanager can send thousands of requests per second, and a web
- * framework would take longer per request than the disk write does.
+ * Serves the webhooks directly on Node's HTTP server, without a web framework. Alertmanager can send thousands of
+ * requests per second, and a framework's overhead would exceed the cost of writing the alerts to disk.
  *
  * Webhooks never redirect. A request body is read only after the sender is authenticated.
  */

@@ -3,12 +3,15 @@ import { qualifySubject } from '../../core/checks/frame/context.ts'
 import { listActiveFindings, type SourceCheckResults } from '../../core/checks/frame/evaluate.ts'
 import { SOURCE_LABELS } from '../../core/checks/frame/labels.ts'
 
-/** The metric that the Prometheus alert rules query. Using it keeps those rules consistent with the built-in alerts. */
+/**
+ * The name of the metric that reports failing checks. The Prometheus alert rules query this metric, so that they stay
+ * consistent with the built-in alerts.
+ */
 export const CHECK_FAILING_METRIC = 'proxmox_watchdog_check_failing'
 
 type Gauge = { readonly type: 'gauge'; readonly help: string; readonly labels: readonly string[] }
 
-/** The metrics that the checks declare. */
+/** The definitions of the metrics that health checks export, keyed by metric name. */
 export const CHECK_METRICS: Readonly<Record<string, Gauge>> = {
   [CHECK_FAILING_METRIC]: {
     type: 'gauge',

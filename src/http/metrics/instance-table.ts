@@ -1,6 +1,6 @@
 const INSTANCE_HOST_LABELS = ['vantage', 'host'] as const
 
-/** The metrics about redundant instances. They have no samples if the instance runs alone. */
+/** The metrics for a setup with redundant watchdog instances. They have no samples on a standalone instance. */
 export const INSTANCE_METRICS = {
   proxmox_watchdog_pair_leader: {
     type: 'gauge',

@@ -76,8 +76,8 @@ class MetricFamilies {
   }
 
   /**
-   * Renders the families in table order. Families without samples are included, so that a reader can see which metrics
-   * exist.
+   * Renders the metric families in the order in which they are defined. Families without samples are included, so that
+   * users can see which metrics exist.
    */
   toString(): string {
     const text = new MetricText()

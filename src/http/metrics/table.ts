@@ -19,7 +19,7 @@ const GUEST_LABELS = ['cluster', 'guest'] as const
 const JOB_LABELS = ['cluster', 'job'] as const
 const API_CALL_LABELS = ['cluster', 'endpoint', 'section'] as const
 
-/** The metrics of Proxmox clusters. A value is missing if it could not be read recently. */
+/** The metrics of Proxmox clusters. A sample is omitted if there is no recent data for it. */
 const CLUSTER_METRICS = {
   proxmox_watchdog_guest_resets_total: {
     type: 'counter',
@@ -559,7 +559,7 @@ export const METRICS: typeof FIXED_METRICS & Readonly<Record<string, Metric>> = 
 type MetricName = keyof typeof FIXED_METRICS
 type LabelsOf<Name extends MetricName> = Readonly<Record<(typeof FIXED_METRICS)[Name]['labels'][number], string>>
 
-/** Records one sample of a metric. The compiler checks the labels against the table. */
+/** Records one sample of a metric. The labels are type-checked against the metric's definition. */
 export type SampleRecorder = <Name extends MetricName>(name: Name, labels: LabelsOf<Name>, value: number) => void
 
 export const asNumber = (value: boolean): number => (value ? 1 : 0)

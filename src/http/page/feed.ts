@@ -86,7 +86,7 @@ export class OverviewFeed {
       await this.#refresh()
       this.#send()
     } catch (error) {
-      // If the refresh fails, all streams are closed, because further heartbeats would make clients assume that their
+      // Close all streams if the refresh fails. Otherwise clients would keep receiving heartbeats and assume that their
       // overview is still current.
       this.#deps.onInternalError?.(error)
       return this.disconnect()

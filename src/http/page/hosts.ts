@@ -108,7 +108,8 @@ function getHostDisplayState(
 type BootTime = { readonly wallMs: ServerTimeMs; readonly readAt: Instant }
 
 /**
- * Returns when a host entered its displayed state. For a responding host, it returns the boot time if that is known.
+ * Returns the time at which a host entered the state shown on the page. For a responding host, this is its boot time,
+ * if known.
  */
 function computeStateStartTime(
   daemon: Daemon,
@@ -207,8 +208,8 @@ export function buildHostHistory(daemon: Daemon, host: string, spanMs: number): 
     ...values,
     wallMs: Math.round(now.wallMs - elapsedMs(at, now)),
   }))
-  // One half-hourly average may overlap the first probe round. Clear its values, so that the chart shows a gap where
-  // the watchdog was restarted.
+  // The last half-hourly average may overlap the per-round samples. If so, clear its values, so that the chart shows a
+  // gap where the watchdog was restarted.
   const firstMs = rounds[0]?.wallMs ?? Number.POSITIVE_INFINITY
   const archivedSamples = (daemon.archive?.samples(host) ?? [])
     .filter(({ wallMs }) => wallMs < Math.min(firstMs, now.wallMs))

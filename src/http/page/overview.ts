@@ -101,7 +101,7 @@ function buildSiteOverview(daemon: Daemon, { alerts, firing }: Pick<Overview, 'a
     updates: buildUpdatesSection(daemon, now),
     pendingUpdates: buildPendingUpdates(models),
     pair: buildPairSection(status),
-    // Requests made by the power failure plan or by an update are omitted, because the page shows those separately.
+    // Omit the power requests that belong to the power failure plan or to an update. The page shows them separately.
     requests: status.requests
       .filter((request) => request.purpose !== 'ups' && request.purpose !== 'update' && !shownRequests.has(request))
       .flatMap((request) =>

@@ -99,8 +99,8 @@ function describeEffect(order: Exclude<OperatorRequest, SwitchOrderRequest>): st
 }
 
 /**
- * Returns the reason for each safeguard that the operator request would clear: a power cycle lockout, a warning about
- * the outlet mapping, or a forced dry-run.
+ * Finds the safeguards that the operator request would clear, and returns the reason why each one was set. A safeguard
+ * is a power cycle lockout, a warning about the outlet mapping, or forced dry-run mode.
  */
 function listSafeguardsToClear(order: OperatorRequest, state: State): string[] {
   if (order.order === 'resume' && order.target === '*')
@@ -110,8 +110,8 @@ function listSafeguardsToClear(order: OperatorRequest, state: State): string[] {
 }
 
 /**
- * Returns the failed hosts that would be power-cycled immediately after an operator request. A safety check blocks
- * their recovery in the `before` state, but nothing blocks it in the `after` state.
+ * Returns the failed hosts whose recovery an operator request would unblock. These hosts would be power-cycled
+ * immediately. `before` and `after` are the states before and after the request is applied.
  */
 function findUnblockedHosts(before: State, after: State, now: Instant): string[] {
   const isBlocked = (state: State, host: HostPolicy) =>
@@ -166,7 +166,7 @@ function previewSwitch(order: SwitchOrderRequest, viewContext: ViewContext, refu
   const guards: Hold<GuardCode>[] = poweredHosts
     .flatMap((host) => listPowerCutHolds(state, host, 'recovery', now, undefined, cachedUnresponsiveHosts(state)))
     .filter(({ code, sentence }) => !AUTOMATIC_ONLY_GUARDS.has(code) && !refusal.includes(sentence))
-  // Drop the `evidence-missing` guard (too few failed probe rounds) if `host-alive` is listed, because it is redundant.
+  // If `host-alive` is listed, `evidence-missing` (too few failed probe rounds) is redundant, so omit it.
   const isAlive = guards.some(({ code }) => code === 'host-alive')
   const relevantGuards = guards.filter(({ code }) => !isAlive || code !== 'evidence-missing')
   const notes = [

@@ -67,8 +67,8 @@ function findRemedy(problem: Problem, status: Status, models: readonly ClusterMo
 }
 
 /**
- * Returns the pause, maintenance or power-off request that a problem describes. Maintenance takes precedence, as it
- * does in the problem list.
+ * Returns the power request behind a problem: a pause, maintenance or a power-off. If a host has several requests,
+ * maintenance takes precedence, as it does in the problem list.
  */
 export function findProblemRequest(
   { id }: Pick<Problem, 'id'>,

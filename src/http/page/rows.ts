@@ -37,9 +37,9 @@ import { mapDefined } from '../views/timestamps.ts'
 const CLOCK_CORRECTION_STEP_MS = 2_000
 
 /**
- * Converts an API time to a timestamp for the page. The recorded time is corrected for wall clock changes, so that the
- * page shows the true age. The correction is rounded to `CLOCK_CORRECTION_STEP_MS`, so that the result is stable
- * between refreshes.
+ * Converts a time from the watchdog's API to a timestamp for the page. If the wall clock has changed since the time was
+ * recorded, the timestamp is shifted to match. The shift is rounded to a multiple of `CLOCK_CORRECTION_STEP_MS`, so
+ * that the result is stable between refreshes.
  */
 export function toStableTimestamp(time: PastTime | FutureTime, now: Instant): ServerTimeMs {
   const measuredMs = now.wallMs + ('inMs' in time ? time.inMs : -time.agoMs)

@@ -1,7 +1,10 @@
 import type { GuestResource, NodeRow, Resources, StorageRow } from '../../core/cluster/types.ts'
 import { formatLabels, type MetricText } from '../metric-text.ts'
 
-/** The resource rows with their label text, which is computed once because many metric families use it. */
+/**
+ * The guests, nodes and storages of a cluster. Each row includes its preformatted Prometheus labels, which many metric
+ * families reuse.
+ */
 export type ResourceRows = {
   readonly guests: readonly (GuestResource & { readonly labels: string; readonly isNodeOnline: boolean })[]
   readonly nodes: readonly (NodeRow & { readonly id: string; readonly labels: string })[]
@@ -9,8 +12,8 @@ export type ResourceRows = {
 }
 
 /**
- * Prepares the rows for rendering. `isNodeOnline` is false if the row's node is offline, because Proxmox then keeps
- * reporting the last known values.
+ * Adds the formatted labels to each resource. Guests and storages also get `isNodeOnline`, because Proxmox keeps
+ * reporting their last known values after their node goes offline.
  */
 export function toResourceRows({ guests, nodes, storages }: Resources): ResourceRows {
   const offlineNodes = new Set(nodes.filter(({ online }) => !online).map(({ node }) => node))

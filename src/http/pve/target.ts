@@ -117,8 +117,8 @@ function buildClusterScrapeData(snapshot: ClusterSnapshot): ScrapeData {
 }
 
 /**
- * Returns the scrape data for one node. Data that it did not report is taken from the other nodes, so that scraping a
- * dead node reports it as down.
+ * Returns the scrape data for one node. If the node has no recent cluster-wide data, the data from other nodes is used.
+ * A scrape of a dead node therefore still succeeds and shows the node as down.
  */
 function buildNodeScrapeData(snapshot: ClusterSnapshot, view: NodeView | undefined): ScrapeData {
   const allViews = Object.values(snapshot.views.views)
@@ -174,8 +174,8 @@ function findNewestSection<F extends ViewSectionName>(snapshot: ClusterSnapshot,
 }
 
 /**
- * Returns the QDevice status that the given nodes report. If they report no QDevice, their readings are merged with the
- * cluster-wide status. This detects a QDevice service that has stopped on one of these nodes.
+ * Returns the QDevice status that the given nodes report. A node whose QDevice service has stopped reports that there
+ * is no QDevice. To detect this case, a result of `none` is merged with the status from the whole cluster.
  */
 function resolveQdevice(snapshot: ClusterSnapshot, views: readonly NodeView[]): QDevice | undefined {
   const readings = views.flatMap((view) => getFreshSection(snapshot, view, 'qdevice') ?? [])
