@@ -33,8 +33,8 @@ export class SimulatedNodes implements NodeAccess {
       get nowMs() {
         return lab.nowMs()
       },
-      // The action takes effect immediately. Errors can be ignored, because the lab already logs a warning if a socket
-      // cannot be updated.
+      // The action is applied synchronously, so there is no need to await it. Errors can be ignored, because the lab
+      // already logs a warning if it cannot update a socket.
       applyAction: (action: Action) => void lab.applyAction(action).catch(() => {}),
     }
     this.#nodes = lab.world.clusters.flatMap((cluster) =>

@@ -62,7 +62,7 @@ export async function startLab(options: LabOptions): Promise<Lab> {
 }
 
 /**
- * Starts upsd if the lab has a UPS. `lab` is a function because the lab object does not exist yet. It is created before
+ * Starts upsd if the lab has a UPS. `lab` is a getter, because the `Lab` object is created after this call but before
  * the first request arrives.
  */
 async function openUpsd(
@@ -77,7 +77,7 @@ async function openUpsd(
 }
 
 /**
- * Creates the emulated Proxmox API. `lab` is a function because the lab object does not exist yet. It is created before
+ * Creates the emulated Proxmox API. `lab` is a getter, because the `Lab` object is created after this call but before
  * the first request arrives.
  */
 function createProxmoxApi(options: LabOptions, world: World, wallClock: NodeWallClock, lab: () => Lab): PveApi {

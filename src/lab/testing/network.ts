@@ -2,8 +2,8 @@ import { once } from 'node:events'
 import { createServer } from 'node:net'
 
 /**
- * A process reserves a /24 subnet by listening on this address within the subnet. `host` is the last octet. No lab
- * server or daemon uses this address.
+ * The endpoint that acts as a lock on a /24 subnet. A process reserves the subnet by listening on it, for example on
+ * 127.128.5.254:8001. No lab server or daemon uses this address.
  */
 const RESERVATION_ENDPOINT = { host: 254, port: 8001 }
 

@@ -49,8 +49,8 @@ type StripActionVariants =
 type UpsActionVariants =
   | { readonly kind: 'set-battery'; readonly ups: string; readonly percent: number }
   /**
-   * The first three actions inject upsd faults. `ups-heard` simulates a restart of upsd, which clears all faults and
-   * the forced shutdown flag.
+   * `ups-silent`, `ups-stale` and `ups-driver-gone` inject upsd faults. `ups-heard` simulates a restart of upsd, which
+   * clears all faults and the forced shutdown flag.
    */
   | { readonly kind: 'ups-silent' | 'ups-stale' | 'ups-driver-gone' | 'ups-heard'; readonly ups: string }
   | { readonly kind: 'ups-fsd'; readonly ups: string }

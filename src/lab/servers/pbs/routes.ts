@@ -214,7 +214,10 @@ const ROUTES: readonly Route[] = [
   },
 ]
 
-/** Returns the `data` of a GET request below /api2/json, or throws `PbsError`. Unknown parameters are refused. */
+/**
+ * Handles a GET request to a path under /api2/json and returns the `data` field of the response. Throws `PbsError` if
+ * the request is invalid, for example if it has an unknown parameter.
+ */
 export function handlePbsRequest(state: PbsState, path: string, query: URLSearchParams): unknown {
   const route = ROUTES.find((candidate) => candidate.path.test(path))
   if (route === undefined) throw new PbsError(404, `Path '/api2/json${path}' not found.`)

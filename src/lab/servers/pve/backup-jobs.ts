@@ -28,8 +28,8 @@ const schedulers = new WeakMap<Cluster, { lastCheckedMs: number; readonly archiv
  * Runs the backup jobs that have become due since the last call, as pvescheduler does (pve-manager, PVE/Jobs.pm). Jobs
  * are scheduled in the API emulator because the simulated world has no wall clock.
  *
- * Returns a synthetic history of backup tasks that predate the lab, oldest first. These tasks appear only in the nodes'
- * task archives.
+ * Returns a generated history of backup tasks from before the lab started, oldest first. These tasks appear only in the
+ * nodes' task archives.
  */
 export function runBackupJobs(context: SchedulerContext): readonly Task[] {
   const { world, cluster, wallClock } = context

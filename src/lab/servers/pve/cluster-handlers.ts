@@ -129,7 +129,7 @@ export function rootUsedBytes({ health }: ClusterNode): number {
   return health.rootFull === true ? Math.ceil(ROOT_DISK_BYTES * 0.94) : ROOT_DISK_USED_BYTES
 }
 
-/** Returns a pseudo-random CPU usage ratio. Like a real reading, it is never a whole number. */
+/** Returns a pseudo-random CPU usage between 0.05 and 0.45, which changes every 10 simulated seconds. */
 export function cpuUsage({ world }: ApiCall, name: string): number {
   return 0.05 + ((fnvHash(`${name}@${Math.floor(world.nowMs / 10_000)}`) % 4_000) + 0.5) / 10_000
 }

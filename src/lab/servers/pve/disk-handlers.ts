@@ -88,7 +88,7 @@ export const listZfsPools: RouteHandler = ({ node }) => [
   { name: ZFS_POOL, health: zfsState(node), size: 3712 * GIB, alloc: 912 * GIB, free: 2800 * GIB, frag: 4, dedup: 1 },
 ]
 
-/** Returns the output of `zpool status -P` as a tree, whose first level is the pool itself. */
+/** Returns the output of `zpool status -P` as a tree. The top level of the tree is the pool. */
 export const getZfsPool: RouteHandler = (call) => {
   const { node, parameters } = call
   if (parameters.name !== ZFS_POOL)

@@ -185,8 +185,8 @@ export const listHaResources: RouteHandler = (call) => {
 }
 
 /**
- * Changes the requested state of an HA resource. The HA manager applies the change in its next iteration. The node's
- * local resource manager releases its HA agent lock much later.
+ * Changes the requested state of an HA resource. The HA manager applies the change in its next loop iteration. Even if
+ * the node has no HA services left, its local resource manager keeps the HA agent lock until its idle timeout expires.
  */
 export const setHaResource: RouteHandler = ({ cluster, node, parameters, delays }) => {
   const service = cluster.ha.services.find(({ sid }) => sid === parameters.sid)

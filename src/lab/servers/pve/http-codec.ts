@@ -60,7 +60,7 @@ export function toSuccessReply(data: unknown, isJournal: boolean): Reply {
  */
 export function toErrorReply({ status, message, errors }: PveHttpError): Reply {
   const type = 'application/json;charset=UTF-8'
-  // As in Proxmox, the response has no body if the target node is unreachable, and no message if the login failed.
+  // As in Proxmox, a 595 response (node unreachable) has no body. A 401 response (login failed) has no `message` field.
   if (status === 595) return { status, reasonPhrase: message, body: '', type }
   const body = status === 401 ? { data: null } : { data: null, message: `${message}\n`, ...(errors ? { errors } : {}) }
   return { status, reasonPhrase: message, body: JSON.stringify(body), type }

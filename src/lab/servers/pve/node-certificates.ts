@@ -9,7 +9,7 @@ const CA_SUBJECT = { organization: 'proxmox-watchdog lab only', name: 'pve-lab.i
 
 /**
  * Provides the hosts' TLS certificates. As in Proxmox, the cluster's CA signs a certificate for each node's address and
- * name. Nodes do not send the CA certificate in their chain. All certificates use the lab's public key.
+ * name. Nodes do not send the CA certificate in their chain. All certificates share one key pair, `LAB_KEY`.
  */
 export class NodeCertificates {
   readonly #world: World

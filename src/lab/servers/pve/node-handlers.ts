@@ -170,8 +170,8 @@ export const listBackupJobs: RouteHandler = ({ cluster, world, wallClock }) => {
 }
 
 /**
- * Lists the guests that are not included in any backup job. Disabled jobs are taken into account too (pve-manager 7.4
- * to 9.2, PVE/API2/Cluster/BackupInfo.pm).
+ * Lists the guests that are not included in any backup job. A guest is treated as included even if its job is disabled
+ * (pve-manager 7.4 to 9.2, PVE/API2/Cluster/BackupInfo.pm).
  */
 export const listGuestsWithoutBackup: RouteHandler = ({ cluster, caller }) => {
   return cluster.guests

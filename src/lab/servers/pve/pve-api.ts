@@ -80,7 +80,9 @@ export class PveApi {
     this.#stopController.abort()
   }
 
-  /** Serves a request to `host`. No response is sent if the host has stopped responding in the meantime. */
+  /**
+   * Serves a request to `host`. No response is sent if the host stops responding while the request is being handled.
+   */
   async serve(
     host: string,
     request: IncomingMessage,

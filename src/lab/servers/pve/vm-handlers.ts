@@ -7,8 +7,8 @@ import { guestConfigHandler, requireLocalGuest } from './guest-handlers.ts'
 import { noQuorumError, PveHttpError } from './http-error.ts'
 import { startTask } from './power-handlers.ts'
 
-// These handlers follow PVE/API2/Qemu.pm of qemu-server 9.2.6. `watchdog` is the only VM option that the lab can
-// change.
+// These handlers follow PVE/API2/Qemu.pm of qemu-server 9.2.6. The emulated API can change only one VM option,
+// `watchdog`.
 
 export const getPendingVmConfig: RouteHandler = (call) => {
   const { guest } = requireLocalGuest(call, 'qemu')

@@ -92,7 +92,7 @@ export abstract class SwitchServer {
   }
 
   /**
-   * Sends an ON or OFF command to a relay. If a fault is scheduled, it applies to this command. Returns whether the
+   * Sends an ON or OFF command to a relay, applying the injected `SwitchFault` if there is one. Returns whether the
    * relay is now in the requested state.
    */
   protected switchRelay(outlet: Outlet, on: boolean): boolean {
@@ -109,8 +109,8 @@ export abstract class SwitchServer {
   }
 
   /**
-   * Runs one request against the simulated world. Returns undefined if the response is lost, in which case the caller
-   * should close the connection.
+   * Advances the simulation to the current time and runs the request handler. Returns undefined if the device is not
+   * responding or an injected fault drops the response. The caller should then close the connection.
    */
   protected exchange<Answer>(handler: () => Answer): Answer | undefined {
     this.environment.catchUp()

@@ -78,7 +78,10 @@ export function startGuest(world: World, cluster: Cluster, guest: Guest): LabAct
   return actionSucceeded(`${guest.id} is starting`)
 }
 
-/** Resumes a frozen VM. QEMU refuses to resume a VM whose run state requires a reset (`runstate_needs_reset`). */
+/**
+ * Resumes a frozen VM. In some run states, QEMU refuses to resume the VM until it has been reset
+ * (`runstate_needs_reset`).
+ */
 export function resumeGuest(guest: Guest): LabActionResult {
   if (!guest.running) return actionRefused('not-possible-now', `${guest.id} is not running`)
   const system = getGuestSystem(guest)

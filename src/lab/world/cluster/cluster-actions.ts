@@ -7,8 +7,8 @@ type LinkAction =
   /** Cuts or restores the node's corosync links to all other nodes. The watchdog can still reach its API. */
   | { readonly kind: 'partition' | 'rejoin'; readonly host: string }
   /**
-   * Cuts or restores one direction of a corosync link. While it is cut, the node `host` receives no messages from the
-   * node `from`, but messages in the other direction still arrive.
+   * Cuts or restores one direction of a corosync link. While it is cut, `host` receives no messages from the node named
+   * in `from`. Messages in the other direction still arrive.
    */
   | { readonly kind: 'partition-from' | 'rejoin-from'; readonly host: string; readonly from: string }
   | ({ readonly kind: 'qdevice-down' | 'qdevice-up' } & ClusterSelector)

@@ -86,8 +86,8 @@ function isServiceMovable({ state }: Service): boolean {
 }
 
 /**
- * Completes the fencing of a node once its HA agent lock has expired. The wait is necessary because the node might run
- * its services for as long as it holds the lock.
+ * Completes the fencing of a node once its HA agent lock has expired. Until the lock expires, the node may still be
+ * running its services.
  */
 function completeFencing(world: World, cluster: Cluster, master: Node, node: Node): void {
   const lockExpiresAtMs = node.lrm.lockMs + AGENT_LOCK_TIMEOUT_MS
@@ -111,7 +111,8 @@ function updateService(world: World, cluster: Cluster, master: Node, service: Se
     const target =
       service.state === 'migrate' ? findMigrationTarget(cluster, service) : selectRecoveryNode(cluster, guest)
     if (target === undefined) {
-      // No target node is available. A migration is abandoned, but a recovery keeps waiting for a target.
+      // No target node is available. A migration is cancelled, whereas a service in the `recovery` state keeps waiting
+      // for a node.
       if (service.state === 'migrate') endMigration(world, cluster, master, service, guest)
       return
     }
@@ -137,8 +138,8 @@ function updateService(world: World, cluster: Cluster, master: Node, service: Se
 }
 
 /**
- * Starts migrating a service if a user requested a migration or if the service's node is in maintenance. Also migrates
- * the service back after the maintenance.
+ * Starts migrating a service if a user requested it or if the service's node is in maintenance. When the maintenance
+ * ends, migrates the service back to its original node.
  *
  * The migration starts in the HA manager's next loop iteration. The manager does not check for free memory, and it
  * retries a failed migration forever (`next_state_started` in PVE/HA/Manager.pm of pve-ha-manager 5.2.0).

@@ -118,7 +118,10 @@ function hasRequiredDeviceMapping({ mappings }: Cluster, node: Node, { mapping }
   return mapping === undefined || mappings[mapping]?.includes(node.name) === true
 }
 
-/** Reports whether a stopped guest can be migrated. Its disk must be on the same node as its configuration. */
+/**
+ * Reports whether a stopped guest can be migrated from `source` to `target`. For example, it cannot if its local disk
+ * was left behind on a fenced node.
+ */
 function canRelocate(cluster: Cluster, guest: Guest, source: Node, target: Node): boolean {
   const storage = cluster.storages.find(({ name }) => name === guest.storage)
   if (guest.diskNode !== undefined || !hasRequiredDeviceMapping(cluster, target, guest)) return false
@@ -133,8 +136,8 @@ function canRelocate(cluster: Cluster, guest: Guest, source: Node, target: Node)
  * Handles an HA service that failed to start. If the service was recovered from a fenced node, HA tries up to
  * `max_relocate` other nodes. If the guest cannot be migrated, HA retries on the current node.
  *
- * For simplicity, a service that was not recovered enters the error state immediately. That is also the usual final
- * state in Proxmox.
+ * For simplicity, a start failure outside of a recovery puts the service in the error state immediately. In Proxmox,
+ * such a service usually ends up in that state too.
  */
 export function handleFailedStart(world: World, cluster: Cluster, service: Service, guest: Guest, node: Node): void {
   service.failedNodes?.push(node.name)
@@ -150,7 +153,10 @@ export function handleFailedStart(world: World, cluster: Cluster, service: Servi
   service.node = target.name
 }
 
-/** Returns the nodes that run a Ceph monitor, which are the first three. Every node has an OSD. */
+/**
+ * Returns the nodes that run a Ceph monitor. In the lab, the first three nodes run a monitor, and every node runs an
+ * OSD.
+ */
 export const getCephMonitorNodes = ({ nodes }: Cluster) => nodes.slice(0, 3)
 
 /**
@@ -161,7 +167,7 @@ export function isCephWritable(cluster: Cluster): boolean {
   const { nodes, cephPool } = cluster
   const countRunning = (members: readonly Node[]) => members.filter(({ running }) => running).length
   const monitors = getCephMonitorNodes(cluster)
-  // Assume that there are enough placement groups to use every combination of hosts.
+  // Assume that every possible combination of nodes stores at least one placement group.
   const groups = listCombinations(nodes, Math.min(cephPool.size, nodes.length))
   return (
     countRunning(monitors) > monitors.length / 2 && groups.every((group) => countRunning(group) >= cephPool.minSize)

@@ -10,8 +10,8 @@ import type { BootEndReason, Cluster, Node } from './types.ts'
 /** The minimum time between the start of a node's kernel and the start of its daemons. */
 const MIN_BOOT_MS = 10_000
 /**
- * The time from the start of a clean shutdown until the node leaves the cluster. If the host shuts down quickly, the
- * node leaves sooner, after three quarters of the host's shutdown time.
+ * The time from the start of a clean shutdown until the node leaves the cluster. The actual delay is capped at 75% of
+ * the host's `shutdownMs`.
  */
 const GUEST_SHUTDOWN_MS = 15_000
 

@@ -4,8 +4,8 @@ import type { Boot, Cluster, Node } from './types.ts'
 const MAX_LINES = 600
 const MAX_BOOTS = 6
 /**
- * A power cut loses the journal lines that are newer than this, unless they were synced to disk. The value is based on
- * observed losses.
+ * How long a journal line takes to reach the disk without an explicit sync. A power cut loses the lines that are not
+ * yet on disk. The value is an estimate based on observed data loss.
  */
 const WRITEBACK_DELAY_MS = 30_000
 

@@ -12,9 +12,13 @@ export const LRM_IDLE_TIMEOUT_MS = 600_000
 /** A node's HA agent lock expires this long after it was last renewed. */
 export const AGENT_LOCK_TIMEOUT_MS = 120_000
 /**
- * The next four constants are the timeline of a watchdog reset, measured from the LRM's last keep-alive. First,
- * watchdog-mux logs a warning. It then logs that the LRM has expired, and exits. Finally, the watchdog device resets
- * the machine. The delays were observed with pve-ha-manager 5.2.
+ * The next four constants are the steps of a watchdog reset, measured from the LRM's last keep-alive:
+ * 1. watchdog-mux logs a warning.
+ * 2. watchdog-mux logs that the LRM's watchdog has expired.
+ * 3. watchdog-mux exits.
+ * 4. The watchdog device resets the machine.
+ *
+ * The delays were observed with pve-ha-manager 5.2.
  */
 export const MUX_WARNING_DELAY_MS = 50_000
 export const MUX_CLIENT_TIMEOUT_MS = 60_000
@@ -114,8 +118,8 @@ function setLrmState(world: World, cluster: Cluster, node: Node, state: LrmState
 }
 
 /**
- * Reports whether the node has active HA services. If it does, an idle local resource manager acquires the node's HA
- * agent lock (`active_service_count` in PVE/HA/LRM.pm).
+ * Reports whether the node has active HA services (`active_service_count` in PVE/HA/LRM.pm). An idle local resource
+ * manager acquires the node's HA agent lock when there is such a service.
  */
 function hasActiveServices(cluster: Cluster, node: Node): boolean {
   const inactiveStates = ['ignored', 'error', 'stopped', 'freeze', 'disabled']

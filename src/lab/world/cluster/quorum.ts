@@ -35,7 +35,10 @@ export function canReachQdevice(cluster: Cluster, node: Node): boolean {
   return !node.host.isNetworkDown && !cluster.cutLinks.has(`>${node.name}`)
 }
 
-/** The QDevice votes for exactly one partition: the largest, or in a tie the one with the lowest node ID. */
+/**
+ * Reports whether the node's partition has the QDevice's vote. The QDevice votes for the largest partition that can
+ * reach it. In a tie, the partition with the lowest node ID wins.
+ */
 function hasQdeviceVote(cluster: Cluster, node: Node): boolean {
   if (!canReachQdevice(cluster, node)) return false
   let best: Node | undefined

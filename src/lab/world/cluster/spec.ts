@@ -43,8 +43,8 @@ export type GuestSpec = {
 }
 
 /**
- * Either a node affinity rule, which gives each node a priority, or a resource affinity rule. Resource affinity rules
- * require Proxmox VE 9.
+ * An HA rule. A node affinity rule assigns priorities to nodes. A resource affinity rule keeps guests together or
+ * apart, and requires Proxmox VE 9.
  */
 export type HaRuleSpec = {
   readonly vmids: readonly number[]
@@ -131,8 +131,8 @@ export type ClusterSpec = {
   /** The Proxmox VE release, by default `9.2`. */
   readonly version?: ProxmoxVersion
   /**
-   * Whether HA can be disarmed and reports whether it is armed. This requires pve-ha-manager 5.1.3. The default is true
-   * for Proxmox VE 9.2.
+   * Whether the cluster supports disarming HA and reporting the armed state. This requires pve-ha-manager 5.1.3. The
+   * default is true for Proxmox VE 9.2.
    */
   readonly disarmsHa?: boolean
   /** The cluster's nodes. By default, every host of the cluster is a node with one vote. */

@@ -17,7 +17,10 @@ export function isStorageEnabled({ disabled, nodes }: Storage, node: string): bo
   return !disabled && nodes?.includes(node) !== false
 }
 
-/** pmxcfs still lists a storage as active for this long after pvestatd last reported it, even if the node reboots. */
+/**
+ * How long pmxcfs keeps listing a storage as active after pvestatd last reported it. Rebooting the node does not clear
+ * the cached status.
+ */
 const STORAGE_STATUS_TTL_MS = 300_000
 
 /** Reports whether `/cluster/resources` still lists the storage as available although it is no longer mounted. */

@@ -12,8 +12,8 @@ export type Peer = {
    */
   member: boolean
   /**
-   * The time at which the peer left the cluster. For `GUEST_STATUS_TTL_MS` after that, this node still reports the
-   * peer's running guests as running.
+   * The time at which the peer left the cluster. This node keeps reporting the last known status of the peer's guests
+   * for `GUEST_STATUS_TTL_MS` after that time.
    */
   lostMs: number
   lastRunningGuestIds: readonly string[]
@@ -27,7 +27,10 @@ export type Lrm = {
   /** The mode that the local resource manager (LRM) last reported. It remains visible after the LRM has stopped. */
   mode: LrmMode
   sinceMs: number
-  /** The time at which the local resource manager began waiting to become active or idle. */
+  /**
+   * The start of the delay before the local resource manager switches between active and idle. Undefined if no switch
+   * is pending.
+   */
   waitingSinceMs: number | undefined
   /**
    * The last timestamp that the local resource manager wrote to the cluster file system. It keeps advancing while the
@@ -36,7 +39,10 @@ export type Lrm = {
   timestampMs: number
   /** The time at which the node's HA agent lock was last renewed. The lock expires 120 s later. */
   lockMs: number
-  /** When the local resource manager stopped sending keep-alives to watchdog-mux without closing its connection. */
+  /**
+   * The time at which the local resource manager stopped sending keep-alives to watchdog-mux. Not set if the connection
+   * was closed cleanly.
+   */
   watchdogUnfedSinceMs: number | undefined
   /** How many steps of the countdown to a watchdog reset have been completed. */
   fenceCountdownStep: number
@@ -146,8 +152,8 @@ export type Node = {
   lastAutostartBoot: number
   maintenance: boolean
   /**
-   * After maintenance mode has been disabled, the node's local resource manager keeps reporting that mode until this
-   * time.
+   * The time at which the local resource manager stops reporting maintenance mode. This is shortly after maintenance
+   * mode is disabled.
    */
   maintenanceEndsAtMs?: number
   clockSkewMs: number
@@ -201,7 +207,7 @@ export type Guest = {
   readonly maxRelocate?: number
   readonly bridge: string
   readonly mapping?: string
-  /** The node on which the guest's local disk was left behind when HA recovered the guest on another node. */
+  /** The node that still has the guest's local disk. Set if HA recovered the guest on another node without the disk. */
   diskNode?: string
   /** The node that has the guest's passthrough device, if any. Set when HA first recovers the guest on another node. */
   deviceNode?: string
@@ -239,8 +245,7 @@ export type Service = { -readonly [K in keyof ServiceView]: ServiceView[K] } & {
    */
   failedNodes?: string[]
   /**
-   * The service's original node, if the service was migrated because that node entered maintenance mode. The service
-   * moves back when the maintenance ends.
+   * The node that the service was migrated away from for maintenance. The service moves back when the maintenance ends.
    */
   maintenanceNode?: string
 }
@@ -250,7 +255,8 @@ export type HaState = {
   readonly services: Service[]
   master: string | undefined
   /**
-   * When a failed HA master last renewed the HA manager lock. This field is not updated while the master is healthy.
+   * The time at which the HA master last renewed the HA manager lock. It is recorded when the master fails, and is out
+   * of date while the master is healthy.
    */
   masterTimestampMs: number
   masterHealthy: boolean
