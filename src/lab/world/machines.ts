@@ -9,7 +9,7 @@ import type { HostWatts, PowerRestorePolicy } from './spec.ts'
  */
 export type HostState = 'off' | 'booting' | 'up' | 'hung' | 'wedged' | 'shutting-down' | 'standby'
 
-/** The cause of a change to a relay or to the power supply. */
+/** The reason why a relay switched, or why a machine lost or regained power. */
 export type PowerChangeCause = 'command' | 'timer' | 'person' | 'strip-reboot' | 'mains' | 'battery' | 'replugged'
 
 export type OutletTimer = {
@@ -71,7 +71,7 @@ export type Host = {
   loadWatts: number
   /** Whether the host boots again after the current shutdown. */
   bootAfterShutdown: boolean
-  /** Incremented on each state change, which invalidates the events scheduled for the previous state. */
+  /** A counter that is incremented on each state change. Events scheduled for an earlier state are ignored. */
   epoch: number
 }
 
@@ -109,6 +109,8 @@ export type Ups = {
   variableOverrides: Readonly<Record<string, string>>
   beeperEnabled: boolean
   testedAtMs?: number
-  /** Incremented on each load change, which invalidates the scheduled `battery-empty` event. */
+  /**
+   * A counter that is incremented on each load change. A `battery-empty` event scheduled before the change is ignored.
+   */
   epoch: number
 }

@@ -65,7 +65,7 @@ export class SimulatedPackageSystem {
     this.#bootCount = node.bootCount
   }
 
-  /** Updates the simulated system after its host has rebooted or an upgrade has ended. */
+  /** Checks whether the host has rebooted or an upgrade has ended, and updates the kernel and package state. */
   follow(): void {
     const { host, name, bootCount } = this.#node
     const isBooting = host.state === 'booting' && host.epoch !== this.#bootEpoch

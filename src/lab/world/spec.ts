@@ -15,7 +15,7 @@ export type HostWatts = {
 
 export const DEFAULT_WATTS: HostWatts = { booting: 120, idle: 60, hung: 95, standby: 4 }
 
-/** The firmware setting for what a machine does when its power returns. */
+/** The firmware setting that determines whether a machine starts when power is restored. */
 export type PowerRestorePolicy = 'on' | 'stay-off' | 'last'
 
 export type HostSpec = {

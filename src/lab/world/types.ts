@@ -9,10 +9,7 @@ export type PowerCut = {
   readonly atMs: number
   readonly host: string
   readonly by: PowerChangeCause
-  /**
-   * The outlet that was switched off and left the host without power, as `STRIP/OUTLET`. Undefined if the power loss
-   * had another cause.
-   */
+  /** The outlet, as `STRIP/OUTLET`, if the host lost power because an outlet was switched off. Undefined otherwise. */
   readonly byOutlet?: string
   readonly previousHostState: HostState
 }

@@ -9,7 +9,7 @@ export const GUEST_STATUS_TTL_MS = 300_000
 
 export type GuestView = {
   readonly guest: Guest
-  /** The guest's node, according to the node that provides this view. The value may be out of date. */
+  /** The node that hosts the guest, as seen by the viewing node. The value may be out of date. */
   readonly node: string
   readonly status: 'running' | 'stopped' | 'unknown'
   /**
