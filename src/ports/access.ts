@@ -15,8 +15,8 @@ export interface Access {
   /** Returns the login service, which is loaded on the first call. */
   logins(): Promise<LoginManager>
   /**
-   * Records an audit event that names the user who made a request. This is needed if the events caused by the request
-   * do not name the user.
+   * Records in an audit event which user made a request. Use this for requests whose other events do not identify the
+   * user.
    */
   record(sentence: string): void
 }
@@ -49,8 +49,8 @@ export interface LoginManager {
   logIn(name: string, password: string, source: string): Promise<Result<NewSession, LoginFailure>>
   logOut(session: string): Result
   /**
-   * Starts an OpenID Connect login and returns the provider's URL to redirect the browser to. The browser must keep the
-   * `attempt` value until the provider redirects it back.
+   * Starts an OpenID Connect login and returns the provider's login URL. The browser must store `attempt`, which
+   * `finishOpenId` needs when the user returns from the provider.
    */
   startOpenId(redirectUri: string): Promise<Result<{ url: string; attempt: string }, OpenIdFailure>>
   finishOpenId(callback: URL, attempt: string): Promise<Result<NewSession, OpenIdFailure>>

@@ -40,7 +40,7 @@ export interface AccountStore {
   setPassword(name: string, hash: string): AccountResult<boolean>
   remove(kind: AccountKind, name: string): AccountResult<boolean>
   session(hash: string): AccountResult<StoredSession | undefined>
-  /** Adds a session. It also deletes expired sessions, and the oldest sessions of a user who has too many. */
+  /** Adds a session and deletes expired ones. If a user has too many sessions, the oldest are deleted too. */
   addSession(session: StoredSession, nowMs: number): Result
   removeSession(hash: string): Result
   close(): void

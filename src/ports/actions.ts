@@ -42,10 +42,7 @@ export type Action = {
   readonly purpose: ActionPurpose
   readonly cluster: string
   readonly request: ActionRequest
-  /**
-   * Details about the node, host or guest that the action affects. They are used to decide whether the action is
-   * blocked.
-   */
+  /** The node, host or guest that the action affects. It is used to check whether the action is blocked. */
   readonly target?: HoldTarget
   /**
    * Timeout in milliseconds, after which the outcome of the action is reported as unknown. If no timeout is set, the
@@ -60,8 +57,8 @@ export type Action = {
  */
 export interface Actions {
   /**
-   * Runs an action that belongs to the power failure plan or to a rolling update. The engine saves the action in its
-   * persistent state before calling this method.
+   * Runs an action for the power failure plan or for a rolling update. The engine persists the action before calling
+   * this method.
    */
   run(action: PlanAction | UpdateAction): Promise<ActionResult>
   /**

@@ -15,8 +15,8 @@ import type { CommitOutcome } from './journal.ts'
 export type InboxRow = { readonly id: number; readonly receivedMs: number; readonly incoming: readonly InboxItem[] }
 
 /**
- * The kinds of small key-value records that the alerting subsystem stores. The component that owns a kind defines the
- * format of its JSON value.
+ * The kinds of key-value record in the alert store. Each record holds a small JSON value, whose format is defined by
+ * the component that owns the record.
  */
 export const RECORD_KINDS = [
   'heartbeat',
@@ -34,9 +34,8 @@ export type RecordKind = (typeof RECORD_KINDS)[number]
 export type WithoutId<Row extends { readonly id: number }> = Omit<Row, 'id'>
 
 /**
- * Provides synchronous access to the alert tables within one transaction. The object is only valid inside its
- * `transact` callback. Methods that return a list always bound its size, either by a `limit` or by their other
- * arguments.
+ * Provides synchronous access to the alert tables within one transaction. The object is valid only inside the
+ * `transact` callback. All returned lists are bounded in size, either by `limit` or by the method's other arguments.
  */
 export interface AlertRows {
   /** Returns inbox rows, oldest first. */
@@ -65,25 +64,23 @@ export interface AlertRows {
   /** Returns the number of firing incidents that this incident inhibits. */
   countInhibitedBy(incident: number): number
 
-  /** Returns the silences that have not ended before `nowMs`. */
+  /** Returns the silences that are active at `nowMs` or start later. */
   silences(nowMs: number): readonly Silence[]
   insertSilence(silence: WithoutId<Silence>): Silence
   updateSilence(silence: Silence): void
 
   /**
-   * Buffers an event for a receiver, unless an event with the same key is already buffered or queued for that receiver.
+   * Buffers an event for a receiver. Does nothing if the receiver already has a buffered or queued event with the same
+   * key.
    */
   holdEvent(event: WithoutId<DeferredAlertEvent>): void
   /**
-   * Returns the buffered events of all alert groups that are due. A group is due as soon as one of its events is.
-   * Groups are sorted by urgency and then by due time.
+   * Returns the buffered events of all alert groups that are due. A group is due if any of its events is due. Groups
+   * are sorted by urgency and then by due time.
    */
   dueHeldEvents(nowMs: number, limit: number): readonly DeferredAlertEvent[]
   removeHeldEvents(ids: readonly number[]): void
-  /**
-   * Reports whether an alert event with this key is buffered for this receiver or has already been routed to the
-   * receiver.
-   */
+  /** Reports whether the alert event with this key has already been buffered for the receiver or routed to it. */
   hasReceiverEvent(receiver: string, key: string): boolean
 
   insertNotification(notification: WithoutId<Notification>, events: readonly AlertEvent[]): Notification
@@ -104,7 +101,9 @@ export interface AlertRows {
   deliveries(ids: readonly number[]): readonly Delivery[]
   listNotificationDeliveries(notification: number): readonly Delivery[]
   deliveryEvents(id: number): readonly AlertEvent[]
-  /** Returns the next due delivery of a channel: the one with the lowest priority number, then the oldest. */
+  /**
+   * Returns the channel's next due delivery. Deliveries are ordered by ascending priority number, then oldest first.
+   */
   nextDelivery(channel: string, nowMs: number): Delivery | undefined
   /** Returns the time at which the channel's next queued delivery is due. */
   nextDeliveryMs(channel: string): number | undefined
@@ -113,10 +112,7 @@ export interface AlertRows {
    * number of requeued deliveries.
    */
   requeueInFlightDeliveries(nowMs: number): number
-  /**
-   * Returns the channel's queued deliveries that contain events of the given incidents. The delivery with the ID
-   * `excludedId` is left out.
-   */
+  /** Returns the channel's queued deliveries for the given incidents, except the delivery with the ID `excludedId`. */
   queuedDeliveriesForIncidents(
     channel: string,
     incidents: readonly number[],
@@ -143,8 +139,8 @@ export interface AlertRows {
   getEventDeliveryState(key: string): 'delivered' | 'held' | 'unknown'
 
   /**
-   * Finds the channel's message about an incident. Returns a reference to the message and the IDs of all incidents that
-   * it covers.
+   * Finds the message that was posted to the channel for an incident. Returns the message's reference and the IDs of
+   * all incidents in that message.
    */
   findPostedMessage(channel: string, incident: number): PostedMessage | undefined
   putMessage(channel: string, ref: string, incidents: readonly number[], nowMs: number): void
@@ -162,8 +158,8 @@ export interface AlertRows {
    */
   nextDueMs(nowMs: number): number | undefined
   /**
-   * Compensates for a jump of the wall clock. Adds `byMs` to the timestamps of all rows written since `sinceMs`, which
-   * is a clock reading from before the jump.
+   * Compensates for a jump of the wall clock by adding `byMs` to the timestamps of all rows written since `sinceMs`.
+   * `sinceMs` must have been read from the clock before the jump.
    */
   shiftTimes(sinceMs: number, byMs: number): void
   /**
@@ -177,8 +173,8 @@ export interface AlertRows {
 export type DueTimeLimits = {
   readonly deliveryMs: number
   /**
-   * The maximum delay for alert events that are waiting to be grouped. It also applies to events that are waiting for a
-   * second watchdog instance to deliver them.
+   * The maximum delay for alert events that are waiting to be grouped. It also limits how long this instance waits for
+   * a second watchdog instance to deliver an event.
    */
   readonly groupingDelayMs: number
   /** The maximum delay for alert events that are waiting for quiet hours to end. */
@@ -203,8 +199,9 @@ export type DeliveryQuery = {
 }
 
 /**
- * The creation times of the oldest undelivered critical message (`criticalMs`) and the oldest inbox row (`inboxMs`). A
- * message is undelivered until a channel accepts it.
+ * The creation times of the oldest pending items.
+ * - `criticalMs`: the oldest critical message that no channel has accepted yet.
+ * - `inboxMs`: the oldest inbox row.
  */
 export type OldestPendingTimes = { readonly criticalMs?: number; readonly inboxMs?: number }
 

@@ -41,8 +41,8 @@ export type DrillReport = {
 }
 
 /**
- * The status of a single server, for channels that send every alert to several servers. `unreachableSinceMs` is a wall
- * clock time.
+ * The status of one of a channel's servers. Some channels, such as Alertmanager, send every alert to several servers.
+ * `unreachableSinceMs` is a wall clock time.
  */
 export type ServerStatus = {
   readonly name: string
@@ -61,7 +61,10 @@ export type ChannelStatus = ChannelQueue & {
   readonly servers?: readonly ServerStatus[]
 }
 
-/** The type shown for a channel that is no longer configured but still has queued messages or dead letters. */
+/**
+ * The placeholder type of a channel that was removed from the configuration. Such a channel is still shown while it has
+ * queued messages or dead letters.
+ */
 export const REMOVED_CHANNEL_TYPE = 'gone'
 
 /** Returns only the channels that are in the current configuration. */
@@ -132,8 +135,8 @@ export interface Alerting {
   /** Records an incoming heartbeat. The code is `unknown` if no heartbeat with this name is expected. */
   receiveHeartbeat(name: string, heartbeat: IncomingHeartbeat): Promise<AlertingResponse>
   /**
-   * Returns the delivery states of the alert events with these keys. If a second watchdog instance relays the same
-   * alerts, it uses these states to learn what this instance has delivered.
+   * Returns the delivery states of the alert events with these keys. A second watchdog instance may relay the same
+   * alerts. That instance uses the states to find out which events have already been delivered.
    */
   relayStates(keys: readonly string[]): Readonly<Record<string, EventDeliveryState>>
   /**
@@ -150,7 +153,7 @@ export type WebhookAuth = {
   /** Verifies a webhook token. Undefined if webhooks are not configured. */
   readonly check?: (authorization: string | undefined, query: string | undefined) => boolean
   readonly checkRelay?: (authorization: string | undefined) => boolean
-  /** Verifies the token of an incoming heartbeat that is configured with its own token. */
+  /** Verifies the token for an incoming heartbeat. It applies to heartbeats that have their own token configured. */
   readonly checkHeartbeat?: (name: string, authorization: string | undefined, query: string | undefined) => boolean
   readonly maxBodyBytes: number
 }
@@ -163,8 +166,8 @@ export interface HeartbeatReceiver {
   /** Records a heartbeat. Returns undefined if no heartbeat with this name is expected. */
   recordHeartbeat(name: string, heartbeat: IncomingHeartbeat, atWallMs: number): AlertingResponse | undefined
   /**
-   * Records the alert as a heartbeat and returns true if it is a heartbeat alert, such as Alertmanager's `Watchdog`.
-   * Heartbeat alerts are not forwarded.
+   * Reports whether the alert serves as a heartbeat, as Alertmanager's `Watchdog` alert does. If so, the heartbeat is
+   * recorded and the alert is not forwarded.
    */
   consumeHeartbeatAlert(update: AlertUpdate, atWallMs: number): boolean
   status(): readonly IncomingHeartbeatStatus[]

@@ -26,7 +26,7 @@ export interface CheckSource {
 export interface BackupServer extends CheckSource {
   readonly name: string
   /**
-   * True if the server is sometimes switched off on purpose. Such a server is not reported as a problem when it is
+   * True if the server is sometimes switched off on purpose. In that case, no problem is reported while it is
    * unreachable.
    */
   readonly mayBeOff: boolean

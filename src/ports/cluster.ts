@@ -102,8 +102,8 @@ export interface ClusterWatch {
   inspectGuest(guest: string, node: string, sinceS: number, signal?: AbortSignal): Promise<ApiOutcome<PreStartReading>>
 
   /**
-   * Fetches the constraints that currently prevent a guest from being migrated. Calls that pass the same `batch` object
-   * share a cache, so that the cluster's HA rules are fetched only once.
+   * Fetches the constraints that currently prevent a guest from being migrated. To fetch the cluster's HA rules only
+   * once for several guests, pass the same `batch` object to each call.
    */
   migrationConstraints(
     guest: string,

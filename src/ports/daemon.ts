@@ -89,13 +89,13 @@ export interface Daemon {
   reload(): Promise<ReloadResult>
   /** Returns the setup steps that are still needed for full protection, such as configuring a notification channel. */
   protectionGaps?(): readonly ProtectionGap[]
-  /** Writes a consistent copy of the database to `file`, an absolute path that must not exist yet. */
+  /** Writes a consistent copy of the database to `file`. The path must be absolute, and the file must not exist yet. */
   backup(file: string): Promise<BackupOutcome>
   /** Exports the current state, without secrets, in the format that the `plan FILE` command reads. */
   exportState(): unknown
   /**
-   * Calls `listener` for each new event. The call happens after the database write, even if the write failed. Returns a
-   * function that unsubscribes.
+   * Calls `listener` for each new event, after attempting to write the event to the database. The listener is called
+   * even if the write fails. Returns a function that unsubscribes.
    */
   subscribe(listener: (event: Event) => void): () => void
 }
@@ -163,7 +163,7 @@ export type DaemonHealth = {
   readonly lateRounds: number
 }
 
-/** The counters of one probe since the process started. */
+/** The statistics for one probe, accumulated since the process started. */
 export type ProbeStats = {
   readonly targetKind: 'host' | 'reference' | 'canary'
   /** The name of the monitored host or reference host, or `loopback` for the self-test. */

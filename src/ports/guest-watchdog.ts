@@ -28,7 +28,7 @@ export type GuestWatchdogStatus = Diagnosis & {
   readonly trouble?: string
   readonly system?: GuestSystem
   readonly resets: GuestRecord['counts']
-  /** The reason why `GuestWatchdogs.test` would currently refuse to test this VM. */
+  /** The reason why the VM's watchdog cannot be tested right now. Undefined if it can. */
   readonly untestable?: string
 }
 

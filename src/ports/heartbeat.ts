@@ -13,8 +13,8 @@ export type HeartbeatReport = {
 }
 
 /**
- * The result of sending a heartbeat. Some services detect a failure only when heartbeats stop. Unhealthy reports are
- * not sent to such a service, and the result has `skipped` set.
+ * The result of sending a heartbeat. Some services can detect a failure only from missing heartbeats. For these
+ * services, the heartbeat is not sent while the sender is unhealthy, and `skipped` is true.
  */
 export type HeartbeatOutcome = Result<{ skipped?: true }, Failure<{ code: string; retryAfterMs?: number }>>
 
@@ -37,7 +37,7 @@ export interface HeartbeatDriver<Settings = unknown> {
   readonly type: string
   /** The driver's settings, excluding `name`, `type` and `every`, which are common to all heartbeats. */
   readonly schema: SettingsSchema<Settings>
-  /** The number of heartbeats to send per configured period. It defaults to 1. */
+  /** The number of heartbeats to send in each `every` interval. Defaults to 1. */
   readonly heartbeatsPerPeriod?: number
   /** The service's rate limit. Defaults to the lowest limit among the supported services. */
   readonly maxPerMinute?: number

@@ -33,7 +33,7 @@ export type ArchivedSample = { readonly wallMs: number; readonly responseTimeMs?
 export interface HostArchiveSource {
   /** Returns the host's records for the last 30 days, oldest first. Days without a record are omitted. */
   days(host: string): readonly HostDay[]
-  /** Returns the wall clock time since which a host has been up, or undefined if it is not up. */
+  /** Returns the wall clock time at which the host last came up, or undefined if it is not up. */
   upSinceMs(host: string): number | undefined
   /** Returns the half-hourly measurements of the last 30 days, oldest first. */
   samples(host: string): readonly ArchivedSample[]

@@ -6,8 +6,8 @@ import type { ShellFailure } from './node-shell.ts'
 export interface HostUpdater {
   readonly cluster: string
   /**
-   * Reads a node's update status without changing anything. If `unit` is set, the result includes the state of that
-   * systemd unit, which runs the upgrade. The call returns within a minute.
+   * Reads a node's update status without changing anything. `unit` names the systemd unit that runs the upgrade. If it
+   * is set, the result includes the unit's state. The call returns within a minute.
    */
   inspect(
     node: string,

@@ -19,7 +19,7 @@ export interface Journal {
   close(): void
 }
 
-/** The interface through which a service stores its rows in the journal. */
+/** Lets a service outside the core persist its state, such as the list of disarmed node watchdogs. */
 export type ServiceJournal = {
   readonly state: () => Pick<Snapshot, ServiceChange['collection']>
   /**
@@ -32,8 +32,8 @@ export type ServiceJournal = {
 }
 
 /**
- * Records that the watchdog switched an outlet off and must switch it on again. Breadcrumbs are stored as files outside
- * the database.
+ * A record that the watchdog switched an outlet off and must switch it on again. Each record is stored as a breadcrumb
+ * file outside the database.
  */
 export type Breadcrumb = {
   readonly operation: string

@@ -13,7 +13,7 @@ export type SendRequest = {
   readonly progress?: string
   /** The reference (`SendOutcome.ref`) of the earlier message to edit. Only set if the notifier supports `edits`. */
   readonly edit?: string
-  /** True if the edit contains no new information and must therefore not trigger a notification. */
+  /** True if the edit should not notify users, because it contains no new information. */
   readonly isSilentEdit?: boolean
 }
 
@@ -75,7 +75,7 @@ export interface StatefulAlertServer {
   readonly name: string
   /** The time after which the server considers a firing alert resolved unless it is resent. */
   readonly forgetsMs: number
-  /** The total number of failed `send` calls. A failure is not counted if the alerts in the request caused it. */
+  /** The total number of failed `send` calls, excluding failures that were caused by the alerts themselves. */
   readonly missed: number
   /** The reason why the last request to the server failed. */
   readonly trouble: { readonly code: NotifyFailure; readonly sentence: string } | undefined
@@ -97,8 +97,8 @@ export interface Notifier {
    */
   readonly edits: boolean | 'end'
   /**
-   * The servers of a service that stores firing alerts, such as Alertmanager. Alerts must be resent to each server
-   * periodically. `send` succeeds once one server has accepted the message.
+   * The channel's servers, if they store firing alerts as Alertmanager does. Alerts must be resent to each server
+   * periodically. `send` succeeds as soon as one server has accepted the message.
    */
   readonly servers?: readonly StatefulAlertServer[] | undefined
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome>

@@ -10,7 +10,8 @@ export type SharedStoreResult<Value = unknown> = Result<Value, CodedFailure>
 
 export type SharedStoreWrite = {
   /**
-   * The values that these keys must have for the write to happen. An undefined value means that the key must not exist.
+   * The preconditions for the write: the expected value of each key. An undefined value means that the key must not
+   * exist.
    */
   readonly expect: Readonly<Record<string, string | undefined>>
   /** The keys to write. An undefined value deletes its key. */
@@ -41,7 +42,7 @@ export type LeadershipCheckResult = Result<unknown, CodedFailure<'not-leader'>>
 
 export const NO_LONGER_LEADER = failure('not-leader', 'This instance is no longer the leader.')
 
-/** Returns the error for an operator's request that was accepted locally but not confirmed by etcd. */
+/** Returns the error to report when an operator's request was accepted locally but etcd did not confirm the change. */
 export function notReplicatedFailure({ sentence }: Failure): CodedFailure<'not-copied'> {
   return failure(
     'not-copied',
@@ -49,7 +50,7 @@ export function notReplicatedFailure({ sentence }: Failure): CodedFailure<'not-c
   )
 }
 
-/** Ensures that only the instance that is currently the leader performs actions. */
+/** Ensures that only the current leader performs actions. */
 export interface LeaderGate {
   /**
    * Returns the reason why this instance must not act, or undefined if it is the leader. The result is based on the
@@ -65,8 +66,8 @@ export interface LeaderGate {
 /** The engine's interface to the leader election, which is used when several instances run. */
 export interface Leadership extends LeaderGate {
   /**
-   * Identifies the current leadership term by object identity. The object stays the same until this instance loses the
-   * leadership. Undefined if this instance is not the leader.
+   * An opaque token for the current leadership term, to be compared with `===`. It stays the same until this instance
+   * loses the leadership. Undefined if this instance is not the leader.
    */
   readonly term: object | undefined
   decide(state: State, input: Input, now: Instant, step?: DecisionStep): Decision
@@ -90,7 +91,7 @@ export type InstanceStatus = {
   readonly version: string
   readonly url?: string
   readonly problems: readonly string[]
-  /** The sections of this instance's configuration that differ from the local configuration. */
+  /** The configuration sections that differ between the listed instance and the local instance. */
   readonly differences: readonly string[]
   readonly lastSeenAt: Instant
   readonly hostVerdicts: SharedVerdicts
@@ -105,7 +106,7 @@ export type PairStatus = {
   readonly degradation?: string
   readonly mismatch?: string
   readonly unreplicatedRowCount: number
-  /** The duration of this leader's last etcd transaction. */
+  /** The duration of the last etcd transaction. Undefined if this instance is not the leader. */
   readonly transactionMs?: number
   /** All instances including this one, sorted by name. */
   readonly instances: readonly InstanceStatus[]

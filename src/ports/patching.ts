@@ -9,10 +9,7 @@ export type PatchGuestRequest = { readonly cluster?: string; readonly vmid: numb
   | { readonly action: 'release' }
 )
 
-/**
- * The result of an action on a guest. The `protect` action can set every field, while the other actions set only
- * `sentence`.
- */
+/** The result of an action on a guest. All fields except `sentence` are specific to the `protect` action. */
 export type PatchGuestResult = Result<{
   sentence: string
   snapshot?: string

@@ -125,7 +125,7 @@ export interface PowerDevice {
 export type OutletAddressing = {
   readonly outlet: 'required' | 'none' | 'optional'
   readonly names?: readonly string[]
-  /** The address of the machine through which the device is reached, if any. */
+  /** The address of the server that controls the device, such as Home Assistant or a NUT server, if any. */
   readonly hub?: string
 }
 
@@ -146,13 +146,13 @@ export interface PowerDriver<Settings = unknown> {
    */
   getAddressing(rawSettings: Readonly<Record<string, unknown>>): OutletAddressing
   /**
-   * Returns the address or program that the driver uses to reach the device. If this value changes, the outlet mapping
-   * hash changes for every host on the device.
+   * Returns the address or program that the driver uses to reach the device. The value is part of the outlet mapping
+   * hash of every host on the device. That hash identifies which outlets power a host.
    */
   endpoint(settings: Settings): string
   /**
-   * Describes the secret that these settings would send unencrypted, or returns undefined if there is none. Drivers
-   * that never send a secret unencrypted omit this method.
+   * Checks whether these settings would send a secret unencrypted. Returns the details if so, and undefined otherwise.
+   * Drivers that never send a secret unencrypted omit this method.
    */
   secretInClear?(settings: Settings): UnencryptedSecret | undefined
   /**
@@ -183,8 +183,8 @@ export type SetupTarget = {
 }
 
 /**
- * One key in a device's configuration section. A key without a value is omitted, or written as a comment if it has a
- * YAML `example`.
+ * One key in a device's configuration section. If `value` is undefined, the key is omitted from the generated YAML. If
+ * `example` is set, such a key is written as a commented-out example instead.
  */
 export type ConfigSectionKey = {
   readonly key: string
@@ -216,11 +216,11 @@ export type DiscoveredPowerDevice = {
   readonly alias?: string
   readonly deviceId?: string
   readonly protocol?: string
-  /** The reason why the device cannot serve as a power device. */
+  /** The reason why the watchdog cannot use the discovered device to switch power. */
   readonly unusable?: string
 }
 
-/** The part of a driver that the `init` and `discover` commands use. The daemon never loads it. */
+/** Driver support for the `init` and `discover` commands. The daemon never loads this code. */
 export interface DeviceSetup<Settings = unknown> {
   /** The name that a generated configuration uses for the device, such as `strip` or `bmc`. */
   readonly name: string
