@@ -14,8 +14,8 @@ export type ProbeResult = {
   readonly id: string
   readonly outcome: ProbeOutcome
   /**
-   * What the reply shows to be working: the host's kernel or a service. For example, if a TCP connection is accepted
-   * but no banner arrives, only the kernel is known to be running.
+   * The liveness level that the probe confirmed: a working service, a running kernel, or none. For example, a TCP
+   * connection that is accepted but sends no banner proves only that the kernel is running.
    */
   readonly proves: LivenessLevel
   readonly durationMs: number
@@ -57,8 +57,8 @@ export interface ProbeDriver<Settings = unknown, Deps = unknown> {
   readonly kind: string
   readonly schema: SettingsSchema<Settings>
   /**
-   * Returns the most that a reply can prove with these settings: a running kernel or a working service. For example, a
-   * TCP probe that expects no banner can only prove that the kernel is running.
+   * Returns the highest liveness level that a probe with these settings can confirm: a running kernel or a working
+   * service. For example, a TCP probe that expects no banner confirms only that the kernel is running.
    */
   getLivenessLevel(settings: Settings): LivenessLevel
   /** Returns the maximum duration of one probe in milliseconds. The probe interval must be longer than this. */

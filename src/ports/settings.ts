@@ -7,8 +7,8 @@ import type { z } from 'zod'
 export type SettingsSchema<Settings> = z.ZodObject & z.ZodType<Settings>
 
 /**
- * The settings type that a schema produces, with each secret widened to any object that has a `reveal` method. This
- * also allows secrets that are extracted from a channel URL rather than configured directly.
+ * The settings type that a schema produces. A secret is typed as any object with a `reveal` method. This allows a
+ * secret to come from a channel URL instead of its own configuration key.
  */
 export type InferSettings<Schema extends z.ZodType> = WithRevealableSecrets<z.output<Schema>>
 

@@ -7,7 +7,7 @@ export interface UpsWatch {
   /** Polls every UPS at its interval and passes the readings to `listener` until the watch is closed. */
   start(listener: (readings: readonly UpsReading[]) => void): void
   /**
-   * Polls every UPS immediately instead of waiting for the next interval. Used when a status change has been reported.
+   * Polls every UPS immediately instead of waiting for the next interval. Call it when a UPS status change is reported.
    */
   pollNow(): void
   /** Returns the most recent NUT variables of the UPS with this configured name. */

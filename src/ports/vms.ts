@@ -5,8 +5,10 @@ import type { GuestBoot, GuestInspection, VmSample, WatchdogSettings } from '../
 export type Vm = { readonly node: string; readonly vmid: number }
 
 /**
- * `agent-no-reply` means that the guest agent did not respond to the node. `agent-error` means that it responded with
- * an error or a refusal. `agent-missing` means that the VM is configured without an agent.
+ * The reason why a VM request failed. In addition to the API failures:
+ * - `agent-no-reply`: the guest agent did not respond to the node.
+ * - `agent-error`: the guest agent returned an error or refused the request.
+ * - `agent-missing`: the VM is configured without a guest agent.
  */
 export type VmFailure = ApiFailure | 'agent-no-reply' | 'agent-error' | 'agent-missing'
 export type VmOutcome<T = unknown> = Result<{ value: T }, CodedFailure<VmFailure>>

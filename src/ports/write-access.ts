@@ -11,8 +11,8 @@ import type { Vm, VmApi, VmOutcome } from './vms.ts'
 // throws. Only the action runner in engine/actions/ may call them; test/tidy.test.ts enforces this rule.
 
 /**
- * The result of a cluster action. If the action waits for a Proxmox task, such as starting or stopping a guest, the
- * value is the result of that task.
+ * The result of a cluster action. Some actions, such as starting or stopping a guest, wait for a Proxmox task. For
+ * those, the value is the task's result.
  */
 export type ClusterActionOutcome = ApiOutcome<TaskOutcome | undefined>
 

@@ -60,7 +60,7 @@ function removeTemporaryFiles(tempFile: string): void {
   try {
     for (const suffix of ['', '-wal', '-shm', '-journal']) rmSync(tempFile + suffix, { force: true })
   } catch {
-    // A leftover file is harmless, because its name marks it as partial.
+    // Ignore the error. A leftover temporary file is harmless, because its name shows that it is incomplete.
   }
 }
 
@@ -93,7 +93,7 @@ function moveIntoPlace(tempFile: string, target: string): BackupOutcome {
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     if (code === 'EEXIST') return alreadyExistsFailure(target)
-    // These errors mean that the file system has no hard links, as on a USB stick.
+    // These errors mean that the file system does not support hard links, which is common on USB sticks.
     if (code !== 'EPERM' && code !== 'ENOTSUP' && code !== 'ENOSYS' && code !== 'EMLINK') throw error
     if (existsSync(target)) return alreadyExistsFailure(target)
     renameSync(tempFile, target)

@@ -33,10 +33,7 @@ const breadcrumbSchema = z.looseObject({
   holdMs: z.number(),
 })
 
-/**
- * The size limit for a breadcrumb file, which records an outlet that must be switched back on. Every valid file is
- * smaller than this.
- */
+/** The maximum size of a valid breadcrumb file. A breadcrumb records an outlet that must be switched back on. */
 const MAX_BREADCRUMB_BYTES = 64 * 1024
 /**
  * The maximum number of files to read in one scan of the directory. If the directory has more files, the scan relies on
@@ -51,7 +48,9 @@ export interface BreadcrumbFolder extends Breadcrumbs {
   names(): readonly string[]
   /** Reads one breadcrumb. Returns undefined if the file is missing or unreadable. */
   read(name: string): Breadcrumb | undefined
-  /** Returns the highest power operation number in these file names. */
+  /**
+   * Parses the power operation's sequence number from each file name and returns the highest, or 0 if there is none.
+   */
   lastId(names: readonly string[]): number
   /**
    * Reports whether any outlet still has to be switched on. Returns true without reading the files if there are more
@@ -152,7 +151,7 @@ function tryRemove(file: string): void {
   try {
     rmSync(file, { force: true })
   } catch {
-    // A leftover temporary file is harmless, and the next breadcrumb with this name replaces it.
+    // Ignore the error. A leftover temporary file is harmless and is overwritten when the breadcrumb is written again.
   }
 }
 

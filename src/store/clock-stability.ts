@@ -1,6 +1,6 @@
 import type { Instant } from '../core/time.ts'
 
-/** The wall clock must have been stable for this long before any row is removed because of its age. */
+/** How long the wall clock must run without a jump before age-based retention may remove rows. */
 const MIN_STABLE_CLOCK_MS = 600_000
 /**
  * The wall clock has jumped if it drifts from the monotonic clock by more than this. The tolerance allows for gradual

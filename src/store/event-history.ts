@@ -17,9 +17,9 @@ export type EventQuery = {
   readonly operation?: string
   readonly sinceWallMs?: number
   readonly untilWallMs?: number
-  /** Selects events older than this ID, for paging backwards. */
+  /** Selects events with a lower ID. Use it to page backwards. */
   readonly beforeId?: number
-  /** Selects the events that directly follow this ID, for polling for new events. */
+  /** Selects the next events after this ID. Use it to poll for new events. */
   readonly afterId?: number
   /** The maximum number of events, which is capped at `MAX_PAGE_SIZE`. */
   readonly limit: number

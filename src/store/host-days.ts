@@ -24,8 +24,8 @@ export class SqliteHostDayStore implements HostDayStore {
           samples: new Float32Array(Uint8Array.from(row.samples as Uint8Array).buffer),
         }))
     } catch {
-      // Ignore the read error, because the availability history is used only for display. The next commit reports a
-      // failing database.
+      // Ignore the read error, because the availability history is used only for display. If the database is failing,
+      // the next commit reports the failure.
       return []
     }
   }

@@ -56,7 +56,8 @@ function scrubColumn(database: DatabaseSync, table: string, column: string): num
   let updatedCount = 0
   for (const { text } of texts as { text: string }[]) {
     const scrubbed = replaceLegacyIds(text)
-    // Skip values without a legacy ID. `replaceLegacyIds` may have changed such a value just by reformatting its JSON.
+    // Skip values without a legacy ID. Comparing the strings is not enough, because `replaceLegacyIds` also reformats
+    // JSON.
     if (scrubbed === text || !mayContainCommandArguments(text)) continue
     update.run(scrubbed, text)
     updatedCount += 1

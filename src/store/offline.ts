@@ -20,7 +20,7 @@ export type OfflineState = {
 }
 
 /**
- * The oldest schema version that can be read without a migration. No release used an older one. If a database has this
+ * The oldest schema version that can be read without a migration. Older schemas were never released. For this schema
  * version, `load` returns empty `disarms` and `guestRecords` collections.
  */
 const OLDEST_READABLE_SCHEMA = 3
@@ -53,9 +53,9 @@ export function openOffline(directory: string, migrations = loadBundledMigration
 }
 
 /**
- * Opens the database read-only. SQLite normally creates a shared-memory file next to a WAL database, but cannot do so
- * in a read-only file system snapshot. To avoid that file, an unwritable database with an empty WAL is opened as
- * immutable.
+ * Opens the database read-only. SQLite normally creates a shared-memory file next to a WAL database, which fails in a
+ * read-only file system snapshot. If the database is not writable and its WAL is empty, it is therefore opened as
+ * immutable. Immutable mode needs no shared-memory file.
  */
 function connect(file: string): DatabaseSync {
   const options = { readOnly: true, timeout: 1_000 }

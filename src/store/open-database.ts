@@ -7,7 +7,7 @@ import { checkSchemaSupported, type Migration, migrate, readSchemaVersion } from
 import { syncDirectory } from './state-directory.ts'
 
 /**
- * The result of opening the database. If the file is corrupt, `damagedDatabase` is the connection, which is left open
+ * The result of opening the database. If the file is corrupt, `damagedDatabase` holds the connection. It is left open,
  * because closing it could modify the file. The caller must close it after moving the file aside.
  */
 export type OpenDatabaseResult = Result<
@@ -97,8 +97,8 @@ function checkAndMigrate(database: DatabaseSync, file: string, migrations: reado
 }
 
 /**
- * Creates an empty state database. The file is built under a temporary name and renamed when complete. A crash during
- * creation therefore cannot leave an incomplete `file`, so an incomplete `file` always indicates data loss.
+ * Creates an empty state database. The file is built under a temporary name and then renamed, so a crash cannot leave
+ * it half-created. An incomplete state file therefore always indicates data loss.
  */
 export function createDatabase(file: string, migrations: readonly Migration[]): StoreResult {
   const tempFile = `${file}.new`
@@ -144,6 +144,6 @@ function tryRemoveTemporaryFiles(tempFile: string): void {
   try {
     removeTemporaryFiles(tempFile)
   } catch {
-    // The next start removes the temporary file.
+    // Ignore the error. The temporary files are removed on the next startup.
   }
 }

@@ -174,8 +174,9 @@ const AUXILIARY_SUFFIXES = ['-wal', '-shm', '-journal']
 /**
  * Renames an unusable state file and its auxiliary files to `FILE.corrupt-TIME`. Nothing is deleted or overwritten.
  *
- * The database is renamed before its journal, in case the process is killed in between. A leftover journal is detected
- * and moved later. A leftover database without its journal would be mistaken for a valid, older state.
+ * The database is renamed before its journal, because the process may be killed between the two renames. If only the
+ * journal remains, it is detected and moved later. If only the database remained, it would be mistaken for a valid,
+ * older state.
  */
 function moveAside(file: string, wallMs: number): StoreResult<{ movedTo: string }> {
   const movedTo = findFreeQuarantinePath(file, wallMs)

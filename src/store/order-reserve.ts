@@ -45,9 +45,7 @@ export class DiskFullFallbackJournal implements Journal {
   #sequence: number
   /** The rows that are in the reserve file but not yet in the journal. */
   #rows: readonly Change[]
-  /**
-   * True if the reserve file is fully allocated, and rows that were committed to the journal have been cleared from it.
-   */
+  /** True if the reserve file is fully allocated and contains no rows that are already in the journal. */
   #isReady = false
 
   constructor(journal: Journal, directory: string) {
@@ -86,8 +84,8 @@ export class DiskFullFallbackJournal implements Journal {
   }
 
   commitToReserve(changes: readonly Change[]): CommitOutcome {
-    // An empty commit fails if the database could not be opened. In that case, `changes` is based on an empty state and
-    // must not be saved, because it would later overwrite the real rows.
+    // Use an empty commit to test whether the database was opened. If it was not, `changes` was computed from an empty
+    // state. Saving such changes would later overwrite the real rows.
     const opened = this.#journal.commit([], [])
     if (!opened.ok) return opened
     const rowsByKey = new Map([...this.#rows, ...changes].map((row) => [`${row.collection}/${row.key}`, row]))

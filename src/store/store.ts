@@ -108,7 +108,7 @@ export class SqliteStore implements Store {
   /**
    * Commits atomically, and returns once the data is on disk.
    *
-   * A commit that reports a failure can still take effect if the disk failed in its last step. After a crash, SQLite
+   * A failed commit can still take effect if the disk error occurred in the commit's last step. After a crash, SQLite
    * may recover the whole transaction, unless a later commit has overwritten it.
    */
   commit(changes: readonly Change[], events: readonly Event[], incoming: readonly InboxItem[] = []): CommitOutcome {

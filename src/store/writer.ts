@@ -7,8 +7,8 @@ export type WriteResult<T> = StoreResult<{ value: T }>
 
 /**
  * The only writer of the state database. It runs one transaction at a time, and refuses to write if the file was
- * deleted or replaced. The writer is synchronous and has no queue, so a write can overtake rows that are still buffered
- * in `GroupCommit`.
+ * deleted or replaced. Writes are synchronous and not queued, so they can reach the disk before rows that `GroupCommit`
+ * has buffered earlier.
  */
 export class Writer {
   readonly database: DatabaseSync

@@ -113,8 +113,8 @@ function listIncidentDeliveries(sql: AlertSql, incident: number, query: Delivery
 }
 
 /**
- * Returns the queue statistics of every channel that has any delivery, sorted by channel name. Deliveries that are
- * being sent are counted as queued.
+ * Returns queue statistics per channel, sorted by channel name. Channels without deliveries are omitted. A delivery in
+ * the `sending` state is counted as queued.
  */
 export function listChannelQueues(sql: AlertSql): readonly ChannelQueue[] {
   const channels: string[] = []
@@ -210,11 +210,11 @@ function nextDeliveryMs(sql: AlertSql, channel: string): number | undefined {
 }
 
 /**
- * Moves the events of `incidents` from `delivery` to `targetDelivery`, or marks them as dropped if `targetDelivery` is
- * 0. Returns the number of events left in `delivery`.
+ * Moves the events that belong to `incidents` from `delivery` to `targetDelivery`. If `targetDelivery` is 0, the events
+ * are marked as dropped instead. Returns the number of events left in `delivery`.
  *
- * The event rows are updated rather than deleted, which prevents the events from being queued for the channel again. A
- * moved event takes its delivery state from `targetDelivery`.
+ * The event rows are kept, so that the same events cannot be queued for the channel again. A moved event takes its
+ * delivery state from `targetDelivery`.
  */
 function removeDeliveryEvents(
   sql: AlertSql,

@@ -15,9 +15,9 @@ const NEXT_SILENCE_QUERIES = [
 
 type ClampStatement = readonly [what: keyof DueTimeLimits, statement: string]
 /**
- * The SQL statements that reset a due time to the current time if it is too far in the future. The end times of
- * silences are not reset, because a silence may have any duration. Expiry times are not reset either, because a late
- * expiry is harmless.
+ * The SQL statements that clamp due times. A due time that is too far in the future is reset to the current time. The
+ * end times of silences are not clamped, because a silence may have any duration. Expiry times are not clamped either,
+ * because a late expiry is harmless.
  */
 const CLAMP_STATEMENTS: readonly ClampStatement[] = [
   ['stepMs', `update notification set next_step_ms = ? where state = 'open' and next_step_ms > ?`],
@@ -29,7 +29,7 @@ const HELD_EVENT_CLAMP_STATEMENTS: readonly ClampStatement[] = [
   ['quietHoursDelayMs', `update held set due_ms = ? where due_ms > ? and why = 'quiet-hours'`],
 ]
 
-/** The columns that hold times from this machine's clock. */
+/** The columns of each table that hold timestamps from the local clock. */
 const LOCAL_TIME_COLUMNS = {
   inbox: ['received_ms'],
   incident: ['updated_ms', 'made_ms', 'acknowledged_ms', 'muted_since_ms', 'remind_at_ms'],

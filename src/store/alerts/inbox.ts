@@ -79,8 +79,8 @@ const schemaTypeCheck: readonly InboxItem[] extends z.input<typeof inboxItemsSch
 void schemaTypeCheck
 
 /**
- * Encodes alerts as one inbox row. Returns `invalid` if an item could not be decoded again. This ensures that the
- * sender never gets an acknowledgement for an alert that cannot be processed.
+ * Encodes alerts as one inbox row. Returns `invalid` if an item fails validation or cannot be serialized. The sender
+ * therefore never gets an acknowledgement for an alert that cannot be read back.
  */
 export function encodeInboxItems(
   items: readonly InboxItem[],

@@ -156,14 +156,14 @@ type PrunedTable = {
   readonly createdAtColumn: string
   /** The SQL expression for the time at which a row was last used. */
   readonly lastUsedSql: string
-  /** The SQL condition that matches rows that are no longer in use. Other rows are kept regardless of age and count. */
+  /** The SQL condition that matches rows that are no longer in use. Rows still in use are never removed. */
   readonly finishedCondition: string
-  /** The dependent table whose rows are removed too. */
+  /** The child table and its foreign key column. Child rows are removed along with their parent row. */
   readonly dependentTable?: { readonly table: string; readonly column: string }
 }
 
 /**
- * Returns an SQL condition that matches deliveries or notifications about an incident that is still firing. These rows
+ * Returns an SQL condition that matches a delivery or notification if one of its incidents is still firing. These rows
  * must be kept, because they record which channels and receivers have been notified.
  */
 const buildFiringIncidentCondition = (table: string, parentTable: string) =>

@@ -1,12 +1,12 @@
 /** The retention limits. The oldest data is dropped when a limit is exceeded. */
 export const TAIL_LIMITS = {
-  /** The limits for the journal of one boot. */
+  /** The maximum number of journal lines and characters per boot. */
   lines: 2_000,
   characters: 512 * 1024,
-  /** The limits per node. */
+  /** The maximum number of boots and reboot records per node. */
   boots: 3,
   reboots: 50,
-  /** The number of netconsole lines per host. */
+  /** The maximum number of netconsole lines per host. */
   kernelLines: 1_000,
   /** The maximum number of nodes and hosts to track. The oldest are evicted to make room for new ones. */
   nodes: 128,

@@ -101,8 +101,8 @@ export class JournalTailTables {
   }
 
   /**
-   * Trims the stored journal of one boot to the limits. It deletes whole chunks of lines, so slightly less than the
-   * limit may remain.
+   * Trims one boot's stored journal to `TAIL_LIMITS`. Lines are deleted in whole chunks, so the journal may end up
+   * slightly below the limits.
    */
   #trimToLimits(node: NodeKey, boot: string): void {
     let lines = 0

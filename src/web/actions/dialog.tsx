@@ -126,8 +126,8 @@ function ConfirmationForm({ action, send }: { action: Action; send: (call: Actio
     (name === undefined || typedName.trim() === name)
 
   /**
-   * Fetches the preview again and sends the action only if the preview still applies. The dialog may have been open for
-   * a long time, so the effect of the action may have changed.
+   * Fetches the preview again and sends the action only if the preview still applies. The action's effect may have
+   * changed while the dialog was open.
    */
   const confirm = async (event: Event) => {
     event.preventDefault()

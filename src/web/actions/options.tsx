@@ -17,8 +17,9 @@ const DELAY_OPTIONS: SelectOptions<number> = [5, 10, 15, 30, 60].map((minutes) =
   `${minutes} minutes`,
 ])
 /**
- * The choices for how long an outlet stays off during a power cycle. Each duration exceeds the API request timeout. If
- * the browser resends the request, the first power cycle is still running, so a second one cannot start.
+ * The choices for how long an outlet stays off during a power cycle. Each duration is longer than the API request
+ * timeout. A request that the browser resends therefore arrives during the first power cycle and cannot start a second
+ * one.
  */
 const POWER_OFF_DURATIONS: SelectOptions<number> = [
   [0, 'the default'],

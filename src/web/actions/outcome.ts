@@ -19,7 +19,7 @@ const TONE_BY_CHECK_RESULT = { ok: 'ok', hint: 'warning', failed: 'critical' } a
 
 export function describeActionReply(reply: Reply<ActionResponse>): readonly StatusMessage[] {
   if (!reply.ok) {
-    // An unknown outcome is not shown as a failure, because the user might then cut the power a second time.
+    // Show an unknown outcome as a warning. If it looked like a failure, the user might retry and cut the power twice.
     if (reply.code === 'unclear') return [{ tone: 'warning', sentence: reply.sentence }]
     return reply.code === 'no-reply' || reply.code === 'internal'
       ? [

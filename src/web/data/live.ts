@@ -135,8 +135,9 @@ async function followUpdates(signal: AbortSignal): Promise<void> {
 type StreamEndReason = 'closed' | 'unusable' | 'aborted'
 
 /**
- * Applies streamed updates until the stream closes or lags. `openedAt` is the server time from the preceding poll, and
- * serves as the baseline for measuring lag. It is reliable because proxies may delay a stream but not a poll response.
+ * Applies streamed updates until the stream closes or lags. Lag is measured relative to `openedAt`, the server time in
+ * the preceding poll response. A poll response is a reliable baseline, because proxies may buffer streams but not
+ * polls.
  */
 function streamUpdates(openedAt: ServerTimeMs, signal: AbortSignal): Promise<StreamEndReason> {
   return new Promise((resolve) => {

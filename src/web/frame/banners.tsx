@@ -17,7 +17,7 @@ export function DeliveryFailureBanner({ messages }: { messages: readonly StatusM
     >
       <Icon name="bell" />
       <p>
-        {/* Only this label has the alert role. The messages contain elapsed times, so screen readers would repeat them every second. */}
+        {/* Only this label has the alert role. If the messages had it, screen readers would repeat them every second as their elapsed times change. */}
         <span class="unseen" role="alert">
           Notification problems:{' '}
         </span>

@@ -71,8 +71,8 @@ function ProblemList({ title, problems }: { title: string; problems: readonly Pr
 
 export function describeProblemAge({ kind, since, silenced, acknowledgedBy }: ProblemRow): string {
   return joinWithDots(
-    // For a power failure or an update, the title names the current stage, but `since` is the start of the whole event.
-    // Label the age, so that it is not mistaken for the duration of the stage.
+    // The title of a power failure or update names the current stage, but `since` is when the failure or update began.
+    // Write "started ... ago" rather than "for ...", which would read as the duration of the stage.
     kind === 'power' || kind === 'update'
       ? `${kind === 'power' ? 'power failed' : 'started'} ${formatApproximateAge(since)} ago`
       : `for ${formatApproximateAge(since)}`,

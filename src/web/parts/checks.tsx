@@ -11,7 +11,7 @@ type CheckRow = CheckResult['rows'][number]
 
 const STATE_LABELS = { ok: 'ok', failing: 'failing', unknown: 'unknown', 'not-applicable': 'not in use' } as const
 const MAX_NOTES = 5
-/** This check is listed before others of the same severity, because users most often look for free storage space. */
+/** The check to list first among checks of equal severity. Free storage space is what users look up most often. */
 const FIRST_LISTED_CHECK = 'storage-full'
 
 export const useChecks = () => useFetch<{ checks: CheckResult[] }>('/api/v1/checks', { refreshIntervalMs: 10_000 })
@@ -93,8 +93,8 @@ function CheckCard({ check }: { check: CheckResult }) {
 }
 
 /**
- * Shows the row for one checked object. It reserves a column for each of `labels`, so that the values of all rows line
- * up.
+ * Shows one row of a check's results. It reserves a column for each label in `labels`, so that the values of all rows
+ * line up.
  */
 function CheckLine({ row, labels }: { row: CheckRow; labels: readonly string[] }) {
   const tone = getRowTone(row)

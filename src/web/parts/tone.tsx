@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact'
 import type { Tone } from '../../api/page.ts'
 import { Icon } from './icon.tsx'
 
-/** A tone selects both a colour in styles/colours.css and an icon. */
+/** A tone is a status level, such as `ok` or `warning`. It selects an icon and a colour in styles/colours.css. */
 export { compareTones, type Tone } from '../../api/page.ts'
 
 export const SEVERITY_TONE = {

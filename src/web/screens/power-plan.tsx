@@ -129,7 +129,7 @@ function CurrentOutageCard({ outage }: { outage: UpsOutage }) {
           ...outage.stages.map((stage) => `Stage ${describeStageProgress({ ...stage, postponedTo: undefined })}`),
         ]}
       />
-      {/* Hide hosts in the `running` step, which could be misleading. It means that the plan has not started to shut the host down, not that the host is up. */}
+      {/* Hide the `running` step, which would suggest that the host is up. It only means that its shutdown has not started. */}
       <DefinitionList
         rows={outage.hosts
           .filter(({ step, error }) => step !== 'running' || error)
